@@ -1,7 +1,7 @@
 /** Waits for a member that is behind. */
 import { performance } from 'node:perf_hooks'
-import { adminOf } from './admin.ts'
-import { sleep } from './children.ts'
+import { adminOf } from '../harness/clients/admin.ts'
+import { sleep } from '../harness/wait.ts'
 
 const POLL_MS = 20
 

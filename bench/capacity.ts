@@ -1,7 +1,7 @@
 /** CPU time, disk bytes and network bytes per message on the leader and on a follower of a saturated group of three. */
-import { adminOf } from './admin.ts'
-import { sleep } from './children.ts'
-import { type Cluster, type Member, startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
+import type { Member } from '../harness/member.ts'
+import { sleep } from '../harness/wait.ts'
 import { cpuMicros } from './cpu.ts'
 import { tcpBytes, writtenBytes } from './io-counters.ts'
 import { type BenchOptions, withOptions } from './options.ts'
@@ -40,7 +40,7 @@ interface Sample {
 }
 
 await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
-  const cluster = await startCluster(MEMBERS, options.folder)
+  const cluster = await Group.start({ count: MEMBERS, folder: options.folder })
   const loads = [false, true].flatMap((isConsumed) =>
     BODY_BYTES.map(
       (size): Load => ({ topic: `${isConsumed ? 'consumed' : 'sent'}-${size}`, size, isConsumed }),
@@ -61,13 +61,13 @@ await withOptions({ seconds: 3, rounds: 3 }, async (options) => {
 
 /** Returns the message rate, followed by the cost per message for each of `COLUMNS`. */
 async function measure(
-  cluster: Cluster,
+  cluster: Group,
   { topic, size, isConsumed }: Load,
   options: BenchOptions,
 ): Promise<number[]> {
   const leader = await cluster.healthy()
   const follower = cluster.members.find((member) => member !== leader) ?? leader
-  const address = leader.clientAddress
+  const address = leader.endpoint
   const seconds = options.seconds + MARGIN_SECONDS
   let onMeasuring = (): void => undefined
   const observe = async (): Promise<readonly [Sample, Sample]> => {
@@ -96,10 +96,10 @@ async function measure(
 }
 
 async function sample(leader: Member, follower: Member, topic: string): Promise<Sample> {
-  const admin = adminOf(leader.clientAddress)
+  const { admin } = leader
   const [messages, status] = await Promise.all([admin.storedMessages(topic), admin.describeMember()])
   const atMs = performance.now()
-  const pids = [leader, follower].map((member) => member.process.pid ?? 0)
+  const pids = [leader, follower].map((member) => member.pid)
   const local = pids.map((pid) => [cpuMicros(pid), writtenBytes(pid)])
   const members = tcpBytes(pids).flatMap(({ received, sent }, n) => [...(local[n] ?? []), received, sent])
   return { atMs, messages, counters: [status?.logBytes ?? Number.NaN, ...members] }

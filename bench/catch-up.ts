@@ -4,20 +4,23 @@
  * How fast does the log travel, does either reach the tail, and what do appends notice?
  */
 import { join } from 'node:path'
+import { Group } from '../harness/group.ts'
+import type { Member } from '../harness/member.ts'
+import { eventually, sleep } from '../harness/wait.ts'
 import { untilAtTail } from './at-the-tail.ts'
-import { sleep } from './children.ts'
-import { type Cluster, type Member, startCluster } from './cluster.ts'
+import { openClient } from '../src/rpc/client.ts'
+import type { MembersCalls } from '../src/rpc/generated/members-types.ts'
 import { createLedger } from './ledger-admin.ts'
 import { logBytes } from './log-bytes.ts'
-import { addMember } from './new-member.ts'
 import { withOptions } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
-import { printAims, printTable, short } from './report.ts'
+import { printFigures, printTable, short } from './report.ts'
 import { type LedgerLoadPlan, type LedgerMeasured, runLedgerLoad } from './run-ledger-load.ts'
 
 const LEDGER = 'bench'
 /** A member that is so little behind has reached the tail. */
 const LAG_MS = 250
+const CALL_MS = 5_000
 const MS_MAX = 90_000
 /** At the end the load goes on for so long, so that staying at the tail shows. */
 const AFTER_MS = 2_000
@@ -31,12 +34,12 @@ interface CaughtUp {
 }
 
 await withOptions({ seconds: 5, rounds: 1 }, async ({ folder, seconds, megabytes }) => {
-  const cluster = await startCluster(3, folder)
+  const cluster = await Group.start({ count: 3, folder })
   const leader = await cluster.healthy()
   const members = [...cluster.members]
-  const memory = new PeakMemory(() => members.map((member) => member.process.pid ?? 0))
-  await createLedger(leader.clientAddress, LEDGER)
-  const plan = { address: leader.clientAddress, ledger: LEDGER, warm: 1, seconds: 600 }
+  const memory = new PeakMemory(() => members.map((member) => member.pid))
+  await createLedger(leader.endpoint, LEDGER)
+  const plan = { address: leader.endpoint, ledger: LEDGER, warm: 1, seconds: 600 }
   const full = { ...plan, entries: 64, inflight: 128, rate: 0 }
   const logOf = (id: number): number => logBytes(join(folder, `data-${id}`))
   while (logOf(leader.id) < megabytes * 1024 ** 2) await runLedgerLoad({ ...full, seconds }, [])
@@ -44,20 +47,28 @@ await withOptions({ seconds: 5, rounds: 1 }, async ({ folder, seconds, megabytes
 
   const paced = { ...plan, entries: 1, inflight: 0, rate: 5_000 }
   const added = await underLoad('empty member, 5,000 entries/s', paced, async () => {
-    const member = await addMember(leader.clientAddress, 'bench-3', 4, folder)
+    const member = await cluster.joining(4)
     members.push(member)
-    const ms = await untilAtTail(leader.clientAddress, member.clientAddress, LAG_MS, MS_MAX)
+    await add(member, leader)
+    const ms = await untilAtTail(leader.endpoint, member.endpoint, LAG_MS, MS_MAX)
     return { bytes: logOf(4), ms }
   })
   const back = await comesBack(cluster, leader, full, seconds, logOf)
   const memoryPeak = memory.stop()
-  await Promise.all(members.map((member) => cluster.kill(member)))
+  await Promise.all(members.map((member) => member.signal('SIGKILL')))
   tell([added, back], memoryPeak)
 })
 
+/** Resolves when the leader has begun to send the log to the new member. */
+async function add({ id, peerAddress, endpoint }: Member, leader: Member): Promise<void> {
+  await using members = openClient<MembersCalls>({ service: 'dledger.v1.Members', address: leader.endpoint })
+  const request = { id, peerEndpoint: peerAddress, clientEndpoint: endpoint, listens: false }
+  await eventually(() => members.call('Add', request, { timeoutMs: CALL_MS }), MS_MAX)
+}
+
 /** A follower is killed, the others go on at full speed, and so they do when it is back. */
 async function comesBack(
-  cluster: Cluster,
+  cluster: Group,
   leader: Member,
   full: LedgerLoadPlan,
   seconds: number,
@@ -65,12 +76,12 @@ async function comesBack(
 ): Promise<CaughtUp> {
   const away = cluster.members.find((member) => member !== leader)
   if (away === undefined) throw new Error('the group has followers')
-  await cluster.kill(away)
+  await away.signal('SIGKILL')
   const had = logOf(away.id)
   await runLedgerLoad({ ...full, seconds }, [])
   return underLoad('member that was away, full load', full, async () => {
-    cluster.restart(away)
-    const ms = await untilAtTail(leader.clientAddress, away.clientAddress, LAG_MS, MS_MAX)
+    away.start()
+    const ms = await untilAtTail(leader.endpoint, away.endpoint, LAG_MS, MS_MAX)
     return { bytes: logOf(away.id) - had, ms }
   })
 }
@@ -103,12 +114,6 @@ function tell(runs: readonly CaughtUp[], memoryPeak: number): void {
       short(load.latencyMs.p99),
     ]),
   )
-  const [empty] = runs
-  const rate = empty === undefined ? 0 : empty.bytes / empty.ms / 1e3
   const failed = runs.reduce((sum, { load }) => sum + load.failed, 0)
-  printAims([
-    { what: 'an empty member catches up', value: rate, rule: 'at least', bound: 50, unit: 'MB/s' },
-    { what: 'failed appends', value: failed, rule: 'at most', bound: 0 },
-    { what: 'most memory of a member', value: memoryPeak, rule: 'under', bound: 400, unit: 'MB' },
-  ])
+  printFigures({ 'failed appends': failed, 'peak memory of a member, MB': memoryPeak })
 }

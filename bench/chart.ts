@@ -1,7 +1,7 @@
 /** Draws the chart of docs/benchmarks.md and rewrites its first table, from the results of `compare`. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { projectFolder } from './children.ts'
+import { projectFolder } from '../harness/processes.ts'
 import { chartOf } from './compare/bar-chart.ts'
 import { type Results, withTable } from './compare/results.ts'
 

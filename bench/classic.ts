@@ -9,23 +9,22 @@ import { rmSync } from 'node:fs'
 import { access } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { killHard } from './children.ts'
+import { startJava } from '../harness/java.ts'
+import { killHard } from '../harness/processes.ts'
+import { eventually } from '../harness/wait.ts'
 import { startApache } from './classic/apache.ts'
 import { startDledger } from './classic/dledger.ts'
-import { startJava } from './classic/java.ts'
 import { chosen, COMMON_OPTIONS, withJava } from './classic/options.ts'
-import { eventually, type Subject } from './classic/subject.ts'
+import type { Subject } from './classic/subject.ts'
 import { cpuMicros } from './cpu.ts'
 import { positive } from './options.ts'
-import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
+import { median, printFigures, printTable, short, sum } from './report.ts'
 import { spreadOf } from './rounds.ts'
 
 const TOPIC = 'bench'
 const BODY_BYTES = 1024
 const IN_FLIGHT = { async: 256, sync: 64 } as const
 const BROKER_JVM = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC']
-/** The rate that the members must reach, relative to each Apache subject. */
-const TARGETS = { 'sync-flush': 1, dledger: 2 } as const
 /** After a pause the members' code is still compiled, and only the connections have to fill. */
 const REWARM_SECONDS = 1
 
@@ -101,12 +100,10 @@ await withJava(values, ['Load'], async (classPath, folder) => {
   // Node compiles hot code within seconds. A JVM broker needs the whole warm-up.
   const own = await measure(load, members, warm / 2)
   const results = new Map([[members.name, own]])
-  const targets: [name: string, ratio: number][] = []
   for (const peer of peers) {
     const apache = await startApache(peer, { classPath, folder: join(folder, peer), jvm: BROKER_JVM })
     await apache.createTopic(TOPIC)
     results.set(apache.name, await measure(load, apache, warm))
-    targets.push([apache.name, TARGETS[peer]])
     await apache.close()
     // Otherwise the kernel writes its dirty pages during the next subject's rounds.
     for (const node of apache.processes().keys()) {
@@ -117,11 +114,9 @@ await withJava(values, ['Load'], async (classPath, folder) => {
   if (profile !== undefined) await writeProfile(load, members, profile)
   await Promise.all([members.close(), killHard(load.process)])
   printResults(results)
-  const aims = targets.map(([name, bound]): Aim => {
-    const value = median(own.map(rateOf)) / median((results.get(name) ?? []).map(rateOf))
-    return { what: `rate relative to ${name}`, value, rule: 'at least', bound }
-  })
-  if (aims.length > 0) printAims(aims)
+  for (const [name, runs] of [...results].slice(1)) {
+    printFigures({ [`rate relative to ${name}`]: median(own.map(rateOf)) / median(runs.map(rateOf)) })
+  }
 })
 
 async function measure(load: Load, subject: Subject, warmSeconds: number): Promise<Round[]> {

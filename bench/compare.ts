@@ -6,17 +6,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
 import { startApacheWithProxy } from './compare/apache.ts'
 import { startNats } from './compare/nats.ts'
 import { BATCH, type Results, type Round, tableOf } from './compare/results.ts'
 import { sendGrpc, type System, type Timing, TOPIC } from './compare/system.ts'
 import { positive } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
-import { type Aim, median, printAims, sum } from './report.ts'
-import { interleave, ratiosOf } from './rounds.ts'
+import { sum } from './report.ts'
+import { interleave } from './rounds.ts'
 
-const NATS_RATIO_MIN = 1.3
 /** V8 needs this long to compile the hot paths. NATS gets the same load. */
 const FIRST_LOAD = { warm: 0, seconds: 5 }
 
@@ -63,23 +62,15 @@ const results: Results = {
 }
 if (values.out !== undefined) writeFileSync(values.out, `${JSON.stringify(results, undefined, 1)}\n`)
 console.log(tableOf(results))
-const failed = sum([...single, ...batch].flat().map((round) => round.failed))
-const aims: Aim[] = [{ what: 'failed sends', value: failed, rule: 'at most', bound: 0 }]
-if (peers.includes('nats')) {
-  const [ours = [], theirs = []] = single.map((runs) => runs.map((round) => round.perSecond))
-  const value = median(ratiosOf(ours, theirs))
-  aims.push({ what: 'single sends, ratio to NATS', value, rule: 'at least', bound: NATS_RATIO_MIN })
-}
-printAims(aims)
 
 async function startDledger(directory: string): Promise<System> {
-  const group = await startCluster(3, directory)
+  const group = await Group.start({ count: 3, folder: directory })
   await group.createTopic(TOPIC)
   return {
     name: 'dledger',
     setup: '3 nodes, fsync',
-    nodes: () => group.pids().map((pid) => [pid]),
-    send: async (size, times) => sendGrpc((await group.healthy()).clientAddress, size, times, group.pids()),
+    nodes: () => group.pids.map((pid) => [pid]),
+    send: async (size, times) => sendGrpc((await group.healthy()).endpoint, size, times, group.pids),
     close: () => group.close(),
   }
 }

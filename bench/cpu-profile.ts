@@ -3,8 +3,9 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import { basename, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { benchProgram, sleep } from './children.ts'
-import type { Cluster } from './cluster.ts'
+import type { Group } from '../harness/group.ts'
+import { sleep } from '../harness/wait.ts'
+import { benchProgram } from './children.ts'
 import { short } from './report.ts'
 
 const ENTRIES_PRINTED = 20
@@ -22,7 +23,7 @@ export function profilerArguments(folder: string, id: number): string[] {
  * `PREFIX-follower.cpuprofile`.
  */
 export async function profileMembers(
-  group: Cluster,
+  group: Group,
   folder: string,
   prefix: string,
   run: (begin: () => void) => Promise<unknown>,
@@ -30,7 +31,7 @@ export async function profileMembers(
   const leader = await group.healthy()
   const members = [leader, ...group.members.filter((member) => member !== leader).slice(0, 1)]
   const toggle = (): void => {
-    for (const member of members) member.process.kill('SIGUSR2')
+    for (const member of members) member.process?.kill('SIGUSR2')
   }
   await run(toggle)
   toggle()

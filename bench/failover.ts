@@ -2,12 +2,11 @@
  * The leader is killed with `kill -9` again and again under load through the two other members: how long
  * is no send acknowledged, and does any fail? A send is tried at most three times, as clients do.
  */
-import { sleep } from './children.ts'
-import { startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
+import { sleep } from '../harness/wait.ts'
 import { type BenchOptions, withOptions } from './options.ts'
-import { median, printAims, printTable } from './report.ts'
+import { median, printTable } from './report.ts'
 import { runLoad } from './run-load.ts'
-import type { Cluster } from './cluster.ts'
 import type { LoadResult } from './load-result.ts'
 
 const TOPIC = 'bench'
@@ -17,7 +16,7 @@ const ATTEMPTS = 3
 const KILL_AFTER_MS = 800
 
 await withOptions({ seconds: 5, rounds: 10 }, async (options) => {
-  const cluster = await startCluster(3, options.folder)
+  const cluster = await Group.start({ count: 3, folder: options.folder })
   await cluster.createTopic(TOPIC)
   const runs: LoadResult[] = []
   for (let round = 1; round <= options.rounds; round += 1) {
@@ -31,12 +30,12 @@ await withOptions({ seconds: 5, rounds: 10 }, async (options) => {
   tell(runs)
 })
 
-async function killOnce(cluster: Cluster, options: BenchOptions): Promise<LoadResult> {
+async function killOnce(cluster: Group, options: BenchOptions): Promise<LoadResult> {
   const leader = await cluster.healthy()
   const others = cluster.members.filter((member) => member !== leader)
   let killed: Promise<void> | undefined
   const plan = {
-    addresses: others.map((member) => member.clientAddress),
+    addresses: others.map((member) => member.endpoint),
     topic: TOPIC,
     seconds: options.seconds,
     warmSeconds: options.warm,
@@ -44,10 +43,10 @@ async function killOnce(cluster: Cluster, options: BenchOptions): Promise<LoadRe
     attempts: ATTEMPTS,
   }
   const { load } = await runLoad(plan, [], () => {
-    killed = sleep(KILL_AFTER_MS * (1 + Math.random())).then(() => cluster.kill(leader))
+    killed = sleep(KILL_AFTER_MS * (1 + Math.random())).then(() => leader.signal('SIGKILL'))
   })
   await killed
-  cluster.restart(leader)
+  leader.start()
   return load
 }
 
@@ -67,9 +66,4 @@ function tell(runs: readonly LoadResult[]): void {
       ].map(String),
     ],
   )
-  printAims([
-    { what: 'longest gap, p50', value: median(gaps), rule: 'under', bound: 300, unit: 'ms' },
-    { what: 'longest gap, max', value: Math.max(...gaps), rule: 'under', bound: 1500, unit: 'ms' },
-    { what: 'failed sends', value: sum((run) => run.failed), rule: 'at most', bound: 0 },
-  ])
 }

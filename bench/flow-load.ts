@@ -5,8 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { securityOf } from '../harness/clients/security.ts'
 import { Load } from '../src/load/load.ts'
-import { securityOf } from './client-security.ts'
 import type { FlowResult } from './flow-result.ts'
 import { topicNames } from './topic-names.ts'
 

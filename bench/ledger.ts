@@ -3,13 +3,15 @@
  * writes what comes to three files side by side with fdatasync. Batches of 64 and one by one, 1,024 under way. For the
  * latency both get half of the rate that is aimed at. Beside it what the disk alone allows. All on this machine.
  */
-import { benchProgram, killHard, startRead } from './children.ts'
-import { type Member, startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
+import type { Member } from '../harness/member.ts'
+import { killHard } from '../harness/processes.ts'
+import { benchProgram, startRead } from './children.ts'
 import { diskBytesPerSecond } from './disk-limit.ts'
 import { createLedger } from './ledger-admin.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
-import { median, printAims, printTable, short } from './report.ts'
+import { median, printFigures, printTable, short } from './report.ts'
 import { type LedgerMeasured, runLedgerLoad } from './run-ledger-load.ts'
 
 const LEDGER = 'bench'
@@ -19,8 +21,9 @@ const BATCHES_UNDER_WAY = 128
 const SINGLES_UNDER_WAY = 1_024
 const DISK_ROUND_BYTES = 4 * 1024 * 1024
 /** Entries a second that are aimed at: in batches, and one by one. */
-const BATCHES_AIM = 100_000
-const SINGLES_AIM = 20_000
+/** Entries a second in the paced runs. */
+const PACED_BATCHED = 50_000
+const PACED_SINGLE = 10_000
 
 /** One thing that is measured each round. */
 interface Subject {
@@ -34,15 +37,15 @@ interface Subject {
 
 await withOptions({ seconds: 4, rounds: 3 }, async (options) => {
   const ceiling = await startCeiling(options.folder)
-  const three = await startCluster(3, `${options.folder}/three`)
-  const memory = new PeakMemory(() => three.pids())
+  const three = await Group.start({ count: 3, folder: `${options.folder}/three` })
+  const memory = new PeakMemory(() => three.pids)
   const leader = await three.healthy()
-  await createLedger(leader.clientAddress, LEDGER)
+  await createLedger(leader.endpoint, LEDGER)
   const onCeiling = {
     address: ceiling.address,
     processes: [{ name: 'ceiling', pid: ceiling.child.pid ?? 0 }],
   }
-  const onThree = { address: leader.clientAddress, processes: named(three.members, leader) }
+  const onThree = { address: leader.endpoint, processes: named(three.members, leader) }
   const batches = { entries: BATCH, inflight: BATCHES_UNDER_WAY }
   const singles = { entries: 1, inflight: SINGLES_UNDER_WAY }
   const subjects: Subject[] = [
@@ -59,11 +62,11 @@ await withOptions({ seconds: 4, rounds: 3 }, async (options) => {
     for (const subject of round % 2 === 1 ? subjects : [...subjects].reverse())
       await measure(subject, options, 0)
   }
-  const paced = subjects.map((subject) => ({ ...subject, name: `${subject.name}, half`, runs: [] }))
+  const paced = subjects.map((subject) => ({ ...subject, name: `${subject.name}, paced`, runs: [] }))
   for (let round = 1; round <= options.rounds; round += 1) {
     for (const subject of paced) {
-      const aim = subject.entries === 1 ? SINGLES_AIM : BATCHES_AIM
-      await measure(subject, options, aim / subject.entries / 2)
+      const rate = subject.entries === 1 ? PACED_SINGLE : PACED_BATCHED
+      await measure(subject, options, rate / subject.entries)
     }
   }
   const megabytes = memory.stop()
@@ -96,7 +99,7 @@ function startCeiling(folder: string): Promise<{ child: ReturnType<typeof startR
 function named(members: readonly Member[], leader: Member): Subject['processes'] {
   return members.map((member) => ({
     name: member === leader ? 'leader' : 'follower',
-    pid: member.process.pid ?? 0,
+    pid: member.pid,
   }))
 }
 
@@ -128,19 +131,7 @@ function tell(
     (sum, { runs }) => sum + runs.reduce((n, run) => n + run.load.failed, 0),
     0,
   )
-  const batchAim = Math.max(50_000, Math.min(BATCHES_AIM, 0.6 * rateOf(ceiling)))
-  printAims([
-    {
-      what: `batches of ${BATCH}`,
-      value: rateOf(three),
-      rule: 'at least',
-      bound: Math.round(batchAim),
-      unit: '/s',
-    },
-    { what: 'one by one', value: rateOf(one), rule: 'at least', bound: SINGLES_AIM, unit: '/s' },
-    { what: 'failed appends', value: failed, rule: 'at most', bound: 0 },
-    { what: 'most memory of a member', value: megabytes, rule: 'under', bound: 400, unit: 'MB' },
-  ])
+  printFigures({ 'failed appends': failed, 'peak memory of a member, MB': megabytes })
 }
 
 function rateOf(subject: Subject): number {

@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { securityOf } from '../harness/clients/security.ts'
 import { Load } from '../src/load/load.ts'
-import { securityOf } from './client-security.ts'
 import type { LoadResult } from './load-result.ts'
 import { topicNames } from './topic-names.ts'
 

@@ -1,11 +1,11 @@
 /** The overloads of the `memory-limit` bench. Each runs until a time, and counts what was accepted and refused. */
 import { randomUUID } from 'node:crypto'
 import { connect as connectTcp } from 'node:net'
+import { sleep } from '../harness/wait.ts'
 import { type Client, connect, DledgerError } from '../src/client/index.ts'
 import { encodeFrame } from '../src/remoting/codec/frame.ts'
 import { RequestCode, ResponseCode } from '../src/remoting/codes.ts'
 import { FrameReader } from '../src/remoting/server/frame-reader.ts'
-import { sleep } from './children.ts'
 
 const CALL_MS = 5_000
 /** The pause of a client after a refusal. */

@@ -9,10 +9,13 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, wr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { adminOf } from '../harness/clients/admin.ts'
+import { Group } from '../harness/group.ts'
+import { loopbackPlaces } from '../harness/member.ts'
+import { freePort } from '../harness/ports.ts'
+import { sleep } from '../harness/wait.ts'
 import { connect } from '../src/client/index.ts'
-import { adminOf } from './admin.ts'
-import { benchProgram, freePort, sleep, startRead } from './children.ts'
-import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
+import { benchProgram, startRead } from './children.ts'
 import { createLedger } from './ledger-admin.ts'
 import { floodGrpc, floodRemoting, RETRY_MS, Tally } from './memory-floods.ts'
 import { positive } from './options.ts'
@@ -32,7 +35,7 @@ const LARGE_SENDS = {
 const RECOVERY_MS = 15_000
 
 interface Target {
-  readonly cluster: Cluster
+  readonly cluster: Group
   readonly leader: string
   readonly remoting: readonly string[]
   readonly untilMs: number
@@ -48,7 +51,7 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
       const consumer = client.consumer({ topic: 'small', group: `hoard${at % 4}`, invisibleMs: 3_600_000 })
       return (await consumer.receive({ batchSize: 32 })).length
     }),
-  large: (target) => floodSends({ ...LARGE_SENDS, addresses: target.cluster.addresses() }, target),
+  large: (target) => floodSends({ ...LARGE_SENDS, addresses: target.cluster.endpoints }, target),
   remoting: ({ remoting, untilMs, tally }) =>
     Promise.all(
       Array.from({ length: CONNECTIONS }, (_, at) => {
@@ -64,15 +67,15 @@ const OVERLOADS: Readonly<Record<string, (target: Target) => Promise<unknown>>> 
   ledger: floodLedger,
   // They receive what `large` and `remoting` have sent.
   readers: ({ cluster, untilMs, tally }) =>
-    floodGrpc(cluster.addresses(), CONNECTIONS, untilMs, tally, async (client, at) => {
+    floodGrpc(cluster.endpoints, CONNECTIONS, untilMs, tally, async (client, at) => {
       return (await client.consumer({ topic: 'large', group: `read${at}` }).receive({ batchSize: 32 })).length
     }),
   stalled: async (target) => {
     const { cluster, leader, untilMs } = target
-    const follower = cluster.members.find(({ clientAddress }) => clientAddress !== leader)
+    const follower = cluster.members.find(({ endpoint }) => endpoint !== leader)
     // After the checks in the middle of the overload, it catches up under load.
-    follower?.process.kill('SIGSTOP')
-    setTimeout(() => follower?.process.kill('SIGCONT'), 0.75 * (untilMs - Date.now()))
+    follower?.process?.kill('SIGSTOP')
+    setTimeout(() => follower?.process?.kill('SIGCONT'), 0.75 * (untilMs - Date.now()))
     await floodSends({ ...LARGE_SENDS, addresses: [leader] }, target)
   },
 }
@@ -98,17 +101,19 @@ const chosen = values.only.split(',').map((name) => {
 const folder = mkdtempSync(join(values.folder, 'dledger-bench-'))
 const cgroups: string[] = []
 const rows: string[][] = []
-let cluster: Cluster | undefined
+let cluster: Group | undefined
 try {
   const remotingPorts = [await freePort(), await freePort(), await freePort()]
   const remoting = remotingPorts.map((port) => `127.0.0.1:${port}`)
-  const places = (await loopbackPlaces(3)).map((place) => ({ ...place, prefix: confine(place.id) }))
-  cluster = await startMembers(places, folder, {
+  const places = (await loopbackPlaces(3)).map((place, n) => ({ ...place, prefix: confine(n + 1) }))
+  cluster = await Group.start({
+    places,
+    folder,
     config: values.cgroup === undefined ? { memory: { limitBytes } } : {},
-    configOf: ({ id }) => ({ remoting: { listen: remoting[id - 1], vip: false } }),
+    memberConfig: (id) => ({ remoting: { listen: remoting[id - 1], vip: false } }),
   })
   for (const topic of ['small', 'large', 'probe']) await cluster.createTopic(topic)
-  await createLedger((await cluster.healthy()).clientAddress, 'bench')
+  await createLedger((await cluster.healthy()).endpoint, 'bench')
   for (const { name, overload, ms } of chosen)
     rows.push([name, ...(await measure(cluster, remoting, overload, ms))])
 } finally {
@@ -150,7 +155,7 @@ async function floodLedger({ cluster, untilMs, tally }: Target): Promise<void> {
     benchProgram('memory-ledger-load'),
     String(untilMs),
     String(CONNECTIONS),
-    ...cluster.addresses(),
+    ...cluster.endpoints,
   ]
   const child = startRead(args, (line) => {
     const { accepted, busy, reasons } = JSON.parse(line) as {
@@ -179,29 +184,29 @@ function confine(id: number): string[] {
 
 /** Rejects if a member has died, or if the acknowledgement or the send afterwards fails. */
 async function measure(
-  group: Cluster,
+  group: Group,
   remoting: readonly string[],
   overload: (target: Target) => Promise<unknown>,
   ms: number,
 ): Promise<string[]> {
-  const leader = (await group.healthy()).clientAddress
+  const leader = (await group.healthy()).endpoint
   await using probe = await connect({ endpoints: [leader], timeoutMs: RECOVERY_MS })
   await probe.send('probe', { body: 'before' })
   const consumer = probe.consumer({ topic: 'probe', group: 'probe', invisibleMs: 3_600_000 })
   const [held] = await consumer.receive({ batchSize: 1 })
   if (held === undefined) throw new Error('the probe message was not delivered')
   const term = async (): Promise<number> =>
-    (await adminOf((await group.healthy()).clientAddress).describeMember())?.term ?? Number.NaN
+    (await adminOf((await group.healthy()).endpoint).describeMember())?.term ?? Number.NaN
   const firstTerm = await term()
   const peaks = { RssAnon: 0, VmRSS: 0 }
   const watch = setInterval(() => {
     for (const field of ['RssAnon', 'VmRSS'] as const)
-      peaks[field] = Math.max(peaks[field], ...group.pids().map((pid) => mebibytesOf(pid, field)))
+      peaks[field] = Math.max(peaks[field], ...group.pids.map((pid) => mebibytesOf(pid, field)))
   }, 50)
   const tally = new Tally()
   const check = async (): Promise<string[]> => {
     await sleep(ms / 3)
-    const statuses = Promise.all(group.addresses().map((address) => adminOf(address).describeMember()))
+    const statuses = Promise.all(group.endpoints.map((address) => adminOf(address).describeMember()))
     return [await timed(held.ack()), `${(await statuses).filter(Boolean).length} of 3`]
   }
   const [checks] = await Promise.all([

@@ -3,10 +3,10 @@
  * then received and acknowledged, and then all of that happens together. That last one compares something else, too: of one
  * topic each answer is full, and of 157 topics, whose receivers always wait, each has what came since the one before.
  */
-import { adminOf } from './admin.ts'
-import { startCluster } from './cluster.ts'
+import { adminOf } from '../harness/clients/admin.ts'
+import { Group } from '../harness/group.ts'
 import { withOptions } from './options.ts'
-import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
+import { median, printFigures, printTable, short, sum } from './report.ts'
 import { runFlow } from './run-flow.ts'
 import { runLoad } from './run-load.ts'
 import { topicNames } from './topic-names.ts'
@@ -32,16 +32,16 @@ interface Subject {
 }
 
 await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rounds }) => {
-  const cluster = await startCluster(3, folder)
-  const { clientAddress: address } = await cluster.healthy()
+  const cluster = await Group.start({ count: 3, folder })
+  const { endpoint: address } = await cluster.healthy()
   await cluster.createTopic('few')
-  for (const name of topicNames('many', TOPICS)) await adminOf(address).createTopic(name, 0, QUEUES_PER_TOPIC)
+  for (const name of topicNames('many', TOPICS)) await adminOf(address).createTopic(name, QUEUES_PER_TOPIC)
   const rates = () => ({ sent: [], consumed: [], together: [] })
   const runs = () => ({ ...rates(), sentCpu: [], consumedCpu: [], togetherCpu: [], togetherP50: [] })
   const few: Subject = { name: '8 queues', topic: 'few', topics: 1, ...runs() }
   const count = TOPICS * QUEUES_PER_TOPIC
   const many: Subject = { name: `${count} queues`, topic: 'many', topics: TOPICS, ...runs() }
-  const pids = cluster.pids()
+  const pids = cluster.pids
   for (let round = 0; round <= rounds; round += 1) {
     for (const subject of round % 2 === 1 ? [few, many] : [many, few]) {
       const { topic, topics } = subject
@@ -86,12 +86,10 @@ await withOptions({ seconds: 5, rounds: 3 }, async ({ folder, seconds, warm, rou
       ),
     ]),
   )
-  const aim = (what: string, of: (subject: Subject) => readonly number[], bound = 0.9): Aim => {
-    return { what, value: median(of(many)) / median(of(few)), rule: 'at least', bound }
-  }
-  printAims([
-    aim(`send over ${count} queues, of the rate over 8`, ({ sent }) => sent),
-    aim('receive and acknowledge what is there, the same', ({ consumed }) => consumed),
-    aim('send, receive and acknowledge concurrently, the same', ({ together }) => together, 0.7),
-  ])
+  const ratio = (of: (subject: Subject) => readonly number[]): number => median(of(many)) / median(of(few))
+  printFigures({
+    [`send rate with ${count} queues, relative to 8`]: ratio(({ sent }) => sent),
+    'receive and acknowledge, relative to 8': ratio(({ consumed }) => consumed),
+    'send, receive and acknowledge concurrently, relative to 8': ratio(({ together }) => together),
+  })
 })

@@ -3,9 +3,9 @@
  * which rate both hold together, and how long a message takes from its sender to a receiver at half of that rate.
  * Everything runs on this machine, with fdatasync.
  */
-import { startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
 import { withOptions } from './options.ts'
-import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
+import { median, printFigures, printTable, short, sum } from './report.ts'
 import { type MeasuredFlow, runFlow } from './run-flow.ts'
 import { type Measured, runLoad } from './run-load.ts'
 
@@ -14,11 +14,11 @@ const TOPIC = 'bench'
 const DRAINED_SHARE = 0.95
 
 await withOptions({ seconds: 30, rounds: 3 }, async (options) => {
-  const cluster = await startCluster(3, options.folder)
+  const cluster = await Group.start({ count: 3, folder: options.folder })
   await cluster.createTopic(TOPIC)
   const leader = await cluster.healthy()
-  const address = leader.clientAddress
-  const pids = cluster.pids()
+  const address = leader.endpoint
+  const pids = cluster.pids
   const leaderAt = cluster.members.indexOf(leader)
   const sends: Measured[] = []
   const drains: MeasuredFlow[] = []
@@ -82,16 +82,10 @@ await withOptions({ seconds: 30, rounds: 3 }, async (options) => {
     ],
   )
   const failed = sum([...drains, together, half].map(({ flow }) => flow.failed))
-  const aims: Aim[] = [
-    {
-      what: 'receive and acknowledge, of the send rate',
-      value: consumed / sentPerSecond,
-      rule: 'at least',
-      bound: 0.6,
-    },
-    { what: 'failed calls', value: failed, rule: 'at most', bound: 0 },
-  ]
-  printAims(aims)
+  printFigures({
+    'receive and acknowledge, relative to the send rate': consumed / sentPerSecond,
+    'failed calls': failed,
+  })
 })
 
 function trouble({ flow }: MeasuredFlow): string {

@@ -5,15 +5,15 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { projectFolder } from './children.ts'
-import { type Cluster, loopbackPlaces, startMembers } from './cluster.ts'
+import { Group } from '../harness/group.ts'
+import { programOf, projectFolder } from '../harness/processes.ts'
 import { profileMembers, profilerArguments } from './cpu-profile.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
-import { type Aim, median, printAims, printTable, short, sum } from './report.ts'
+import { median, printTable, short, sum } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { runFlow } from './run-flow.ts'
-import { runLoad } from './run-load.ts'
+import { type LoadPlan, runLoad } from './run-load.ts'
 
 const MEMBERS = 3
 const TOPIC = 'bench'
@@ -43,31 +43,20 @@ type Generator = (
   options: BenchOptions,
   begin?: () => void,
 ) => Promise<Sample>
-type Target = readonly [Field, Aim['rule'], number]
 
 interface Load {
   readonly title: string
   readonly generate: Generator
-  /** Bounds of the ratio to commit f31595f. */
-  readonly targets: readonly Target[]
 }
 
-const MEMORY: Target = ['peakMegabytes', 'at most', 0.7]
 const LOADS: Readonly<Record<string, Load>> = {
-  send: { title: 'single sends, 256 in flight', generate: sends(1), targets: [MEMORY] },
-  batch: {
-    title: 'batches of 16',
-    generate: sends(16),
-    targets: [['perSecond', 'at least', 1.5], MEMORY],
-  },
-  flow: { title: 'send, receive and acknowledge', generate: flow(0), targets: [MEMORY] },
+  send: { title: 'single sends, 256 in flight', generate: sends({ batch: 1 }) },
+  sync: { title: 'single sends, 1 in flight', generate: sends({ connections: 1, inflight: 1 }) },
+  batch: { title: 'batches of 16', generate: sends({ batch: 16 }) },
+  flow: { title: 'send, receive and acknowledge', generate: flow(0) },
   paced: {
     title: `send, receive and acknowledge at ${PACED_PER_SECOND}/s`,
     generate: flow(PACED_PER_SECOND),
-    targets: [
-      ['cpuMicros', 'at most', 0.7],
-      ['p50Ms', 'at most', 0.7],
-    ],
   },
 }
 
@@ -81,7 +70,6 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
   const baseline = resolve(options.baseline)
   if (options.commit !== '') build(options.commit, baseline)
   if (!existsSync(join(baseline, 'dist'))) throw new Error(`${baseline} has no build: add --commit REF`)
-  const aims: Aim[] = []
   for (const load of loads) {
     const folder = join(options.folder, load.name)
     const groups = [
@@ -91,7 +79,7 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
     const [before = [], now = []] = await interleave(groups, options.rounds, (group) =>
       measure(group, load.generate, options),
     )
-    aims.push(...report(load, before, now))
+    report(load, before, now)
     if (options.profile !== '') {
       const [, current] = groups
       await profileMembers(current, join(folder, 'current'), join(options.profile, load.name), (begin) =>
@@ -100,30 +88,26 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
     }
     await Promise.all(groups.map((group) => group.close()))
   }
-  printAims(aims)
 })
 
-async function start(root: string, folder: string, { profile }: BenchOptions): Promise<Cluster> {
-  const program = (id: number): string[] => [
-    ...(profile === '' ? [] : profilerArguments(folder, id)),
-    join(root, 'bin', 'dledger.cjs'),
-  ]
-  const group = await startMembers(await loopbackPlaces(MEMBERS), folder, { program })
+async function start(root: string, folder: string, { profile }: BenchOptions): Promise<Group> {
+  const nodeOptions = (id: number): string[] => (profile === '' ? [] : profilerArguments(folder, id))
+  const group = await Group.start({ count: MEMBERS, folder, program: programOf(root), nodeOptions })
   await group.createTopic(TOPIC)
   return group
 }
 
 async function measure(
-  group: Cluster,
+  group: Group,
   generate: Generator,
   options: BenchOptions,
   begin?: () => void,
 ): Promise<Run> {
   const leader = await group.healthy()
-  const leaderPid = leader.process.pid ?? 0
-  const pids = [leaderPid, ...group.pids().filter((pid) => pid !== leaderPid)]
+  const leaderPid = leader.pid
+  const pids = [leaderPid, ...group.pids.filter((pid) => pid !== leaderPid)]
   const memory = new PeakMemory(() => pids)
-  const sample = await generate(leader.clientAddress, pids, options, begin)
+  const sample = await generate(leader.endpoint, pids, options, begin)
   return {
     ...sample,
     cpuMicros: sum(sample.cpuMicros),
@@ -132,10 +116,9 @@ async function measure(
   }
 }
 
-/** 256 calls are in flight. */
-function sends(batch: number): Generator {
+function sends(shape: Partial<LoadPlan>): Generator {
   return async (address, pids, { seconds, warm }, begin) => {
-    const plan = { addresses: [address], topic: TOPIC, seconds, warmSeconds: warm, batch }
+    const plan = { addresses: [address], topic: TOPIC, seconds, warmSeconds: warm, ...shape }
     const { load, cpuMicrosPerMessage: cpuMicros } = await runLoad(plan, pids, begin)
     return { perSecond: load.messagesPerSecond, cpuMicros, p50Ms: load.latencyMs.p50, failed: load.failed }
   }
@@ -150,8 +133,7 @@ function flow(rate: number): Generator {
   }
 }
 
-/** Prints the table of a load and returns its targets with the measured ratios. */
-function report({ title, targets }: Load, before: readonly Run[], now: readonly Run[]): Aim[] {
+function report({ title }: Load, before: readonly Run[], now: readonly Run[]): void {
   const valuesOf = (runs: readonly Run[], field: keyof Run): number[] => runs.map((run) => run[field])
   const ratios = (field: Field): number[] => ratiosOf(valuesOf(now, field), valuesOf(before, field))
   const failed = [before, now].map((runs) => sum(valuesOf(runs, 'failed')))
@@ -166,12 +148,6 @@ function report({ title, targets }: Load, before: readonly Run[], now: readonly 
       ['failed calls', ...failed.map(String), ''],
     ],
   )
-  return targets.map(([field, rule, bound]) => ({
-    what: `${title}: ${FIELDS[field]}, ratio`,
-    value: median(ratios(field)),
-    rule,
-    bound,
-  }))
 }
 
 /** Compiles and bundles a commit as `npm run build` does, with the installed packages. */

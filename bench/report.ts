@@ -1,4 +1,4 @@
-/** Medians, tables and aims: what a bench prints. A missed aim is told, it never fails the bench. */
+/** Medians and tables: what a benchmark prints. */
 import Table from 'cli-table3'
 
 /** The middle of the values; of an even number, the mean of the two in the middle. 0 without values. */
@@ -27,33 +27,9 @@ export function printTable(head: readonly string[], rows: readonly (readonly str
   console.log(table.toString())
 }
 
-/** One thing to reach. `value` is what was measured. */
-export interface Aim {
-  readonly what: string
-  readonly value: number
-  readonly rule: 'at least' | 'at most' | 'under'
-  readonly bound: number
-  readonly unit?: string
-}
-
-/** Does the measured value keep the aim's rule? */
-export function reached(aim: Aim): boolean {
-  if (aim.rule === 'at least') return aim.value >= aim.bound
-  return aim.rule === 'at most' ? aim.value <= aim.bound : aim.value < aim.bound
-}
-
-/** Prints each aim with what was measured and whether it is reached. */
-export function printAims(aims: readonly Aim[]): void {
-  printTable(
-    ['aim', 'measured', 'wanted', ''],
-    aims.map((aim) => {
-      const unit = aim.unit === undefined ? '' : ` ${aim.unit}`
-      return [
-        aim.what,
-        `${short(aim.value)}${unit}`,
-        `${aim.rule} ${aim.bound}${unit}`,
-        reached(aim) ? 'reached' : 'MISSED',
-      ]
-    }),
-  )
+/** Prints one line for each named figure. */
+export function printFigures(figures: Readonly<Record<string, number>>): void {
+  for (const [name, value] of Object.entries(figures)) {
+    console.log(`${name}: ${Number.isInteger(value) ? value : short(value)}`)
+  }
 }

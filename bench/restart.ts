@@ -6,12 +6,12 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
+import { Group } from '../harness/group.ts'
+import { sleep } from '../harness/wait.ts'
 import { residentBytes } from './cpu.ts'
-import { sleep } from './children.ts'
-import { type Cluster, startCluster } from './cluster.ts'
 import { logBytes } from './log-bytes.ts'
 import { type BenchOptions, withOptions } from './options.ts'
-import { median, printAims, printTable, short } from './report.ts'
+import { median, printFigures, printTable, short } from './report.ts'
 import { runLoad } from './run-load.ts'
 
 const TOPIC = 'bench'
@@ -20,7 +20,7 @@ const BATCH = 16
 const SETTLE_MS = 2_000
 
 await withOptions({ seconds: 5, rounds: 3 }, async (options) => {
-  const cluster = await startCluster(1, options.folder)
+  const cluster = await Group.start({ count: 1, folder: options.folder })
   await cluster.createTopic(TOPIC)
   const data = join(options.folder, 'data-1')
   const folder = join(data, 'log')
@@ -28,7 +28,7 @@ await withOptions({ seconds: 5, rounds: 3 }, async (options) => {
   const known: number[] = []
   const read: number[] = []
   for (let round = 0; round < options.rounds; round += 1) known.push(await restart(cluster))
-  const megabytes = residentBytes(cluster.pids()[0] ?? 0) / 1e6
+  const megabytes = residentBytes(cluster.pids[0] ?? 0) / 1e6
   for (let round = 0; round < options.rounds; round += 1) {
     for (const name of readdirSync(folder)) if (name.endsWith('.index')) rmSync(join(folder, name))
     read.push(await restart(cluster))
@@ -41,15 +41,12 @@ await withOptions({ seconds: 5, rounds: 3 }, async (options) => {
       ['without index files', read.map(short).join(', '), short(median(read))],
     ],
   )
-  printAims([
-    { what: 'serving again, median', value: median(known) / 1000, rule: 'at most', bound: 5, unit: 's' },
-    { what: 'resident memory after it', value: megabytes, rule: 'under', bound: 400, unit: 'MB' },
-  ])
+  printFigures({ 'resident memory after a restart, MB': megabytes })
 })
 
-async function fill(cluster: Cluster, data: string, options: BenchOptions): Promise<void> {
+async function fill(cluster: Group, data: string, options: BenchOptions): Promise<void> {
   while (logBytes(data) < options.megabytes * 1024 ** 2) {
-    const plan = { addresses: cluster.addresses(), topic: TOPIC, seconds: options.seconds, warmSeconds: 0 }
+    const plan = { addresses: cluster.endpoints, topic: TOPIC, seconds: options.seconds, warmSeconds: 0 }
     await runLoad({ ...plan, batch: BATCH, inflight: 64 }, [])
     console.log(`log: ${short(logBytes(data) / 1e6)} MB`)
   }
@@ -57,12 +54,12 @@ async function fill(cluster: Cluster, data: string, options: BenchOptions): Prom
 }
 
 /** Milliseconds from the start of the process until the member leads and has applied everything. */
-async function restart(cluster: Cluster): Promise<number> {
+async function restart(cluster: Group): Promise<number> {
   const [member] = cluster.members
   if (member === undefined) throw new Error('the group has a member')
-  await cluster.kill(member)
+  await member.signal('SIGKILL')
   const before = performance.now()
-  cluster.restart(member)
+  member.start()
   await cluster.healthy()
   const took = performance.now() - before
   await sleep(SETTLE_MS)

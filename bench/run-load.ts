@@ -1,7 +1,7 @@
 /** Runs the load generator once and measures the CPU time of the servers meanwhile. */
+import { environmentWith } from '../harness/clients/security.ts'
 import type { ClientSecurity } from '../src/rpc/client-security.ts'
 import { benchProgram, startRead } from './children.ts'
-import { environmentWith } from './client-security.ts'
 import { cpuMicros } from './cpu.ts'
 import type { LoadResult } from './load-result.ts'
 

@@ -7,13 +7,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { adminOf } from '../harness/clients/admin.ts'
+import { Group } from '../harness/group.ts'
 import { BrokerError } from '../src/base/errors.ts'
 import { FailoverClient } from '../src/client/failover-client.ts'
 import type { QueryCalls } from '../src/rpc/generated/query-types.ts'
-import { adminOf } from './admin.ts'
-import { type Cluster, startCluster } from './cluster.ts'
 import { PeakMemory } from './peak-memory.ts'
-import { median, printAims, printTable, short } from './report.ts'
+import { median, printFigures, printTable, short } from './report.ts'
 import { runFlow } from './run-flow.ts'
 import { type LoadPlan, runLoad } from './run-load.ts'
 
@@ -25,8 +25,6 @@ const DUE_SECONDS = 20 * 3_600
 const ATTEMPTS = 20
 const LOOKUPS = 100
 const RECEIVERS = 64
-/** Memory is bounded when twice the backlog takes no more than so many times as much. */
-const GROWTH_MAX = 1.15
 
 const { values } = parseArgs({
   options: {
@@ -42,8 +40,8 @@ const rows: string[][] = []
 const peaks: number[] = []
 
 /** Runs a step and notes how long it took and the most memory that a member had meanwhile. */
-async function step<T>(cluster: Cluster, name: string, work: () => Promise<T>, tell: (done: T) => string) {
-  const memory = new PeakMemory(() => cluster.pids())
+async function step<T>(cluster: Group, name: string, work: () => Promise<T>, tell: (done: T) => string) {
+  const memory = new PeakMemory(() => cluster.pids)
   const startedAt = performance.now()
   const done = await work()
   const seconds = (performance.now() - startedAt) / 1000
@@ -95,10 +93,10 @@ async function lookUp(address: string): Promise<number[]> {
   return times
 }
 
-const cluster = await startCluster(3, folder)
+const cluster = await Group.start({ count: 3, folder })
 const leader = await cluster.healthy()
-const address = leader.clientAddress
-await adminOf(address).createTopic('later', DELAY_TOPIC)
+const address = leader.endpoint
+await adminOf(address).createTopic('later', 0, DELAY_TOPIC)
 for (const topic of ['keyed', 'backlog']) await adminOf(address).createTopic(topic)
 const counts = { timers: Number(values.timers), keys: Number(values.keys), backlog: Number(values.backlog) }
 const rate = ({ messagesPerSecond }: { readonly messagesPerSecond: number }): string =>
@@ -141,17 +139,8 @@ printTable(
   ['tenth of the backlog', ...tenths.map((_, n) => String(n + 1))],
   [['messages/s', ...tenths.map(short)]],
 )
-printAims([
-  {
-    what: 'last three tenths of the backlog, of the rate of the first three',
-    value: median(tenths.slice(-3)) / median(tenths.slice(0, 3)),
-    rule: 'at least',
-    bound: 0.9,
-  },
-  {
-    what: 'most memory of a member, of that until half of the backlog was sent',
-    value: Math.max(...peaks) / megabytesAtHalf,
-    rule: 'at most',
-    bound: GROWTH_MAX,
-  },
-])
+printFigures({
+  'rate of the last three tenths of the backlog, relative to the first three':
+    median(tenths.slice(-3)) / median(tenths.slice(0, 3)),
+  'peak memory of a member, relative to that at half of the backlog': Math.max(...peaks) / megabytesAtHalf,
+})

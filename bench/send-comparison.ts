@@ -1,6 +1,6 @@
 /** Compares the send rates of groups that differ in their configuration. The groups take turns under the same load. */
+import type { Group } from '../harness/group.ts'
 import type { ClientSecurity } from '../src/rpc/client-security.ts'
-import type { Cluster } from './cluster.ts'
 import type { BenchOptions } from './options.ts'
 import { median, printTable, short, sum } from './report.ts'
 import { type Measured, runLoad } from './run-load.ts'
@@ -11,7 +11,7 @@ export const TOPIC = 'bench'
 /** A running group and its results. */
 export interface Subject {
   readonly name: string
-  readonly cluster: Cluster
+  readonly cluster: Group
   /** How the load generator connects. Default: as the environment says. */
   readonly security?: ClientSecurity
   readonly runs: Measured[]
@@ -53,7 +53,7 @@ export function rateOf(subjects: readonly Subject[], name: string): number {
 
 async function measure({ name, cluster, security }: Subject, options: BenchOptions): Promise<Measured> {
   const leader = await cluster.healthy()
-  const addresses = options.through === 'all' ? cluster.addresses() : [leader.clientAddress]
+  const addresses = options.through === 'all' ? cluster.endpoints : [leader.endpoint]
   const plan = {
     addresses,
     topic: TOPIC,
@@ -63,7 +63,7 @@ async function measure({ name, cluster, security }: Subject, options: BenchOptio
     ratePerSecond: 0,
     security,
   }
-  const run = await runLoad(plan, [leader.process.pid ?? 0])
+  const run = await runLoad(plan, [leader.pid])
   const { messagesPerSecond, failed, lastError } = run.load
   console.log(
     `  ${name}: ${messagesPerSecond} messages/s${failed > 0 ? `, ${failed} FAILED: ${lastError}` : ''}`,

@@ -2,10 +2,12 @@
  * SendMessage against the ceiling: the no-op server, a group of one and a group of three take turns under
  * the same load, and the medians are compared. Everything runs on this machine, with fdatasync.
  */
-import { benchProgram, killHard, startRead } from './children.ts'
-import { type Cluster, type Member, startCluster } from './cluster.ts'
+import { Group } from '../harness/group.ts'
+import type { Member } from '../harness/member.ts'
+import { killHard } from '../harness/processes.ts'
+import { benchProgram, startRead } from './children.ts'
 import { type BenchOptions, withOptions } from './options.ts'
-import { type Aim, median, printAims, printTable, short } from './report.ts'
+import { median, printFigures, printTable, short } from './report.ts'
 import { type LoadPlan, type Measured, runLoad } from './run-load.ts'
 
 const TOPIC = 'bench'
@@ -26,8 +28,8 @@ interface Subject {
 
 await withOptions({ seconds: 5, rounds: 3 }, async (options) => {
   const noop = await startNoop()
-  const single = await startCluster(1, `${options.folder}/single`)
-  const three = await startCluster(3, `${options.folder}/three`)
+  const single = await Group.start({ count: 1, folder: `${options.folder}/single` })
+  const three = await Group.start({ count: 3, folder: `${options.folder}/three` })
   await single.createTopic(TOPIC)
   await three.createTopic(TOPIC)
   const subjects = await subjectsOf(options, noop, single, three)
@@ -95,14 +97,14 @@ async function startNoop() {
 async function subjectsOf(
   options: BenchOptions,
   noop: Awaited<ReturnType<typeof startNoop>>,
-  single: Cluster,
-  three: Cluster,
+  single: Group,
+  three: Group,
 ): Promise<Subject[]> {
   const leader = await three.healthy()
   const onNoop = { addresses: [noop.address], processes: [{ name: 'no-op', pid: noop.child.pid ?? 0 }] }
-  const onSingle = { addresses: single.addresses(), processes: named(single.members, single.members[0]) }
+  const onSingle = { addresses: single.endpoints, processes: named(single.members, single.members[0]) }
   const onThree = {
-    addresses: options.through === 'all' ? three.addresses() : [leader.clientAddress],
+    addresses: options.through === 'all' ? three.endpoints : [leader.endpoint],
     processes: named(three.members, leader),
   }
   const full = { batch: 1, ratePerSecond: 0 }
@@ -120,13 +122,13 @@ async function subjectsOf(
 function named(members: readonly Member[], leader: Member | undefined): Subject['processes'] {
   return members.map((member) => ({
     name: member === leader ? 'leader' : 'follower',
-    pid: member.process.pid ?? 0,
+    pid: member.pid,
   }))
 }
 
 function tell(subjects: readonly Subject[]): void {
-  const [noop, single, three, batched] = subjects
-  if (!noop || !single || !three || !batched) throw new Error('a subject is missing')
+  const [noop] = subjects
+  if (noop === undefined) throw new Error('a subject is missing')
   const ceiling = ratePerSecond(noop)
   const head = [
     '1 KiB messages',
@@ -153,34 +155,7 @@ function tell(subjects: readonly Subject[]): void {
     (sum, subject) => sum + subject.runs.reduce((n, run) => n + run.load.failed, 0),
     0,
   )
-  const aims: Aim[] = [
-    {
-      what: 'one node, rate of no-op',
-      value: ratePerSecond(single) / ceiling,
-      rule: 'at least',
-      bound: 0.85,
-    },
-    {
-      what: 'three nodes, rate of no-op',
-      value: ratePerSecond(three) / ceiling,
-      rule: 'at least',
-      bound: 0.75,
-    },
-    {
-      what: `batches of ${BATCH}, messages for each no-op call`,
-      value: ratePerSecond(batched) / ceiling,
-      rule: 'at least',
-      bound: 4.5,
-    },
-    {
-      what: 'three nodes together, CPU of no-op',
-      value: three.processes.reduce((sum, _, n) => sum + cpuOf(three, n), 0) / cpuOf(noop, 0),
-      rule: 'at most',
-      bound: 1.8,
-    },
-    { what: 'failed sends', value: failed, rule: 'at most', bound: 0 },
-  ]
-  printAims(aims)
+  printFigures({ 'failed sends': failed })
 }
 
 function ratePerSecond(subject: Subject): number {

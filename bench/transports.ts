@@ -2,19 +2,18 @@
  * SendMessage on each value of `transport`: two groups of three members take turns under the same load. The ratio
  * decides which transport is the default (docs/decisions/client-protocols.md).
  */
+import { Group } from '../harness/group.ts'
 import { TRANSPORTS } from '../src/config/config.ts'
-import { loopbackPlaces, startMembers } from './cluster.ts'
 import { withOptions } from './options.ts'
 import { short } from './report.ts'
 import { measureInTurns, printComparison, rateOf, type Subject, TOPIC } from './send-comparison.ts'
-
-const RATIO_MIN = 1.5
 
 await withOptions({ seconds: 4, rounds: 3 }, async (options) => {
   const subjects: Subject[] = []
   try {
     for (const transport of TRANSPORTS) {
-      const cluster = await startMembers(await loopbackPlaces(3), `${options.folder}/${transport}`, {
+      const cluster = await Group.start({
+        folder: `${options.folder}/${transport}`,
         config: { transport },
       })
       subjects.push({ name: transport, cluster, runs: [] })
@@ -26,5 +25,5 @@ await withOptions({ seconds: 4, rounds: 3 }, async (options) => {
   }
   printComparison(subjects)
   const ratio = short(rateOf(subjects, 'builtin') / rateOf(subjects, 'grpc-js'))
-  console.log(`builtin / grpc-js: ${ratio} (builtin stays the default while this is at least ${RATIO_MIN})`)
+  console.log(`builtin / grpc-js: ${ratio}`)
 })

@@ -2,7 +2,7 @@
  * The end of every run: a backup, a restore, and a restart of all members. The workloads drain afterwards, so their
  * checkers judge the restored group.
  */
-import { type Cluster, SlowStart } from '../bench/cluster.ts'
+import { type Group, GroupTimeout } from '../harness/group.ts'
 import { messageOf } from '../src/base/errors.ts'
 import type { History, HistoryEvent, Phase } from './history.ts'
 import { type Judgement, type Machine, verdictOfSlow } from './verdict.ts'
@@ -12,7 +12,7 @@ const JUDGE = 'final restore'
 const FAULT = 'final-restore'
 
 export interface FinalRestore {
-  readonly clusters: readonly Cluster[]
+  readonly clusters: readonly Group[]
   /** Replaces the groups with restored ones. Resolves to a description once they serve. */
   readonly restore: () => Promise<string>
   readonly histories: readonly History[]
@@ -32,12 +32,12 @@ export async function finalRestore({
   try {
     const about = await restore()
     // The first start reads what the restore wrote, the second what the restored members wrote themselves.
-    await Promise.all(clusters.map((cluster) => cluster.close().then(() => startAll(cluster))))
+    await Promise.all(clusters.map((cluster) => cluster.killAll().then(() => cluster.startAll())))
     record('end')
     record('healed')
     return { judge: JUDGE, verdict: true, stories: [`${about}; all members were restarted`] }
   } catch (error) {
-    const verdict = error instanceof SlowStart && verdictOfSlow('outage', machine())
+    const verdict = error instanceof GroupTimeout && verdictOfSlow('outage', machine())
     return { judge: JUDGE, verdict, stories: [messageOf(error)] }
   }
 }
@@ -51,10 +51,4 @@ export function noFinalRestore(reason: string): Judgement {
 export function beforeFinalRestore(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const at = history.findIndex((event) => event.t === 'nemesis' && event.fault === FAULT)
   return at < 0 ? history : history.slice(0, at)
-}
-
-/** Starts the members of a stopped group, and waits until it is healthy. */
-export async function startAll(cluster: Cluster): Promise<void> {
-  for (const member of cluster.members) cluster.restart(member)
-  await cluster.healthy()
 }

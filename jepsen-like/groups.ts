@@ -2,7 +2,7 @@
  * One run on several broker groups: unordered, FIFO, forwarded and classic messages, under outages, restores and
  * changes of the cluster.
  */
-import { sleep } from '../bench/children.ts'
+import { sleep } from '../harness/wait.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { Prng } from '../src/base/prng.ts'
 import { checkAvailability } from './checkers/availability.ts'
@@ -15,7 +15,7 @@ import { scheduleOf } from './groups/schedule.ts'
 import { Topology } from './groups/topology.ts'
 import { acknowledgedIn, type History, type Phase } from './history.ts'
 import { commandLineOfGroups } from './options.ts'
-import { placeOf, type RunPlace } from './place.ts'
+import { enterRun, type RunPlace } from './place.ts'
 import { withTales } from './report/tale.ts'
 import type { RunReport } from './report/text.ts'
 import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
@@ -30,7 +30,7 @@ const BACK_MS_MAX = 10_000
 /** Higher than with one group, because unordered sends are not retried here. */
 const UNKNOWN_SHARE_MAX = 0.05
 
-const place = placeOf(process.argv.slice(2))
+const place = enterRun(process.argv.slice(2))
 conclude(await run(place).catch(notBegun), place)
 
 async function run(at: RunPlace): Promise<RunReport> {
@@ -125,7 +125,7 @@ function judgeDigests({ groups }: Topology, judge: string): Promise<Judgement[]>
   const replicated = [...groups].filter(([, group]) => group.members.length > 1)
   return Promise.all(
     replicated.map(async ([name, group]) => ({
-      ...checkDigests(await readDigests(group.addresses(), name)),
+      ...checkDigests(await readDigests(group.endpoints, name)),
       judge: `${judge} (${name})`,
     })),
   )

@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { projectFolder } from '../bench/children.ts'
-import { apacheJars } from '../bench/classic/java.ts'
+import { apacheJars } from '../harness/java.ts'
+import { projectFolder } from '../harness/processes.ts'
 import { breakAll } from './broken/broken.ts'
 import { withOlder } from './builds/build.ts'
 import { campaign } from './campaign/campaign.ts'
@@ -105,7 +105,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   if (isElsewhere) healNow(nodesFile)
   const clientHost = spaces?.clientHost ?? '127.0.0.1'
   const hosts = [clientHost, ...(spaces?.members ?? []).map(({ host }) => host)]
-  const security = options.secure ? await generateSecurity(folder, MEMBERS, hosts) : undefined
+  const security = options.secure ? await generateSecurity(folder, hosts) : undefined
   const place: RunPlace = {
     members: spaces?.members,
     clientHost,
@@ -122,11 +122,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
 
 /** Installs the termination handler. The process keeps running until its children exit, and then cleans up. */
 function onEndSignal(act: (signal: NodeJS.Signals) => void): void {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // Remove the handlers of bench/children.ts, which exit immediately and would leave processes behind.
-    process.removeAllListeners(signal)
-    process.on(signal, act)
-  }
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, act)
   // npm passes a signal to its shell only, which may end without passing it on.
   if (process.env['npm_lifecycle_event'] === undefined) return
   const parent = process.ppid

@@ -1,19 +1,11 @@
 /** Checks that a run's name server reports the broker group, even after it was killed. */
-import type { ChildProcess } from 'node:child_process'
-import { sleep } from '../bench/children.ts'
+import { sleep } from '../harness/wait.ts'
 import { BrokerError } from '../src/base/errors.ts'
 import { NameServerClients } from '../src/namesrv/client.ts'
 import type { BrokerGroup } from '../src/rpc/generated/namesrv-types.ts'
 
 const POLL_MS = 200
 const CALL_MS = 2_000
-
-/** `process` changes with each start. */
-export interface NameServer {
-  readonly address: string
-  process: ChildProcess
-  readonly start: () => ChildProcess
-}
 
 /**
  * Waits until the name server at `address` reports these members, this leader and some topics. Returns an empty string

@@ -1,5 +1,6 @@
 /** A run's environment, which the supervisor (main.ts) passes to the process in the clients' namespace. */
-import type { MemberPlace } from '../bench/member-config.ts'
+import type { MemberPlace } from '../harness/member.ts'
+import { exitOnSignals } from '../harness/processes.ts'
 import type { RunOptions } from './options.ts'
 import type { SecureConfig } from './security.ts'
 
@@ -17,7 +18,8 @@ export interface RunPlace {
   readonly secureConfig: SecureConfig | undefined
 }
 
-/** Parses the argument that the supervisor passed. */
-export function placeOf(args: readonly string[]): RunPlace {
+/** Begins the process of a run: parses the supervisor's argument, and has the signals that it forwards end the run. */
+export function enterRun(args: readonly string[]): RunPlace {
+  exitOnSignals()
   return JSON.parse(args[0] ?? '') as RunPlace
 }

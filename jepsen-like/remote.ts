@@ -1,9 +1,10 @@
 /** An externally managed group on the hosts of the fault scripts' nodes file. Only network faults apply to it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { adminOf } from '../bench/admin.ts'
-import { sleep } from '../bench/children.ts'
-import { Cluster, type Member, SlowStart } from '../bench/cluster.ts'
+import { adminOf } from '../harness/clients/admin.ts'
+import { Group, GroupTimeout } from '../harness/group.ts'
+import { Member } from '../harness/member.ts'
+import { sleep } from '../harness/wait.ts'
 import { splitEndpoint } from '../src/config/config.ts'
 
 const ANSWER_MS_MAX = 60_000
@@ -16,29 +17,30 @@ interface Host {
   readonly command: string
 }
 
-/** Queries each listed member's id and waits until the group is healthy. The run cannot start or stop the members. */
-export async function remoteCluster(nodesFile: string): Promise<Cluster> {
-  const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
-  const members = await Promise.all(
-    hosts.map(async (host): Promise<Member> => {
-      const id = await idAt(host.endpoint)
-      return { id, clientAddress: host.endpoint, peerAddress: '', logFile: '', process: watched(host) }
-    }),
-  )
-  const cannot = (): never => {
+/** A member that somebody else started. Its `process` stands in for the remote one. */
+class RemoteMember extends Member {
+  constructor(id: number, host: Host) {
+    super(id, { endpoint: host.endpoint, peerAddress: '', prefix: [] }, '', '')
+    this.process = watched(host)
+  }
+
+  override start(): never {
     throw new Error('members on other hosts are not started from here')
   }
-  const cluster = new Cluster(members, {
-    start: cannot,
-    succeed: cannot,
-    refound: cannot,
-    configFileOf: cannot,
-  })
+}
+
+/** Queries each listed member's id and waits until the group is healthy. The run cannot start or stop the members. */
+export async function remoteCluster(nodesFile: string): Promise<Group> {
+  const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
+  const members = await Promise.all(
+    hosts.map(async (host) => new RemoteMember(await idAt(host.endpoint), host)),
+  )
+  const cluster = new Group(members, { folder: '' })
   await cluster.healthy()
   return cluster
 }
 
-/** The id of the member at an address. Rejects with `SlowStart` if it does not answer in time. */
+/** The id of the member at an address. Rejects with `GroupTimeout` if it does not answer in time. */
 async function idAt(endpoint: string): Promise<number> {
   const end = performance.now() + ANSWER_MS_MAX
   while (performance.now() < end) {
@@ -46,7 +48,7 @@ async function idAt(endpoint: string): Promise<number> {
     if (status !== undefined) return status.id
     await sleep(POLL_MS)
   }
-  throw new SlowStart(`no member answers at ${endpoint}`)
+  throw new GroupTimeout(`no member answers at ${endpoint}`)
 }
 
 /** Whether every member's host supports netem (packet delay and loss), tested in a temporary network namespace. */

@@ -1,7 +1,7 @@
 /** Code shared by single-group and multi-group runs: starting the workloads, and writing the report. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { SlowStart } from '../bench/cluster.ts'
+import { GroupTimeout } from '../harness/group.ts'
 import { messageOf } from '../src/base/errors.ts'
 import { History } from './history.ts'
 import { HistoryFile } from './history-file.ts'
@@ -80,7 +80,7 @@ export function conclude(report: RunReport, { options, folder }: RunPlace): neve
 
 /** Exits with the verdict `unknown` if the group did not start in time, because the machine may be overloaded. */
 export function notBegun(error: unknown): never {
-  if (!(error instanceof SlowStart)) throw error
+  if (!(error instanceof GroupTimeout)) throw error
   console.error(error.message)
   process.exit(EXIT_CODES.get('unknown'))
 }

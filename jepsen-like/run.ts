@@ -4,7 +4,8 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { sleep } from '../bench/children.ts'
+import { GroupTimeout } from '../harness/group.ts'
+import { sleep } from '../harness/wait.ts'
 import { Prng } from '../src/base/prng.ts'
 import { LOG_BASE_PATH } from '../src/dledger/log/log-base.ts'
 import { type Availability, checkAvailability } from './checkers/availability.ts'
@@ -12,16 +13,16 @@ import { checkDigests } from './checkers/digests.ts'
 import { checkInjected } from './checkers/injected.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
 import { restoreFromBackup } from './cluster/backup-restore.ts'
-import { beforeFinalRestore, finalRestore, noFinalRestore, startAll } from './final-restore.ts'
+import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restore.ts'
 import { acknowledgedIn, type History, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
 import { leftOut } from './nemesis/left-out.ts'
 import { Nemesis } from './nemesis/nemesis.ts'
-import { type Scene, SlowGroup } from './nemesis/scene.ts'
+import type { Scene } from './nemesis/scene.ts'
 import { eachOnce, kindOf, schedule } from './nemesis/schedule.ts'
 import { commandLine } from './options.ts'
-import { placeOf, type RunPlace } from './place.ts'
+import { enterRun, type RunPlace } from './place.ts'
 import { withTales } from './report/tale.ts'
 import type { RunReport } from './report/text.ts'
 import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
@@ -40,7 +41,7 @@ const NAMES_MS_MAX = 40_000
 /** Clients keep writing for this long after the last fault, to verify recovery. */
 const AFTER_LAST_MS = 1_000
 
-const place = placeOf(process.argv.slice(2))
+const place = enterRun(process.argv.slice(2))
 const { options, folder } = place
 conclude(await run(place).catch(notBegun), place)
 
@@ -50,7 +51,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const possible = FAULTS.filter((fault) => stage.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
   const classic = scene.nameServer && { nameServer: scene.nameServer.address, folder }
-  const running = await startWorkloads(at, { addresses: scene.cluster.addresses(), log: stage.log, classic })
+  const running = await startWorkloads(at, { addresses: scene.cluster.endpoints, log: stage.log, classic })
   const histories = running.map(({ history }) => history)
   // Make the initial setup durable, so that a power cut loses only later writes.
   scene.disks?.sync()
@@ -71,7 +72,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   await Promise.all(running.map((one) => one.run.stopSending()))
   const canRestore = judgements[0]?.verdict === true && scene.ended().length === 0 && options.nodes === ''
   // A restore gives all members the same state, and would hide that they had diverged.
-  const digestsBefore = canRestore ? checkDigests(await readDigests(scene.cluster.addresses())) : undefined
+  const digestsBefore = canRestore ? checkDigests(await readDigests(scene.cluster.endpoints)) : undefined
   const restored = canRestore
     ? await restoreFinally(scene, histories, () => machineOf(stalls, options))
     : noFinalRestore(options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts')
@@ -81,8 +82,8 @@ async function run(at: RunPlace): Promise<RunReport> {
   const serves = !nemesis.gaveUp && restored.verdict === true
   if (serves) await Promise.all(running.map((one) => one.run.drain()))
   if (serves && canRestore) {
-    const hasDeleted = scene.cluster.members.some(({ id }) =>
-      existsSync(join(scene.dataFolder(id), LOG_BASE_PATH)),
+    const hasDeleted = scene.cluster.members.some(({ dataFolder }) =>
+      existsSync(join(dataFolder, LOG_BASE_PATH)),
     )
     judgements.push(
       ...(await rereadAll(running, hasDeleted ? 'retention has deleted the start of the log' : undefined)),
@@ -92,7 +93,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   // Background work such as retention can end a member after the last fault.
   const ended = scene.ended().map(({ id }) => `member ${id}`)
   if (ended.length > 0 && serves) {
-    const stories = [`${ended.join(', ')} ended by itself\n${scene.lastWords()}`]
+    const stories = [`${ended.join(', ')} ended by itself\n${scene.cluster.tails()}`]
     judgements[0] = { judge: 'group', verdict: false, stories }
   }
   const isUp = serves && ended.length === 0
@@ -105,9 +106,9 @@ async function run(at: RunPlace): Promise<RunReport> {
     return { ...changesIn(events), operations: acknowledgedIn(events) }
   })
   judgements.push(checkInjected(nemesis.injected, machine))
-  if (isUp) judgements.push(checkDigests(await readDigests(scene.cluster.addresses())))
+  if (isUp) judgements.push(checkDigests(await readDigests(scene.cluster.endpoints)))
   if (isUp) judgements.push(...(await judgeNames(scene, machine)))
-  if (isUp && options.secure) judgements.push(await judgeSecurity(scene.cluster.addresses()))
+  if (isUp && options.secure) judgements.push(await judgeSecurity(scene.cluster.endpoints))
   const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []
@@ -133,8 +134,8 @@ function restoreFinally(
   machine: () => Machine,
 ): Promise<Judgement> {
   const restore = async (): Promise<string> => {
-    const about = await restoreFromBackup(scene, 'restored-finally')
-    await startAll(scene.cluster)
+    const about = await restoreFromBackup(scene.cluster, 'restored-finally')
+    await scene.cluster.startAll()
     return about
   }
   return finalRestore({ clusters: [scene.cluster], restore, histories, machine })
@@ -165,7 +166,7 @@ async function settledJudgement(scene: Scene, machine: () => Machine): Promise<J
     await scene.level(SETTLE_MS_MAX)
     return { judge: 'group', verdict: true, stories: [] }
   } catch (error) {
-    const verdict = error instanceof SlowGroup && verdictOfSlow('outage', machine())
+    const verdict = error instanceof GroupTimeout && verdictOfSlow('outage', machine())
     return { judge: 'group', verdict, stories: [(error as Error).message] }
   }
 }

@@ -1,8 +1,8 @@
 /** Runs the fault scripts (scripts/*), which an operator can also run by hand. */
 import { execFile, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { projectFolder } from '../bench/children.ts'
-import type { Member } from '../bench/cluster.ts'
+import type { Member } from '../harness/member.ts'
+import { projectFolder } from '../harness/processes.ts'
 import { splitEndpoint } from '../src/config/config.ts'
 
 const SCRIPT_MS_MAX = 15_000
@@ -22,8 +22,8 @@ export function runScript(nodesFile: string, name: string, ...args: readonly str
 }
 
 /** The member's host address, by which the scripts find it without querying the group. */
-export function hostOf({ clientAddress }: Pick<Member, 'clientAddress'>): string {
-  return splitEndpoint(clientAddress)?.host ?? ''
+export function hostOf({ endpoint }: Pick<Member, 'endpoint'>): string {
+  return splitEndpoint(endpoint)?.host ?? ''
 }
 
 /** Heals all script faults synchronously, for exit handlers. Prints a warning if it fails. */

@@ -3,15 +3,9 @@
  * checks act as the super user. Workloads act as a normal user whose policy covers only its namespace.
  */
 import { join } from 'node:path'
-import { environmentWith, securityOf } from '../bench/client-security.ts'
-import { groupOf } from '../bench/member-config.ts'
-import {
-  type ConfigKeys,
-  createUser,
-  generateAuth,
-  generateTls,
-  newCredentials,
-} from '../bench/secure-group.ts'
+import { environmentWith, securityOf } from '../harness/clients/security.ts'
+import type { ConfigKeys } from '../harness/group.ts'
+import { createUser, generateAuth, generateTls, newCredentials } from '../harness/secure-group.ts'
 import { BrokerError } from '../src/base/errors.ts'
 import { qualify } from '../src/proxy/namespace/qualified-name.ts'
 import { openClient } from '../src/rpc/client.ts'
@@ -40,12 +34,11 @@ let workloadUser: Credentials | undefined
 /** Generates a secure run's files in its directory. The environment is for the process that executes the run. */
 export async function generateSecurity(
   runFolder: string,
-  memberCount: number,
   hosts: readonly string[],
 ): Promise<{ readonly config: SecureConfig; readonly environment: NodeJS.ProcessEnv }> {
   const folder = join(runFolder, 'security')
   const { credentials, member: auth } = generateAuth(folder)
-  const { caPath, member, nameServer } = await generateTls(folder, groupOf(memberCount), hosts)
+  const { caPath, member, nameServer } = await generateTls(folder, hosts)
   return {
     config: { member: { ...auth, ...member, namespaces: { isolate: true } }, nameServer },
     // The official client has no option for a CA, and grpc-js reads this variable when it is loaded.

@@ -3,12 +3,12 @@
  * packets, without a TCP reset, under load through the other two members. As with real clients, a send has at most
  * three attempts. Runs in the clients' namespace (place.ts).
  */
-import { sleep } from '../bench/children.ts'
-import { type Cluster, startMembers } from '../bench/cluster.ts'
+import { Group } from '../harness/group.ts'
+import { sleep } from '../harness/wait.ts'
 import type { LoadResult } from '../bench/load-result.ts'
-import { median, printAims, printTable } from '../bench/report.ts'
+import { median, printTable } from '../bench/report.ts'
 import { runLoad } from '../bench/run-load.ts'
-import { placeOf } from './place.ts'
+import { enterRun } from './place.ts'
 import { hostOf, runScript } from './scripts.ts'
 
 const TOPIC = 'silent'
@@ -19,9 +19,9 @@ const WARM_SECONDS = 1
 /** The leader is isolated at a random time between one and two times this long into the measurement. */
 const CUT_AFTER_MS = 600
 
-const { members, nodesFile, folder, options } = placeOf(process.argv.slice(2))
+const { members, nodesFile, folder, options } = enterRun(process.argv.slice(2))
 if (members === undefined) throw new Error('a silent leader needs network namespaces')
-const cluster = await startMembers(members, folder)
+const cluster = await Group.start({ places: members, folder })
 await cluster.createTopic(TOPIC)
 const runs: LoadResult[] = []
 for (let round = 1; round <= options.rounds; round += 1) {
@@ -35,12 +35,12 @@ await cluster.close()
 tell(runs)
 process.exit(0)
 
-async function silenceOnce(of: Cluster): Promise<LoadResult> {
+async function silenceOnce(of: Group): Promise<LoadResult> {
   const leader = await of.healthy()
   const others = of.members.filter((member) => member !== leader)
   let cut: Promise<string> | undefined
   const plan = {
-    addresses: others.map((member) => member.clientAddress),
+    addresses: others.map((member) => member.endpoint),
     topic: TOPIC,
     seconds: SECONDS,
     warmSeconds: WARM_SECONDS,
@@ -69,9 +69,4 @@ function tell(of: readonly LoadResult[]): void {
     sum((r) => r.failed),
   ]
   printTable(['rounds', 'gap p50 ms', 'gap max ms', 'accepted', 'retried', 'failed'], [cells.map(String)])
-  printAims([
-    { what: 'longest gap, p50', value: median(gaps), rule: 'under', bound: 1_000, unit: 'ms' },
-    { what: 'longest gap, max', value: Math.max(...gaps), rule: 'under', bound: 1_500, unit: 'ms' },
-    { what: 'failed sends', value: sum((run) => run.failed), rule: 'at most', bound: 0 },
-  ])
 }

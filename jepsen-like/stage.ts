@@ -1,26 +1,26 @@
 /** The system under test: the group, its disks, a name server, and the switch that simulates slow links. */
 import type { ChildProcess } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { stringify } from 'yaml'
-import { projectFolder, startLogged } from '../bench/children.ts'
-import { loopbackPlaces, startMembers } from '../bench/cluster.ts'
-import { serverPort, serverPorts } from '../bench/classic/ports.ts'
-import type { ConfigKeys } from '../bench/secure-group.ts'
+import { Group } from '../harness/group.ts'
+import { loopbackPlaces } from '../harness/member.ts'
+import { NameServerProcess } from '../harness/name-server.ts'
+import { serverPort, serverPorts } from '../harness/ports.ts'
+import { isAlive, programOf, projectFolder, startLogged } from '../harness/processes.ts'
 import { RETENTION_HOURS_DEFAULT } from '../src/base/limits.ts'
 import { buildCommit } from './builds/build.ts'
 import { ageMember, BOUNDARIES } from './cluster/aging.ts'
 import { ImageDisks, imagesFolder } from './cluster/image-disks.ts'
 import { SWITCH_PORT } from './cluster/namespaces.ts'
-import { programOf, Programs } from './cluster/programs.ts'
+import { Programs } from './cluster/programs.ts'
 import { Throttle } from './cluster/throttle.ts'
 import type { Fault, Need } from './nemesis/fault.ts'
-import type { NameServer } from './name-server.ts'
-import { isAlive, Scene } from './nemesis/scene.ts'
+import { Scene } from './nemesis/scene.ts'
 import type { RunOptions } from './options.ts'
 import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
+import { hostOf } from './scripts.ts'
 import { secureWorkloads, storedName } from './security.ts'
 import type { Judgement } from './verdict.ts'
 import { isClassic, WORKLOADS } from './workloads/all.ts'
@@ -74,33 +74,36 @@ export class Stage {
     const classicPorts = options.workloads.some(isClassic) ? await serverPorts(MEMBERS) : undefined
     const hasNames = spaces || classicPorts !== undefined
     const names = `${clientHost}:${spaces ? NAME_SERVER_PORT : await serverPort()}`
-    const nameServer = hasNames ? startNameServer(folder, names, secureConfig?.nameServer) : undefined
+    const nameServer = hasNames
+      ? new NameServerProcess(names, folder, { config: secureConfig?.nameServer })
+      : undefined
+    nameServer?.start()
     const lineSwitch = spaces ? startSwitch(folder, clientHost, `${nodesFile}.shapes`) : undefined
-    const dataFolder = (id: number): string =>
-      disks === undefined ? join(folder, 'cluster', `data-${id}`) : join(disks.folder(id), 'data')
     const places = members ?? (await loopbackPlaces(MEMBERS))
-    const cluster = await startMembers(places, join(folder, 'cluster'), {
+    const hosts = places.map(hostOf)
+    const cluster = await Group.start({
+      places,
+      folder: join(folder, 'cluster'),
       config: {
         ...configOf(options),
         ...secureConfig?.member,
         ...(hasNames ? { nameServers: [names] } : {}),
       },
-      configOf: ({ host, clientPort }) => {
-        const port =
-          classicPorts?.[places.findIndex((one) => one.host === host && one.clientPort === clientPort)]
-        return port === undefined
+      memberConfig: (id) =>
+        classicPorts === undefined
           ? {}
-          : { remoting: { listen: `${host}:${port}`, drainMs: CLASSIC_DRAIN_MS } }
-      },
-      program: (id) => programs.argsOf(id),
+          : { remoting: { listen: `${hosts[id - 1]}:${classicPorts[id - 1]}`, drainMs: CLASSIC_DRAIN_MS } },
+      program: programs.initial,
+      nodeOptions: (id) => programs.nodeOptionsOf(id),
       dataFolder: (id) => {
-        disks?.make(id)
-        return dataFolder(id)
+        if (disks === undefined) return join(folder, 'cluster', `data-${id}`)
+        disks.make(id)
+        return join(disks.folder(id), 'data')
       },
     })
-    const scene = new Scene({ cluster, nodesFile, disks, nameServer, programs, throttle, dataFolder })
+    const scene = new Scene({ cluster, nodesFile, disks, nameServer, programs, throttle })
     await age(scene, options)
-    if (options.secure) await secureWorkloads(cluster.addresses()[0] ?? '')
+    if (options.secure) await secureWorkloads(cluster.endpoints[0] ?? '')
     return new Stage(scene, lineSwitch, [
       'nothing',
       'own members',
@@ -113,7 +116,7 @@ export class Stage {
   static async #elsewhere({ nodesFile, folder }: RunPlace): Promise<Stage> {
     const cluster = await remoteCluster(nodesFile)
     const parts = { programs: new Programs(folder, '', ''), throttle: new Throttle(process.ppid) }
-    const none = { disks: undefined, nameServer: undefined, dataFolder: () => '' }
+    const none = { disks: undefined, nameServer: undefined }
     const scene = new Scene({ cluster, nodesFile, ...parts, ...none })
     const ways = (await haveNetem(nodesFile)) ? (['slow ways'] as const) : []
     return new Stage(scene, undefined, ['nothing', 'hosts', ...ways])
@@ -127,12 +130,11 @@ export class Stage {
   /** The group's log, if this run started its members. */
   get log(): OwnLog | undefined {
     if (!this.#can.has('own members')) return undefined
-    const { cluster, dataFolder } = this.scene
     return {
       segmentBytes: SEGMENT_BYTES,
       retentionBytes: RETENTION_BYTES,
       retentionMs: RETENTION_HOURS_DEFAULT * 3_600_000,
-      dataFolders: () => cluster.members.map(({ id }) => dataFolder(id)),
+      dataFolders: () => this.scene.cluster.members.map(({ dataFolder }) => dataFolder),
     }
   }
 
@@ -150,19 +152,15 @@ export class Stage {
 }
 
 /** With `--start-near`, restarts the new group with its counters just below the boundary. */
-async function age(
-  { cluster, dataFolder }: Scene,
-  { startNear, workloads, secure }: RunOptions,
-): Promise<void> {
+async function age({ cluster }: Scene, { startNear, workloads, secure }: RunOptions): Promise<void> {
   const boundary = BOUNDARIES.get(startNear)
   if (boundary === undefined) return
   const topics = WORKLOADS.flatMap(({ name, topics: own = [] }) => (workloads.includes(name) ? own : [])).map(
     (topic) => ({ ...topic, name: storedName(topic.name, secure) }),
   )
-  await cluster.close()
-  for (const { id } of cluster.members) await ageMember(dataFolder(id), boundary, SEGMENT_BYTES, topics)
-  for (const member of cluster.members) cluster.restart(member)
-  await cluster.healthy()
+  await cluster.killAll()
+  for (const { dataFolder } of cluster.members) await ageMember(dataFolder, boundary, SEGMENT_BYTES, topics)
+  await cluster.startAll()
 }
 
 /** The directory of the members' initial build: `from` if it is already a build, otherwise one built for this run. */
@@ -177,12 +175,4 @@ function olderBuild(folder: string, from: string): string {
 function startSwitch(folder: string, host: string, file: string): ChildProcess {
   const program = fileURLToPath(new URL('./cluster/user-switch.js', import.meta.url))
   return startLogged([program, host, String(SWITCH_PORT), file], join(folder, 'switch.log'))
-}
-
-function startNameServer(folder: string, address: string, more: ConfigKeys = {}): NameServer {
-  const file = join(folder, 'namesrv.yaml')
-  writeFileSync(file, stringify({ listen: address, ...more }))
-  const program = join(projectFolder(), 'bin', 'dledger.cjs')
-  const start = (): ChildProcess => startLogged([program, 'namesrv', '-c', file], join(folder, 'namesrv.log'))
-  return { address, process: start(), start }
 }

@@ -1,8 +1,9 @@
 /** The group as `dledger-cli status` reports it: its digests, and its verdict during and after faults. */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { projectFolder, sleep } from '../bench/children.ts'
-import { securityOf } from '../bench/client-security.ts'
+import { securityOf } from '../harness/clients/security.ts'
+import { projectFolder } from '../harness/processes.ts'
+import { sleep } from '../harness/wait.ts'
 import { checkDigests, type MemberDigests } from './checkers/digests.ts'
 import type { GroupVerdict } from '../src/admin/status/status-facts.ts'
 import { gather } from '../src/admin/status/status-gather.ts'

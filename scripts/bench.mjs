@@ -2,5 +2,5 @@
 import { compileTool, runNode, setUp } from './setup.mjs'
 
 setUp()
-compileTool(['bench'], ['src', 'bench'], 'dist-bench')
+compileTool(['bench'], ['src', 'harness', 'bench'], 'dist-bench')
 process.exitCode = runNode(['dist-bench/bench/main.js', ...process.argv.slice(2)])

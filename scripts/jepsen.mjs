@@ -2,7 +2,7 @@
 import { compileTool, ROOT, setUp } from './setup.mjs'
 
 setUp()
-compileTool(['jepsen-like', 'bench'], ['src', 'bench', 'jepsen-like', 'test/support'], 'dist-jepsen')
+compileTool(['jepsen-like', 'bench'], ['src', 'harness', 'bench', 'jepsen-like'], 'dist-jepsen')
 process.chdir(ROOT)
 // Runs in this process, so that signals reach the runner.
 await import('../dist-jepsen/jepsen-like/main.js')

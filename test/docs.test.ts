@@ -11,6 +11,7 @@ const DIRECTORIES = [
   'deploy',
   'docs',
   'examples',
+  'harness',
   'jepsen-like',
   'proto',
   'scripts',

@@ -134,6 +134,7 @@ const tests = filesBelow(['test']).filter((path) => path.endsWith('.ts'))
 const texts = filesBelow([
   'src',
   'test',
+  'harness',
   'bench',
   'jepsen-like',
   'scripts',

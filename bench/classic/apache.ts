@@ -2,10 +2,12 @@
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { killHard } from '../children.ts'
-import { SMALL_JVM, startJava } from './java.ts'
-import { serverPort, serverPorts } from './ports.ts'
-import { call, createTopicAt, eventually, registeredBrokers, type Subject } from './subject.ts'
+import { call } from '../../harness/clients/classic-calls.ts'
+import { SMALL_JVM, startJava } from '../../harness/java.ts'
+import { serverPort, serverPorts } from '../../harness/ports.ts'
+import { killHard } from '../../harness/processes.ts'
+import { eventually } from '../../harness/wait.ts'
+import { createTopicAt, registeredBrokers, type Subject } from './subject.ts'
 
 const GROUP = 'broker-a'
 /** `DLedgerRequestCode`. DLedger's own port speaks Remoting too. */

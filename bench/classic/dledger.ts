@@ -1,15 +1,15 @@
 /** This project on loopback for classic clients: a name server and three members, with one of the route options. */
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { stringify } from 'yaml'
+import { mkdirSync } from 'node:fs'
+import { routed } from '../../harness/clients/classic-calls.ts'
+import { runCli } from '../../harness/clients/cli.ts'
+import { Group } from '../../harness/group.ts'
+import { NameServerProcess } from '../../harness/name-server.ts'
+import { serverPort, serverPorts } from '../../harness/ports.ts'
+import { killHard } from '../../harness/processes.ts'
+import { eventually } from '../../harness/wait.ts'
 import { TOPIC_TYPE_MIXED } from '../../src/broker/machine/index.ts'
-import { adminOf } from '../admin.ts'
-import { killHard, projectFolder, startLogged } from '../children.ts'
-import { runCli } from '../cli.ts'
-import { startMembers } from '../cluster.ts'
 import { startHaproxy } from './haproxy.ts'
-import { serverPort, serverPorts } from './ports.ts'
-import { eventually, registeredBrokers, routed, type Subject } from './subject.ts'
+import { registeredBrokers, type Subject } from './subject.ts'
 
 const MEMBERS = 3
 const QUEUES = 8
@@ -29,27 +29,21 @@ export async function startDledger(
   nodeOptions: readonly string[] = [],
 ): Promise<Subject> {
   mkdirSync(folder, { recursive: true })
-  const program = join(projectFolder(), 'bin', 'dledger.cjs')
   const nameServer = `127.0.0.1:${await serverPort()}`
-  const namesFile = join(folder, 'namesrv.yaml')
-  writeFileSync(namesFile, stringify({ listen: nameServer }))
-  const names = startLogged([program, 'namesrv', '-c', namesFile], join(folder, 'namesrv.log'))
+  const names = new NameServerProcess(nameServer, folder)
+  names.start()
 
   const addresses = (await serverPorts(MEMBERS)).map((port) => `127.0.0.1:${port}`)
   const aliasPorts = route === 'alias' ? await serverPorts(MEMBERS) : []
   const stableAddress = route === 'stable' ? `127.0.0.1:${await serverPort()}` : undefined
-  const places = await Promise.all(
-    addresses.map(async (_, node) => {
-      const [clientPort, peerPort] = [await serverPort(), await serverPort()]
-      return { id: node + 1, host: '127.0.0.1', clientPort, peerPort, prefix: [] }
-    }),
-  )
-  const cluster = await startMembers(places, folder, {
+  const cluster = await Group.start({
+    count: MEMBERS,
+    folder,
     config: { nameServers: [nameServer] },
-    configOf: ({ id }) => ({
+    memberConfig: (id) => ({
       remoting: { listen: addresses[id - 1], aliasPort: aliasPorts[id - 1], stableAddress },
     }),
-    program: () => [...nodeOptions, program],
+    nodeOptions: () => nodeOptions,
   })
   const balancers = stableAddress === undefined ? [] : [await startHaproxy(stableAddress, addresses, folder)]
 
@@ -63,23 +57,22 @@ export async function startDledger(
   return {
     name: NAMES[route],
     nameServer,
-    processes: () => cluster.members.map((member) => member.process),
+    processes: () => cluster.members.flatMap((member) => member.process ?? []),
     leader,
     async createTopic(topic): Promise<void> {
-      const { clientAddress } = await cluster.healthy()
+      const { admin } = await cluster.healthy()
       // A new group refuses a MIXED topic until it has raised its format level.
-      await eventually(() => adminOf(clientAddress).createTopic(topic, TOPIC_TYPE_MIXED, QUEUES))
+      await eventually(() => admin.createTopic(topic, QUEUES, TOPIC_TYPE_MIXED))
       await routed(nameServer, topic)
     },
     async transferLeadership(): Promise<void> {
-      await runCli(['member', 'transfer', '-e', cluster.addresses().join(',')])
+      await runCli(['member', 'transfer', '-e', cluster.endpoints.join(',')])
     },
     restart(node): void {
-      const member = cluster.members[node]
-      if (member !== undefined) cluster.restart(member)
+      cluster.members[node]?.start()
     },
     async close(): Promise<void> {
-      await Promise.all([cluster.close(), ...[names, ...balancers].map(killHard)])
+      await Promise.all([cluster.close(), names.kill(), ...balancers.map(killHard)])
     },
   }
 }

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { projectFolder, track } from '../children.ts'
-import { runTool } from './java.ts'
+import { runTool } from '../../harness/java.ts'
+import { projectFolder, track } from '../../harness/processes.ts'
 
 /** The page whose `haproxy` code block is run. */
 export const MANUAL_PAGE: string = join(projectFolder(), 'docs', 'operating', 'classic-failover.md')

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { apacheJars, compileJava, JAVA_SOURCES } from './java.ts'
+import { apacheJars, compileJava } from '../../harness/java.ts'
+import { projectFolder } from '../../harness/processes.ts'
 
 /** For `parseArgs`. */
 export const COMMON_OPTIONS = {
@@ -18,7 +19,7 @@ export async function withJava(
 ): Promise<void> {
   const jars = await apacheJars(values.jars)
   const folder = mkdtempSync(resolve(values.folder ?? tmpdir(), 'dledger-bench-'))
-  const sources = programs.map((name) => join(JAVA_SOURCES, `${name}.java`))
+  const sources = programs.map((name) => join(projectFolder(), 'bench', 'classic', 'java', `${name}.java`))
   await run(await compileJava(jars, sources, folder), folder)
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
   else console.log(`data and logs: ${folder}`)

@@ -1,17 +1,13 @@
 /** What the classic benchmarks need from a system under test, and the Remoting calls that are the same for all. */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { connect } from 'node:net'
-import type { Command, Request } from '../../src/remoting/codec/command.ts'
-import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../../src/remoting/codec/frame.ts'
+import { query, routed } from '../../harness/clients/classic-calls.ts'
+import { eventually } from '../../harness/wait.ts'
 import { RequestCode } from '../../src/remoting/codes.ts'
-import { sleep } from '../children.ts'
 
 const QUEUES = 8
 const READ_AND_WRITE = 6
-const CALL_MS_MAX = 10_000
 const WAIT_MS_MAX = 180_000
-const POLL_MS = 250
 
 /** A running name server and one broker group. Nodes are numbered from 0. */
 export interface Subject {
@@ -27,26 +23,6 @@ export interface Subject {
   /** Starts a node whose process has exited. */
   restart(node: number): void
   close(): Promise<void>
-}
-
-/** Makes one call on a new connection. */
-export async function call(address: string, request: Request): Promise<Command> {
-  const [host = '', port] = address.split(':')
-  const socket = connect({ host, port: Number(port), signal: AbortSignal.timeout(CALL_MS_MAX) })
-  socket.write(encodeFrame(request, 1, 0, 'json'))
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of socket) {
-    bytes = Buffer.concat([bytes, chunk as Buffer])
-    if (bytes.length >= PREFIX_BYTES && bytes.length >= frameBytesAt(bytes, 0)) return decodeFrame(bytes)
-  }
-  throw new Error(`${address} closed the connection`)
-}
-
-/** Like `call`, but returns the body as text, and rejects unless the call succeeded. */
-export async function query(address: string, request: Request): Promise<string> {
-  const { code, remark, body } = await call(address, request)
-  if (code !== 0) throw new Error(`${address} answered request ${request.code} with ${code}: ${remark}`)
-  return Buffer.from(body).toString()
 }
 
 /** The broker addresses that the name server lists, by broker id. */
@@ -71,24 +47,6 @@ export async function createTopicAt(
     await eventually(() => query(broker, { code: RequestCode.GET_TOPIC_CONFIG, fields: { topic } }))
   }
   await routed(nameServer, topic)
-}
-
-/** Waits until the name server has a route for the topic. */
-export async function routed(nameServer: string, topic: string): Promise<void> {
-  await eventually(() => query(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, fields: { topic } }))
-}
-
-/** Repeats `attempt` until it succeeds. After three minutes it rejects with the last error. */
-export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  const end = performance.now() + WAIT_MS_MAX
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > end) throw error
-      await sleep(POLL_MS)
-    }
-  }
 }
 
 /** Sends SIGTERM, and waits until the process has exited. */

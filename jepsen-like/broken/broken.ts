@@ -4,7 +4,7 @@
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { projectFolder } from '../../bench/children.ts'
+import { projectFolder } from '../../harness/processes.ts'
 import { buildBroken } from '../builds/build.ts'
 import { type Ended, runOne, workOff } from '../many/child-run.ts'
 import type { RunOptions } from '../options.ts'

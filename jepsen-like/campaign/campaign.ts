@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { projectFolder } from '../../bench/children.ts'
+import { projectFolder } from '../../harness/processes.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { buildCommit, withOlder } from '../builds/build.ts'
 import { noNamespaces } from '../cluster/namespaces.ts'

@@ -1,5 +1,6 @@
 /** A run's administrative calls. Topics and groups are created before a workload starts, through any member. */
-import { securityOf } from '../../bench/client-security.ts'
+import { adminOf } from '../../harness/clients/admin.ts'
+import { securityOf } from '../../harness/clients/security.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
@@ -10,12 +11,7 @@ const CALL_MS = 15_000
 
 /** `type` as in apache.rocketmq.v2.MessageType. */
 export async function createTopic(address: string, name: string, type: number, queues = 0): Promise<void> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
-  await admin.call(
-    'CreateTopic',
-    { name: storedName(name), messageType: type, queueCount: queues },
-    { timeoutMs: CALL_MS },
-  )
+  await adminOf(address).createTopic(storedName(name), queues, type)
 }
 
 /** Creates a consumer group that receives each message group in order. */
@@ -27,17 +23,11 @@ export async function createGroup(
   address: string,
   request: Draft<AdminCalls['CreateGroup']['request']>,
 ): Promise<void> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
-  await admin.call(
-    'CreateGroup',
-    { ...request, name: storedName(request.name ?? '') },
-    { timeoutMs: CALL_MS },
-  )
+  await adminOf(address).call('CreateGroup', { ...request, name: storedName(request.name ?? '') })
 }
 
 export async function startForward(address: string, from: string, to: string): Promise<void> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
-  await admin.call('StartForward', { from: storedName(from), to: storedName(to) }, { timeoutMs: CALL_MS })
+  await adminOf(address).call('StartForward', { from: storedName(from), to: storedName(to) })
 }
 
 /** Asks the member at `address`, without retries, to transfer leadership to member `id`. */

@@ -1,8 +1,8 @@
 /** A light classic client: it finds queues through a name server, and never retries a Remoting request. */
+import { RemotingClient } from '../../harness/clients/remoting-client.ts'
 import { BrokerError, messageOf } from '../../src/base/errors.ts'
 import type { Command, Request } from '../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../src/remoting/codec/fastjson.ts'
-import { RemotingClient } from '../../test/support/remoting-client.ts'
 import { newMessageId } from './light.ts'
 
 const REQUEST = { send: 10, pull: 11, queryOffset: 14, updateOffset: 15, heartbeat: 34, route: 105 } as const

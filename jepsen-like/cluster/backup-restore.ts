@@ -1,15 +1,9 @@
 /** Replaces a broker group with one that is restored from its backup, by the commands that an operator uses. */
 import { rmSync } from 'node:fs'
-import { runCli } from '../../bench/cli.ts'
-import type { Cluster, Member } from '../../bench/cluster.ts'
+import { runCli } from '../../harness/clients/cli.ts'
+import type { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { BrokenPromise } from '../nemesis/fault.ts'
-
-export interface RestorableGroup {
-  readonly cluster: Cluster
-  readonly dataFolder: (id: number) => string
-  /** The build whose CLI works on the member's directory. */
-  readonly buildOf: (id: number) => string
-}
 
 /** The end of the saved log, as `snapshot save --json` reports it. Without `tail` it ends at the applied index. */
 interface Saved {
@@ -23,13 +17,12 @@ interface Saved {
  * (Raft's election restriction), so every directory is restored from it. The caller starts the members. Returns which
  * backup was used. Rejects with `BrokenPromise`, leaving the directories unchanged, if no majority could be saved.
  */
-export async function restoreFromBackup(group: RestorableGroup, clusterId: string): Promise<string> {
-  const { cluster, dataFolder, buildOf } = group
+export async function restoreFromBackup(cluster: Group, clusterId: string): Promise<string> {
   const { members } = cluster
-  await cluster.close()
-  const fileOf = (member: Member): string => `${cluster.configFileOf(member)}.backup`
+  await cluster.killAll()
+  const fileOf = (member: Member): string => `${member.configFile}.backup`
   const snapshot = (verb: string, file: string, member: Member): Promise<string> =>
-    runCli(['snapshot', verb, file, '-c', cluster.configFileOf(member), '--json'], buildOf(member.id))
+    runCli(['snapshot', verb, file, '-c', member.configFile, '--json'], { program: member.program })
   try {
     const saves = await Promise.allSettled(
       members.map(async (member) => {
@@ -45,7 +38,7 @@ export async function restoreFromBackup(group: RestorableGroup, clusterId: strin
       throw new BrokenPromise(`no majority could be saved: ${reasons.join('; ')}`)
     }
     cluster.refound(clusterId)
-    for (const { id } of members) rmSync(dataFolder(id), { recursive: true })
+    for (const { dataFolder } of members) rmSync(dataFolder, { recursive: true })
     await Promise.all(members.map((member) => snapshot('restore', fileOf(newest.member), member)))
     return `restored from member ${newest.member.id} at entry ${newest.lastIndex}`
   } finally {

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MemberPlace } from '../../bench/member-config.ts'
+import type { MemberPlace } from '../../harness/member.ts'
 import { OUR_HARDWARE } from './frame-fix.ts'
 import { isLeftBy, prefixOf } from './makers.ts'
 import { endAll, pause } from './processes.ts'
@@ -18,8 +18,14 @@ const TRIES_MAX = 5
 /** Where `ip netns` keeps its names. */
 const FOLDER = '/run/netns'
 
+/** The namespace of one member. */
+export interface MemberHost extends MemberPlace {
+  readonly id: number
+  readonly host: string
+}
+
 export interface Namespaces {
-  readonly members: readonly MemberPlace[]
+  readonly members: readonly MemberHost[]
   /** The command prefix that runs a program in the clients' namespace, and that namespace's address. */
   readonly clientPrefix: readonly string[]
   readonly clientHost: string
@@ -46,15 +52,16 @@ export function makeNamespaces(count: number): Namespaces {
   ip('netns', 'add', bridge)
   ip('-n', bridge, 'link', 'add', 'br0', 'type', 'bridge', 'stp_state', '0')
   ip('-n', bridge, 'link', 'set', 'br0', 'up')
-  const members = Array.from({ length: count }, (_, n): MemberPlace => {
+  const members = Array.from({ length: count }, (_, n): MemberHost => {
     const id = n + 1
     const prefix = plug(bridge, `${own}n${id}`, `p${id}`, addressOf(id))
-    return { id, host: addressOf(id), clientPort: CLIENT_PORT, peerPort: PEER_PORT, prefix }
+    const host = addressOf(id)
+    return { id, host, endpoint: `${host}:${CLIENT_PORT}`, peerAddress: `${host}:${PEER_PORT}`, prefix }
   })
   const clientHost = addressOf(count + 1)
   const clientPrefix = plug(bridge, `${own}c`, 'pc', clientHost)
   tunnel(members, clientHost)
-  const lines = members.map(({ host, clientPort, prefix }) => `${host}:${clientPort} ${prefix.join(' ')}`)
+  const lines = members.map(({ endpoint, prefix }) => `${endpoint} ${prefix.join(' ')}`)
   lines.push(`${clientHost} ${clientPrefix.join(' ')}`)
   return { members, clientPrefix, clientHost, nodesText: `${lines.join('\n')}\n` }
 }
@@ -102,7 +109,7 @@ function plug(bridge: string, name: string, port: string, address: string): read
  * Creates the tunnel to the user-space switch (user-switch.ts). Packets routed into `vx0` reach the switch at
  * `switchHost` and leave through the destination's `vx0`. Only the fault scripts add such routes.
  */
-function tunnel(places: readonly MemberPlace[], switchHost: string): void {
+function tunnel(places: readonly MemberHost[], switchHost: string): void {
   const hardware = (id: number): string =>
     [...OUR_HARDWARE, 0, id].map((byte) => byte.toString(16).padStart(2, '0')).join(':')
   for (const { id, prefix } of places) {

@@ -1,9 +1,9 @@
 /** The faults of a multi-group run: outages, and changes of the cluster's size. */
-import { adminOf } from '../../bench/admin.ts'
-import { sleep } from '../../bench/children.ts'
+import { adminOf } from '../../harness/clients/admin.ts'
+import { sleep } from '../../harness/wait.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { ClusterCalls } from '../../src/rpc/generated/cluster-types.ts'
-import { startAll } from '../final-restore.ts'
+import type { Target } from '../nemesis/fault.ts'
 import { CLASSIC_TOPIC } from '../workloads/classic/pull.ts'
 import { FIFO_TOPIC } from '../workloads/fifo.ts'
 import { FORWARD_SOURCE, QUEUE_TOPIC } from '../workloads/queue.ts'
@@ -33,6 +33,8 @@ export interface GroupFault {
   readonly about: string
   /** An outage of the victim, of all groups or of the name server, or a one-time change of the cluster. */
   readonly type: 'group' | 'cluster' | 'name server' | 'change'
+  /** The members that it affects in each group that it strikes. */
+  readonly target: Target
   readonly needsHosts: boolean
   /** Resolves when the fault's duration has passed. Rejects if an administrative operation fails. */
   readonly strike: (scene: GroupScene) => Promise<void>
@@ -45,17 +47,19 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'kill-group',
     about: 'kills every member of a group',
     type: 'group',
+    target: 'all',
     needsHosts: false,
     async strike({ topology, victim }) {
-      await topology.group(victim).close()
+      await topology.group(victim).killAll()
       await sleep(OUTAGE_MS)
     },
-    repair: ({ topology, victim }) => startAll(topology.group(victim)),
+    repair: ({ topology, victim }) => topology.group(victim).startAll(),
   },
   {
     name: 'partition-groups',
     about: 'separates a group from the other groups',
     type: 'group',
+    target: 'all',
     needsHosts: true,
     async strike({ topology, victim }) {
       await topology.partitionGroup(victim)
@@ -67,13 +71,14 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'partition-name-server',
     about: 'separates all groups from the name server, and restarts a leader meanwhile',
     type: 'name server',
+    target: 'leader',
     needsHosts: true,
     async strike({ topology, victim }) {
       await topology.partitionNameServer()
       const group = topology.group(victim)
       const leader = await group.healthy()
-      await group.kill(leader)
-      group.restart(leader)
+      await leader.signal('SIGKILL')
+      leader.start()
       await group.healthy()
       await sleep(OUTAGE_MS)
     },
@@ -83,6 +88,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'restore-group',
     about: 'replaces a group by a restore of its backup, and rejoins it',
     type: 'group',
+    target: 'all',
     needsHosts: false,
     async strike({ topology, victim }) {
       await topology.restore([victim])
@@ -93,6 +99,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'restore-all',
     about: 'replaces every group by a restore of its backup, and joins them again',
     type: 'cluster',
+    target: 'all',
     needsHosts: false,
     async strike({ topology }) {
       await topology.restoreAll()
@@ -102,6 +109,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'add-group',
     about: 'joins a third group and extends the topics to it',
     type: 'change',
+    target: 'none',
     needsHosts: false,
     async strike(scene) {
       const { topology } = scene
@@ -124,6 +132,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     name: 'drain-group',
     about: 'drains the third group, removes it and kills it',
     type: 'change',
+    target: 'none',
     needsHosts: false,
     async strike(scene) {
       const { topology } = scene

@@ -1,16 +1,13 @@
 /** The processes of a run on several broker groups: two joined groups, room for a third, and a name server. */
-import type { ChildProcess } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { stringify } from 'yaml'
-import { projectFolder, startLogged } from '../../bench/children.ts'
-import { serverPorts } from '../../bench/classic/ports.ts'
-import { type Cluster, loopbackPlaces } from '../../bench/cluster.ts'
-import { joinGroups, startGroup } from '../../bench/joined-groups.ts'
-import type { MemberPlace } from '../../bench/member-config.ts'
+import { Group } from '../../harness/group.ts'
+import { joinGroups } from '../../harness/joined-groups.ts'
+import { loopbackPlaces, type MemberPlace } from '../../harness/member.ts'
+import { NameServerProcess } from '../../harness/name-server.ts'
+import { serverPorts } from '../../harness/ports.ts'
+import { programOf, projectFolder } from '../../harness/processes.ts'
 import { restoreFromBackup } from '../cluster/backup-restore.ts'
-import { programOf } from '../cluster/programs.ts'
-import { startAll } from '../final-restore.ts'
 import { hostOf, runScript } from '../scripts.ts'
 
 /** The groups that clients connect to. They stay for the whole run. */
@@ -33,11 +30,10 @@ interface TopologyPlace {
 
 export class Topology {
   /** The groups of the cluster, by name. */
-  readonly groups = new Map<string, Cluster>()
+  readonly groups = new Map<string, Group>()
   readonly #run: TopologyPlace
   readonly #hosts: readonly MemberPlace[]
-  readonly #nameServerHost: MemberPlace
-  readonly #nameServer: ChildProcess
+  readonly #nameServer: NameServerProcess
   #restores = 0
 
   private constructor(run: TopologyPlace, hosts: readonly MemberPlace[]) {
@@ -45,14 +41,11 @@ export class Topology {
     if (host === undefined) throw new Error('the run has no hosts')
     this.#run = run
     this.#hosts = hosts
-    this.#nameServerHost = host
-    const file = join(run.folder, 'namesrv.yaml')
-    writeFileSync(file, stringify({ listen: this.nameServerAddress }))
-    this.#nameServer = startLogged(
-      [this.#program, 'namesrv', '-c', file],
-      join(run.folder, 'namesrv.log'),
-      host.prefix,
-    )
+    this.#nameServer = new NameServerProcess(host.endpoint, run.folder, {
+      program: this.#program,
+      prefix: host.prefix,
+    })
+    this.#nameServer.start()
   }
 
   static async start(run: TopologyPlace): Promise<Topology> {
@@ -67,7 +60,7 @@ export class Topology {
   /** The members of the first groups, interleaved so that a client's next address is in the other group. */
   get clientAddresses(): string[] {
     return Array.from({ length: this.#run.options.members }, (_, n) =>
-      FIRST_GROUPS.flatMap((name) => this.group(name).addresses()[n] ?? []),
+      FIRST_GROUPS.flatMap((name) => this.group(name).endpoints[n] ?? []),
     ).flat()
   }
 
@@ -76,7 +69,7 @@ export class Topology {
     return this.clientAddresses[0] ?? ''
   }
 
-  group(name: string): Cluster {
+  group(name: string): Group {
     const group = this.groups.get(name)
     if (group === undefined) throw new Error(`${name} is not in the cluster`)
     return group
@@ -85,15 +78,16 @@ export class Topology {
   /** Starts groups and joins them to the cluster. */
   async add(names: readonly string[]): Promise<void> {
     const { folder, options } = this.#run
-    const config = { nameServers: [this.nameServerAddress] }
-    const start = async (name: string): Promise<Cluster> => {
+    const start = async (name: string): Promise<Group> => {
       const first = NAMES.indexOf(name) * options.members
-      const ports = await serverPorts(options.members)
-      return startGroup(name, this.#hosts.slice(first, first + options.members), folder, {
-        config,
-        configOf: ({ id, host }) => ({ remoting: { listen: `${host}:${ports[id - 1]}` } }),
-        dataFolder: (id) => this.#dataFolder(name, id),
-        program: () => [this.#program],
+      const places = this.#hosts.slice(first, first + options.members)
+      const [hosts, ports] = [places.map(hostOf), await serverPorts(options.members)]
+      return Group.start({
+        places,
+        folder: join(folder, name),
+        config: { group: name, bootstrap: name, nameServers: [this.nameServerAddress] },
+        memberConfig: (id) => ({ remoting: { listen: `${hosts[id - 1]}:${ports[id - 1]}` } }),
+        program: this.#program,
       })
     }
     const started = await Promise.all(names.map(async (name) => [name, await start(name)] as const))
@@ -104,20 +98,14 @@ export class Topology {
   /** Kills the groups and replaces their directories by restored backups. `rejoin` starts them. */
   async restore(names: readonly string[]): Promise<string> {
     const round = ++this.#restores
-    const restoreOne = async (name: string): Promise<string> => {
-      const group = {
-        cluster: this.group(name),
-        dataFolder: (id: number) => this.#dataFolder(name, id),
-        buildOf: () => this.#build,
-      }
-      return `${name} ${await restoreFromBackup(group, `${name}-restored-${round}`)}`
-    }
+    const restoreOne = async (name: string): Promise<string> =>
+      `${name} ${await restoreFromBackup(this.group(name), `${name}-restored-${round}`)}`
     return (await Promise.all(names.map(restoreOne))).join(', ')
   }
 
   /** Starts restored groups, and brings them back into the cluster as docs/operating/recovery.md describes. */
   async rejoin(names: readonly string[]): Promise<void> {
-    await Promise.all(names.map((name) => startAll(this.group(name))))
+    await Promise.all(names.map((name) => this.group(name).startAll()))
     await joinGroups([...this.groups.values()])
   }
 
@@ -141,7 +129,7 @@ export class Topology {
 
   /** Drops all packets between the name server and every member. */
   async partitionNameServer(): Promise<void> {
-    await runScript(this.#run.nodesFile, 'split', this.#nameServerHost.host)
+    await runScript(this.#run.nodesFile, 'split', hostOf({ endpoint: this.nameServerAddress }))
   }
 
   async heal(): Promise<void> {
@@ -154,23 +142,15 @@ export class Topology {
   }
 
   async close(): Promise<void> {
-    this.#nameServer.kill('SIGKILL')
+    await this.#nameServer.kill()
     await Promise.all([...this.groups.values()].map((group) => group.close()))
   }
 
   get nameServerAddress(): string {
-    return `${this.#nameServerHost.host}:${this.#nameServerHost.clientPort}`
-  }
-
-  #dataFolder(name: string, id: number): string {
-    return join(this.#run.folder, name, `data-${id}`)
-  }
-
-  get #build(): string {
-    return this.#run.options.build || projectFolder()
+    return this.#nameServer.address
   }
 
   get #program(): string {
-    return programOf(this.#build)
+    return programOf(this.#run.options.build || projectFolder())
   }
 }

@@ -1,5 +1,5 @@
 /** Faults that skew the wall clocks of running members. Log time must neither jump nor stop. */
-import { securityOf } from '../../bench/client-security.ts'
+import { securityOf } from '../../harness/clients/security.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, type Target } from './fault.ts'
 import type { Scene } from './scene.ts'
@@ -22,9 +22,9 @@ function jump(name: string, target: Target): Fault {
   const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
     const members = await chosen(target, scene, prng)
     const first = prng.below(JUMPS_MS.length)
-    const offs = members.map(({ clientAddress }, n) => {
+    const offs = members.map(({ endpoint }, n) => {
       const ms = JUMPS_MS[(first + n) % JUMPS_MS.length] ?? 0
-      const isSigned = securityOf(clientAddress).credentials !== undefined
+      const isSigned = securityOf(endpoint).credentials !== undefined
       return isSigned ? Math.sign(ms) * Math.min(Math.abs(ms), SIGNED_JUMP_MS_MAX) : ms
     })
     const ids = members.map(({ id }) => id)

@@ -1,6 +1,6 @@
 /** Disk faults: full disks, I/O errors, slow disks, power failures and corruption. */
-import { sleep } from '../../bench/children.ts'
-import type { Member } from '../../bench/cluster.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { flipBits, rotSpareCopies } from '../cluster/bit-rot.ts'
 import type { ImageDisks } from '../cluster/image-disks.ts'
@@ -79,7 +79,7 @@ function failing(scene: Scene, members: readonly Member[]): Promise<Begun> {
   for (const { id } of members) disks.fail(id)
   const undo = async (): Promise<void> => {
     for (const member of members) {
-      await scene.cluster.kill(member)
+      await member.signal('SIGKILL')
       disks.mend(member.id)
       scene.restart(member)
     }
@@ -88,8 +88,8 @@ function failing(scene: Scene, members: readonly Member[]): Promise<Begun> {
 }
 
 function slow(scene: Scene, members: readonly Member[]): Promise<Begun> {
-  const undos = members.map(({ id, process }) =>
-    scene.throttle.slow(process.pid ?? 0, disksOf(scene).deviceOf(id), SLOW_WRITES_PER_SECOND),
+  const undos = members.map(({ id, pid }) =>
+    scene.throttle.slow(pid, disksOf(scene).deviceOf(id), SLOW_WRITES_PER_SECOND),
   )
   const undo = (): Promise<void> => {
     for (const one of undos) one()
@@ -105,15 +105,15 @@ function slow(scene: Scene, members: readonly Member[]): Promise<Begun> {
 async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
   const disks = disksOf(scene)
   const ends = scene.throttle.isPossible
-    ? members.map(({ id, process }) => scene.throttle.slow(process.pid ?? 0, disks.deviceOf(id), 1))
+    ? members.map(({ id, pid }) => scene.throttle.slow(pid, disks.deviceOf(id), 1))
     : []
   await sleep(UNDER_WAY_MS)
-  for (const member of members) member.process.kill('SIGSTOP')
+  for (const member of members) member.process?.kill('SIGSTOP')
   // Gives the kernel time to finish its writes, except those that the throttle holds back.
   await sleep(SETTLE_BEFORE_COPY_MS)
   for (const { id } of members) disks.freeze(id)
   for (const end of ends) end()
-  await Promise.all(members.map((member) => scene.cluster.kill(member)))
+  await Promise.all(members.map((member) => member.signal('SIGKILL')))
   const sectors = members.reduce((sum, { id }) => sum + disks.thaw(id, prng), 0)
   return { about: `${sectors} torn sectors`, undo: () => restartAll(scene, members) }
 }
@@ -123,7 +123,7 @@ async function rotting(scene: Scene, members: readonly Member[], prng: Prng): Pr
   let flips = 0
   for (const member of members) {
     const oldEnd = await oldEndOf(scene, member)
-    flips += flipBits(scene.dataFolder(member.id), prng, FLIPS, oldEnd)
+    flips += flipBits(member.dataFolder, prng, FLIPS, oldEnd)
   }
   return { about: told(flips), undo: nothing }
 }
@@ -144,7 +144,7 @@ async function rottenLog(scene: Scene, members: readonly Member[], prng: Prng): 
   let flips = 0
   for (const member of members) {
     await scene.terminate(member)
-    flips += flipBits(scene.dataFolder(member.id), prng, FLIPS)
+    flips += flipBits(member.dataFolder, prng, FLIPS)
   }
   return { about: told(flips), undo: () => restartAll(scene, members) }
 }
@@ -154,7 +154,7 @@ async function rottenCopies(scene: Scene, members: readonly Member[], prng: Prng
   const names: string[] = []
   for (const member of members) {
     await scene.terminate(member)
-    names.push(...rotSpareCopies(scene.dataFolder(member.id), prng))
+    names.push(...rotSpareCopies(member.dataFolder, prng))
   }
   return { about: `a bit flipped in ${names.join(', ')}`, undo: () => restartAll(scene, members) }
 }

@@ -1,5 +1,5 @@
 /** The definition of a kind of fault, and the selection of its targets. */
-import type { Member } from '../../bench/cluster.ts'
+import type { Member } from '../../harness/member.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Kind } from './schedule.ts'
 import type { Scene } from './scene.ts'

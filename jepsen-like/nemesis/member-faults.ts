@@ -1,9 +1,9 @@
 /** Leadership and membership changes, made with the commands that an operator uses (`dledger-cli member`). */
-import { sleep } from '../../bench/children.ts'
-import type { Member } from '../../bench/cluster.ts'
+import { runCli } from '../../harness/clients/cli.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { EXIT } from '../../src/cli/exit-codes.ts'
-import { runCli } from '../../bench/cli.ts'
 import { rotBothCopies } from '../cluster/bit-rot.ts'
 import {
   type Begun,
@@ -63,7 +63,7 @@ async function transfer(scene: Scene): Promise<Begun> {
 /** The member and its disk are lost, and a new member with another id replaces it. */
 async function replace(scene: Scene, member: Member): Promise<Begun> {
   const { id } = member
-  await scene.cluster.kill(member)
+  await member.signal('SIGKILL')
   const next = await nextId(scene)
   scene.succeed(member, next)
   await memberCommand(scene, 'replace', String(id), '--new-id', String(next), ...addressesOf(member))
@@ -76,13 +76,13 @@ async function replace(scene: Scene, member: Member): Promise<Begun> {
  */
 async function rotten(scene: Scene, member: Member, prng: Prng): Promise<Begun> {
   await scene.terminate(member)
-  const name = rotBothCopies(scene.dataFolder(member.id), prng)
+  const name = rotBothCopies(member.dataFolder, prng)
   scene.restart(member)
   const { process } = member
-  await Promise.race([new Promise((resolve) => process.once('exit', resolve)), sleep(REFUSED_MS_MAX)])
-  if (process.exitCode !== EXIT.config) {
-    const isThere = process.exitCode !== null || (await scene.stateOf(member)) !== undefined
-    await scene.cluster.kill(member)
+  await Promise.race([new Promise((resolve) => process?.once('exit', resolve)), sleep(REFUSED_MS_MAX)])
+  if (process?.exitCode !== EXIT.config) {
+    const isThere = process?.exitCode !== null || (await scene.stateOf(member)) !== undefined
+    await member.signal('SIGKILL')
     if (isThere) throw new BrokenPromise(`member ${member.id} did not refuse to start with a rotten ${name}`)
     throw new Error(`member ${member.id} neither started nor refused to in time`)
   }
@@ -108,15 +108,15 @@ async function nextId(scene: Scene): Promise<number> {
 }
 
 function addressesOf(member: Member): string[] {
-  const { peerAddress, clientAddress } = member
-  return ['--peer', peerAddress, '--client', clientAddress, '--wait', String(CAUGHT_UP_SECONDS)]
+  const { peerAddress, endpoint } = member
+  return ['--peer', peerAddress, '--client', endpoint, '--wait', String(CAUGHT_UP_SECONDS)]
 }
 
 /** Runs `dledger-cli member` until it succeeds, and returns its JSON output. */
 async function memberCommand<Answer>(scene: Scene, ...words: readonly string[]): Promise<Answer> {
   const endpoints = scene.cluster.members
     .filter((member) => !scene.ended().includes(member))
-    .map(({ clientAddress }) => clientAddress)
+    .map(({ endpoint }) => endpoint)
   const args = ['member', ...words, '--json', '--endpoints', endpoints.join(',')]
   const end = performance.now() + TRY_MS
   for (;;) {

@@ -1,11 +1,12 @@
 /** Executes a schedule: begins and ends faults, waits for the group to recover, and records each step. */
-import { sleep } from '../../bench/children.ts'
+import { GroupTimeout } from '../../harness/group.ts'
+import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Injected } from '../checkers/injected.ts'
 import type { History, Phase } from '../history.ts'
 import { expectFaultsReported, expectRecoveryReported } from '../status.ts'
 import { type Begun, BrokenPromise, type Fault, NothingDone } from './fault.ts'
-import { type Scene, SlowGroup } from './scene.ts'
+import type { Scene } from './scene.ts'
 import type { Strike } from './schedule.ts'
 
 const SETTLE_MS_MAX = 10_000
@@ -95,7 +96,7 @@ export class Nemesis {
 
   /** The expectations are for groups of three. A wrong report counts as slowness, which a stalled machine excuses. */
   async #checkStatus(when: string, check: (addresses: readonly string[]) => Promise<unknown>): Promise<void> {
-    const addresses = this.#scene.cluster.addresses()
+    const addresses = this.#scene.cluster.endpoints
     if (addresses.length !== 3) return
     try {
       await check(addresses)
@@ -126,7 +127,7 @@ export class Nemesis {
       await this.#scene.settled(GIVE_UP_MS)
     } catch (error) {
       this.#gaveUp = true
-      const list = error instanceof SlowGroup ? this.#slow : this.#wrong
+      const list = error instanceof GroupTimeout ? this.#slow : this.#wrong
       list.push(`${after}: ${(error as Error).message}`)
     }
     const ms = Math.round(performance.now() - since)

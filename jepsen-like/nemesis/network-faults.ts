@@ -1,6 +1,6 @@
 /** Network faults, mostly injected with the scripts that can also be run by hand, and client and name server faults. */
 import { connect, type Socket } from 'node:net'
-import { killHard, sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import { splitEndpoint } from '../../src/config/config.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, SILENCE_MS_MAX, type Target } from './fault.ts'
@@ -56,7 +56,7 @@ function network(name: string, target: Target, script: string, words: Words = (h
 function flood(): Fault {
   const begin = async (scene: Scene): Promise<Begun> => {
     const member = await scene.leader()
-    const address = splitEndpoint(member.clientAddress) ?? { host: '', port: 0 }
+    const address = splitEndpoint(member.endpoint) ?? { host: '', port: 0 }
     const sockets = Array.from({ length: FLOOD_CONNECTIONS }, (_, n): Socket => {
       const socket = connect(address)
       socket.on('error', () => socket.destroy())
@@ -78,9 +78,9 @@ function namesDead(): Fault {
   const begin = async (scene: Scene): Promise<Begun> => {
     const server = scene.nameServer
     if (server === undefined) throw new Error('the run has no name server')
-    await killHard(server.process)
+    await server.kill()
     const undo = (): Promise<void> => {
-      server.process = server.start()
+      server.start()
       return Promise.resolve()
     }
     return { about: 'every name server killed', undo }

@@ -1,5 +1,5 @@
 /** Process faults: kills, graceful restarts, pauses and upgrades. */
-import type { Member } from '../../bench/cluster.ts'
+import type { Member } from '../../harness/member.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import {
   type Begun,
@@ -47,7 +47,7 @@ function processes(
 }
 
 async function kill(scene: Scene, member: Member): Promise<Undo> {
-  await scene.cluster.kill(member)
+  await member.signal('SIGKILL')
   return () => Promise.resolve(scene.restart(member))
 }
 
@@ -57,18 +57,20 @@ async function terminate(scene: Scene, member: Member): Promise<Undo> {
 }
 
 function pause(_scene: Scene, member: Member): Promise<Undo> {
-  member.process.kill('SIGSTOP')
+  member.process?.kill('SIGSTOP')
   return Promise.resolve(() => {
-    member.process.kill('SIGCONT')
+    member.process?.kill('SIGCONT')
     return Promise.resolve()
   })
 }
 
 /** Upgrades from the older build to the newer one, which all other faults test. */
 function upgrading(): Fault {
-  const upgrade = rolling('rolling-upgrade', 'older build', ({ programs }, { id }) => programs.upgrade(id))
+  const upgrade = rolling('rolling-upgrade', 'older build', ({ programs }, member) => {
+    member.program = programs.newer
+  })
   const begin = (scene: Scene, prng: Prng): Promise<Begun> => {
-    if (scene.cluster.members.every(({ id }) => scene.programs.isNewer(id))) {
+    if (scene.cluster.members.every(({ program }) => program === scene.programs.newer)) {
       throw new NothingDone('every member runs the newer build already')
     }
     return upgrade.begin(scene, prng)

@@ -1,12 +1,13 @@
 /** Storage faults outside the log: corrupt or deleted derived data, slow disks everywhere, a restore from backup. */
-import { sleep } from '../../bench/children.ts'
-import type { Member } from '../../bench/cluster.ts'
+import { GroupTimeout } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { transferTo } from '../clients/admin.ts'
 import { restoreFromBackup } from '../cluster/backup-restore.ts'
 import { corruptStore, deleteStore, flushStore, type Store } from '../cluster/derived-damage.ts'
 import { type Begun, BrokenPromise, chosen, type Fault, namesOf, nothing, type Target } from './fault.ts'
-import { type Scene, SlowGroup } from './scene.ts'
+import type { Scene } from './scene.ts'
 import { EVERYTHING } from './schedule.ts'
 
 const STORES: readonly Store[] = ['tables', 'index']
@@ -48,7 +49,7 @@ function offline(name: string, target: Target, damage: Damage): Fault {
   return fault(name, target, async (scene, members, prng) => {
     await Promise.all(members.map((member) => scene.terminate(member)))
     const done = new Set<string>()
-    for (const { id } of members) done.add(await damage(scene.dataFolder(id), prng))
+    for (const { dataFolder } of members) done.add(await damage(dataFolder, prng))
     const undo = async (): Promise<void> => {
       for (const member of members) scene.restart(member)
       const [only, ...others] = members
@@ -61,7 +62,7 @@ function offline(name: string, target: Target, damage: Damage): Fault {
 async function offerLeadership(scene: Scene, member: Member): Promise<void> {
   try {
     await scene.settled(SETTLE_MS_MAX)
-    await transferTo((await scene.leader()).clientAddress, member.id)
+    await transferTo((await scene.leader()).endpoint, member.id)
   } catch {
     // A member that is still repairing itself may refuse. The nemesis reports a group that does not settle.
   }
@@ -80,9 +81,9 @@ function deleteStores(dataFolder: string): Promise<string> {
 }
 
 /** The member finds the damage when it next reads these files, which may be only at its next start. */
-function corruptRunning(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
-  const flips = members.flatMap(({ id }) =>
-    STORES.map((store) => corruptStore(scene.dataFolder(id), store, prng, FLIPS_PER_FILE)),
+function corruptRunning(_scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+  const flips = members.flatMap(({ dataFolder }) =>
+    STORES.map((store) => corruptStore(dataFolder, store, prng, FLIPS_PER_FILE)),
   )
   const about = `${flips.reduce((sum, count) => sum + count, 0)} bits flipped in tables/ and index/`
   return Promise.resolve({ about, undo: nothing })
@@ -91,8 +92,8 @@ function corruptRunning(scene: Scene, members: readonly Member[], prng: Prng): P
 /** All disks become slow and the leader is killed. The others must elect a leader and commit while their disks are slow. */
 async function slowDisks(scene: Scene, members: readonly Member[]): Promise<Begun> {
   const leader = await scene.leader()
-  const restores = members.map(({ id, process }) =>
-    scene.throttle.slow(process.pid ?? 0, scene.disks?.deviceOf(id) ?? '', SLOW_WRITES_PER_SECOND),
+  const restores = members.map(({ id, pid }) =>
+    scene.throttle.slow(pid, scene.disks?.deviceOf(id) ?? '', SLOW_WRITES_PER_SECOND),
   )
   const undo = (): Promise<void> => {
     for (const restore of restores) restore()
@@ -101,10 +102,10 @@ async function slowDisks(scene: Scene, members: readonly Member[]): Promise<Begu
   }
   const { term = 0 } = (await scene.stateOf(leader)) ?? {}
   const startMs = performance.now()
-  await scene.cluster.kill(leader)
+  await leader.signal('SIGKILL')
   if (!(await commitsAfter(scene, term))) {
     await undo()
-    throw new SlowGroup(`no leader committed anything within ${SLOW_PROGRESS_MS_MAX} ms on slow disks`)
+    throw new GroupTimeout(`no leader committed anything within ${SLOW_PROGRESS_MS_MAX} ms on slow disks`)
   }
   const ms = Math.round(performance.now() - startMs)
   return { about: `member ${leader.id} killed, a new leader committed after ${ms} ms`, undo }
@@ -129,7 +130,7 @@ async function backUpAndRestore(scene: Scene, members: readonly Member[], prng: 
     return Promise.resolve()
   }
   try {
-    return { about: await restoreFromBackup(scene, `restored-${prng.below(2 ** 30)}`), undo }
+    return { about: await restoreFromBackup(scene.cluster, `restored-${prng.below(2 ** 30)}`), undo }
   } catch (error) {
     if (error instanceof BrokenPromise) await undo()
     throw error

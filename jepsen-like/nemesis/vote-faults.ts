@@ -9,8 +9,8 @@
  * `leader-oversleeps` suspends the leader while the others elect a new one, and resumes it inside a partition. Its
  * responses are stale unless it confirms its leadership with a majority.
  */
-import { sleep } from '../../bench/children.ts'
-import type { Member } from '../../bench/cluster.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { transferTo } from '../clients/admin.ts'
 import { hostOf } from '../scripts.ts'
 import { type Begun, type Fault, namesOf, NothingDone, SILENCE_MS_MAX } from './fault.ts'
@@ -45,7 +45,7 @@ async function votersDie(scene: Scene): Promise<Begun> {
   const before = (await scene.stateOf(leader))?.term ?? 0
   await scene.script('slow', 'members', String(DELAY_MS), '0')
   // The outcome of the call is unknown, because the member that serves it is killed.
-  const asked = transferTo(leader.clientAddress, heir.id).catch(() => undefined)
+  const asked = transferTo(leader.endpoint, heir.id).catch(() => undefined)
   const hasVoted = await seen(VOTE_MS_MAX, async () => {
     const states = await Promise.all(voters.map((voter) => scene.stateOf(voter)))
     return states.some((state) => (state?.term ?? 0) > before)
@@ -55,14 +55,14 @@ async function votersDie(scene: Scene): Promise<Begun> {
     throw new NothingDone(`nobody voted for member ${heir.id}`)
   }
   await sleep(SENT_MS)
-  await Promise.all(voters.map((voter) => scene.cluster.kill(voter)))
+  await Promise.all(voters.map((voter) => voter.signal('SIGKILL')))
   const leads = await seen(LEADS_MS_MAX, async () => (await scene.stateOf(heir))?.role === 'leader')
-  heir.process.kill('SIGSTOP')
+  heir.process?.kill('SIGSTOP')
   await asked
   await scene.script('heal')
   for (const voter of voters) scene.restart(voter)
   const isElected = await elected(scene, voters)
-  const undo = (): Promise<void> => Promise.resolve(void heir.process.kill('SIGCONT'))
+  const undo = (): Promise<void> => Promise.resolve(void heir.process?.kill('SIGCONT'))
   if (!leads || !isElected) {
     await undo()
     if (!leads) throw new NothingDone(`member ${heir.id} did not lead before its voters died`)
@@ -74,13 +74,13 @@ async function votersDie(scene: Scene): Promise<Begun> {
 async function oversleep(scene: Scene): Promise<Begun> {
   const leader = await scene.leader()
   const others = scene.cluster.members.filter((member) => member !== leader)
-  leader.process.kill('SIGSTOP')
+  leader.process?.kill('SIGSTOP')
   try {
     await scene.script('split', hostOf(leader))
     if (!(await elected(scene, others))) throw new Error(`neither of ${namesOf(others)} led in time`)
     await sleep(WRITES_MS)
   } finally {
-    leader.process.kill('SIGCONT')
+    leader.process?.kill('SIGCONT')
     await sleep(ALONE_MS)
     await scene.script('heal')
   }

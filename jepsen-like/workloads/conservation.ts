@@ -3,7 +3,7 @@
  * consume promptly, late or not at all. At the end every group drains, and each acknowledged message must have been
  * delivered, dead-lettered or expired. The only evidence is the clients' observations and the sizes of the log files.
  */
-import { sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { INVISIBLE_MS_MAX } from '../../src/base/limits.ts'
 import type { Period } from '../checkers/conservation.ts'

@@ -2,7 +2,7 @@
  * The logical processes of a workload: sender loops that run until stopped and receiver loops that run until the end,
  * each with its own client. The start and end of every operation are recorded in the history.
  */
-import { sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { LightClient } from '../clients/light.ts'
 import type { Answer, Operation } from '../history.ts'

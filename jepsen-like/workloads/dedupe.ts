@@ -1,5 +1,5 @@
 /** Sends every message several times with the same id, to different members and again later. It must be stored once. */
-import { sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { checkLog } from '../checkers/log.ts'
 import { createTopic } from '../clients/admin.ts'

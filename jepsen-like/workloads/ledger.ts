@@ -1,6 +1,6 @@
 /** A ledger: appends with and without an idempotency key, compare-and-append, and reads to the end at every member. */
+import { securityOf } from '../../harness/clients/security.ts'
 import { BrokerError } from '../../src/base/errors.ts'
-import { securityOf } from '../../bench/client-security.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import { WhenFull } from '../../src/rpc/generated/dledger-enums.ts'
 import type { LedgerCalls } from '../../src/rpc/generated/ledger-types.ts'

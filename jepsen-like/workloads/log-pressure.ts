@@ -1,5 +1,5 @@
 /** Watches the members' log files, so that a workload can keep the log at its retention size and observe retention. */
-import { sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import type { Inspection } from '../checkers/expiry.ts'
 import { extentOf } from '../cluster/log-extent.ts'
 import type { Judgement } from '../verdict.ts'

@@ -1,6 +1,6 @@
 /** Wrappers around the official Node client for tests with real processes. */
 import { type BaseClientOptions, Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
-import { sleep } from '../../bench/children.ts'
+import { sleep } from '../../harness/wait.ts'
 import { hadNoConnection } from '../clients/roving.ts'
 import { History } from '../history.ts'
 import { workloadNamespace, workloadSecurity } from '../security.ts'

@@ -1,7 +1,7 @@
 /** Workloads with the official Node client, one producer for each member and one consumer. */
 import type { Producer } from 'rocketmq-client-nodejs'
-import { adminOf } from '../../bench/admin.ts'
-import { sleep } from '../../bench/children.ts'
+import { adminOf } from '../../harness/clients/admin.ts'
+import { sleep } from '../../harness/wait.ts'
 import { createFifoGroup, createTopic } from '../clients/admin.ts'
 import type { HistoryEvent, Operation } from '../history.ts'
 import { ownName } from '../own-name.ts'

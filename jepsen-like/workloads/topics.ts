@@ -1,6 +1,6 @@
 /** Creates topics during faults, uses each immediately, and looks all of them up on every member at the end. */
-import { adminOf } from '../../bench/admin.ts'
-import { sleep } from '../../bench/children.ts'
+import { adminOf } from '../../harness/clients/admin.ts'
+import { sleep } from '../../harness/wait.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import { openClient } from '../../src/rpc/client.ts'

@@ -1,8 +1,7 @@
 /** Visits every page on a demo cluster. `npm run screenshots` runs this file and saves what it sees. */
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { overviewRequests } from '../../bench/overview-requests.ts'
-import { sleep } from '../integration/group.ts'
+import { sleep } from '../../harness/wait.ts'
 import { ADMIN, WAIT } from './support/cluster.ts'
 import { type OpenOptions, screenshot, useConsole } from './support/console.ts'
 import { seedDemo, startTraffic } from './support/demo.ts'
@@ -55,17 +54,6 @@ test.each(Object.entries(VARIANTS))(
   },
   240_000,
 )
-
-test('the benchmark replays the requests of the Overview page', async () => {
-  const page = await app.open('#/', { user: ADMIN })
-  const seen = new Set<string>()
-  page.on('request', (request) => {
-    const body = request.postData()?.replace(/"sinceMs":\d+/, '"sinceMs":0')
-    if (request.resourceType() === 'fetch') seen.add(`${new URL(request.url()).pathname} ${body}`)
-  })
-  const replayed = new Set(overviewRequests(0).map(([path, body]) => `/${path} ${JSON.stringify(body)}`))
-  await expect.poll(() => seen, WAIT).toEqual(replayed)
-})
 
 /** The name and route of each page, and a text that it must show. */
 function pages(): readonly (readonly [string, string, string | RegExp])[] {

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import type { Credentials } from '../../src/rpc/client-security.ts'
 import { DEFINITIONS, type MethodCase, methodCases } from '../auth/support/methods.ts'
-import { Group, type Member } from './group.ts'
 import { type Outcome, SignedCaller } from './signed-caller.ts'
 
 const WAIT = { timeout: 30_000, interval: 50 }

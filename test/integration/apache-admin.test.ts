@@ -1,11 +1,11 @@
 /** apache.rocketmq.v2.Admin on a real group: what each call says and does, seen at a follower, and after a leader's death. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
 import type { ApacheAdminCalls } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
-import { Group } from './group.ts'
 
 const TOPIC = { name: 'orders' }
 const GROUP = { name: 'billing' }

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
 import type { BenchReport } from '../../src/cli/bench/bench-report.ts'
-import { Group } from './group.ts'
 import { cli, type Ended } from './programs.ts'
 
 const CLI = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')

@@ -13,9 +13,9 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
+import { freePort } from '../../harness/ports.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { NameServerCalls } from '../../src/rpc/generated/namesrv-types.ts'
-import { freePort } from './group.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
 const WAIT = { timeout: 60_000, interval: 100 }

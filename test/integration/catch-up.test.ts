@@ -2,10 +2,11 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member } from './group.ts'
-import { RawClient } from './raw-client.ts'
 
 const MIB = 1024 * 1024
 const TOPIC = 'kept'

@@ -7,8 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { freePort, Group } from './group.ts'
-import { cli, NameServerProcess } from './programs.ts'
+import { Group } from '../../harness/group.ts'
+import { NameServerProcess } from '../../harness/name-server.ts'
+import { freePort } from '../../harness/ports.ts'
+import { cli } from './programs.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')
 const BINARY = Buffer.from('\xef\xbb\xbfa\r\n\r\nb\xff\xfe\r\n', 'latin1')

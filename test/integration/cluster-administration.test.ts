@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { JoinedGroups } from '../../harness/joined-groups.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import type { ApacheAdminCalls } from '../../src/rpc/generated/apache-admin-types.ts'
 import type { QueryCalls } from '../../src/rpc/generated/query-types.ts'
 import type { CallTypes } from '../../src/rpc/typed-service.ts'
-import { JoinedGroups } from './joined-groups.ts'
 
 const BOTH = ['broker-a', 'broker-b']
 let cluster: JoinedGroups

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { stringify } from 'yaml'
-import { JoinedGroups } from './joined-groups.ts'
+import { JoinedGroups } from '../../harness/joined-groups.ts'
 import { editConfig } from './programs.ts'
 import { type Outcome, SignedCaller } from './signed-caller.ts'
 

@@ -1,9 +1,9 @@
 /** Consumers on one broker group, with messages in two. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
 import { groupOfHandle } from '../../src/base/cluster/group-handle.ts'
 import { type Delivery, MessagingClient } from '../../src/client/messaging.ts'
-import { groupName, JoinedGroups } from './joined-groups.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 const WAIT = { timeout: 30_000, interval: 100 }

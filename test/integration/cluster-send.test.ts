@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { Producer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
+import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
 import { ownerOf } from '../../src/base/cluster/placement.ts'
-import { groupName, JoinedGroups } from './joined-groups.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 /** apache.rocketmq.v2.TransactionResolution. */

@@ -1,13 +1,15 @@
 /** Offsets, pulls, dead letters, resets and redeliveries on a real group, each seen again after the leader was killed. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { parseReceiptHandle } from '../../src/broker/machine/consume/receipt-handle.ts'
 import { PullClient } from '../../src/client/pull-client.ts'
 import type { Message } from '../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import type { MessagingServiceCalls } from '../../src/rpc/generated/apache-service.ts'
 import { openClient } from '../../src/rpc/client.ts'
-import { Group, type Member, sleep } from './group.ts'
-import { RawClient } from './raw-client.ts'
 
 const INVISIBLE_S = 10
 const EXPIRIES = 1_000

@@ -1,8 +1,10 @@
 /** Delayed messages and recall with the official Node client, through the death of the leader at the due time. */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member, sleep } from './group.ts'
 
 const TOPIC = 'later'
 const DELAY = 3

@@ -2,11 +2,12 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member } from './group.ts'
 import { cli } from './programs.ts'
-import { RawClient } from './raw-client.ts'
 
 const MIB = 1024 * 1024
 const TOPIC = 'derived'

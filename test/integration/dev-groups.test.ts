@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { isFree } from './group.ts'
+import { isFree } from '../../harness/ports.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const WAIT = { timeout: 60_000, interval: 200 }

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { isFree } from './group.ts'
+import { isFree } from '../../harness/ports.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const READY_MS_MAX = 60_000

@@ -5,8 +5,9 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import { freePort } from '../../harness/ports.ts'
 import type { Finding } from '../../src/cli/doctor/finding.ts'
-import { freePort, Group } from './group.ts'
 import { cli } from './programs.ts'
 
 /** Checks that the exit code follows the findings. Those of the disk depend on the machine. */

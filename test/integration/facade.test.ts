@@ -2,9 +2,11 @@
 import { createHash } from 'node:crypto'
 import { connect } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { newMessageId, RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member, sleep } from './group.ts'
-import { newMessageId, RawClient } from './raw-client.ts'
 
 const MIB = 1024 * 1024
 let group: Group

@@ -1,12 +1,14 @@
 /** The official Node client through the deaths of leaders. */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { afterEach, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { checkQueue } from '../../src/cli/verify/checkers/queue.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member, sleep } from './group.ts'
-import { RawClient } from './raw-client.ts'
 
 const TOPIC = 'orders'
 const IN_FLIGHT_EACH = 64

@@ -1,9 +1,11 @@
 /** Messages of one message group in order, with the official Node client, while the leader dies and queues are added. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member, sleep } from './group.ts'
 
 const TOPIC = 'carts'
 const CARTS = 12

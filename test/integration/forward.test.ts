@@ -1,8 +1,8 @@
 /** A topic that is forwarded while leaders are killed: the other one has each message once. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import { PullClient } from '../../src/client/pull-client.ts'
-import { Group } from './group.ts'
 import { cli } from './programs.ts'
 
 const KILLS = 3

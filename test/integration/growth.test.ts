@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.ts'
-import { Group, type Member } from './group.ts'
 import { cli, editConfig, type Ended } from './programs.ts'
 
 const WAIT = { timeout: 30_000, interval: 250 }

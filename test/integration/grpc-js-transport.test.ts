@@ -1,8 +1,9 @@
 /** A group with `transport: grpc-js`, used by the official Node client. */
 import { expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { grpcClient, unary } from '../rpc/support/rpc-world.ts'
-import { Group, type Member } from './group.ts'
 
 test('the official client sends and consumes through a follower on grpc-js', async ({ onTestFinished }) => {
   const group = await Group.start({ config: { transport: 'grpc-js', topics: { autoCreate: true } } })

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { projectFolder, startLogged } from '../../bench/children.ts'
-import { memberConfig } from '../../bench/member-config.ts'
+import { Group } from '../../harness/group.ts'
+import { projectFolder, startLogged } from '../../harness/processes.ts'
 import {
   makeNamespaces,
   type Namespaces,
@@ -67,13 +67,7 @@ test('a run without root says which faults it leaves out, and makes the others',
 
 /** Starts a member in each namespace, as somebody else would, and waits until they are well. */
 async function startGroup({ members, clientPrefix }: Namespaces): Promise<void> {
-  for (const place of members) {
-    const config = join(folder, `member-${place.id}.yaml`)
-    writeFileSync(config, memberConfig(place, members, join(folder, `data-${place.id}`)))
-    const program = join(projectFolder(), 'bin', 'dledger.cjs')
-    startLogged([program, 'broker', '-c', config], join(folder, `member-${place.id}.log`), place.prefix)
-  }
-  const endpoints = members.map(({ host, clientPort }) => `${host}:${clientPort}`).join(',')
+  const endpoints = (await Group.launch({ places: members, folder })).endpoints.join(',')
   const [program, ...rest] = [...clientPrefix, process.execPath, CLI, 'status', '--endpoints', endpoints]
   await until('the group is well', 60_000, () => {
     return new Promise((resolve) => execFile(program, rest, (error) => resolve(error === null)))

@@ -3,9 +3,16 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, describe, expect, test } from 'vitest'
-import { Group, type Member, sleep } from './group.ts'
+import {
+  type AppendResult,
+  type Entry,
+  failureOf,
+  LedgerClient,
+} from '../../harness/clients/ledger-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { cli, cliUntil } from './programs.ts'
-import { type AppendResult, type Entry, failureOf, LedgerClient } from './ledger-client.ts'
 
 const PROJECT = join(import.meta.dirname, '..', '..')
 let group: Group | undefined

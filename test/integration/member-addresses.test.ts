@@ -1,7 +1,9 @@
 /** Members of a group of real processes move to other addresses. */
 import { afterEach, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { freePort } from '../../harness/ports.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
-import { freePort, Group, type Member } from './group.ts'
 import { cli, editConfig } from './programs.ts'
 
 let group: Group | undefined

@@ -1,11 +1,12 @@
 /** Members that come and go while a group of real processes serves. */
 import { mkdirSync, rmSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member } from './group.ts'
 import { cli, editConfig } from './programs.ts'
-import { RawClient } from './raw-client.ts'
 
 const TOPIC = 'orders'
 const SENDERS = 8

@@ -1,8 +1,10 @@
 /** Options of the configuration that change what clients may do: topics made when they are asked for, and far delays. */
 import type { Producer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member, sleep } from './group.ts'
 
 const DELAY = 3
 const MINUTE_MS = 60_000

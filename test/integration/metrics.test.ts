@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { freePort, Group } from './group.ts'
+import { Group } from '../../harness/group.ts'
+import { freePort } from '../../harness/ports.ts'
 
 /** The value of a series without further labels. */
 function value(page: string, name: string): number {

@@ -1,10 +1,10 @@
 /** `dledger.v1.Monitor` and `dledger-cli events` on two joined groups of real processes, down to a lost quorum. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
+import type { Member } from '../../harness/member.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { ClusterEvents, MonitorCalls } from '../../src/rpc/generated/monitor-types.ts'
-import type { Member } from './group.ts'
-import { groupName, JoinedGroups } from './joined-groups.ts'
 import { cli } from './programs.ts'
 
 const POLL = { timeout: 40_000, interval: 300 }

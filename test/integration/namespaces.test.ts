@@ -7,9 +7,10 @@ import {
   SimpleConsumer,
 } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { TYPES } from '../../jepsen-like/clients/light.ts'
 import { COMMIT, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member } from './group.ts'
 import { cli } from './programs.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }

@@ -1,7 +1,7 @@
 /** What an operator does with `dledger-cli`, each verb seen through another one. */
 import { SimpleConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Group } from './group.ts'
+import { Group } from '../../harness/group.ts'
 import { cli } from './programs.ts'
 
 let group: Group

@@ -1,11 +1,12 @@
 /** More than a member can keep: it refuses at the door, holds a bounded amount, and stores exactly what it took. */
 import { afterEach, expect, test } from 'vitest'
+import { newMessageId, RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import { sleep } from '../../harness/wait.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX, REQUEST_BYTES_WAITING_MAX } from '../../src/base/limits.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, sleep } from './group.ts'
-import { newMessageId, RawClient } from './raw-client.ts'
 
 const TOPIC = 'flood'
 /** More than may wait. */

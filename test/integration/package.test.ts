@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { freePort } from './group.ts'
+import { freePort } from '../../harness/ports.ts'
 import {
   CHECKOUT,
   type InstalledPackage,

@@ -1,19 +1,12 @@
-/** The programs beside the members: `dledger-cli` once, a name server for a while, a member that must not start. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { closeSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { expect, vi } from 'vitest'
+/** What tests do with programs: run `dledger-cli`, edit a configuration, and start a member that must refuse to. */
+import { spawn } from 'node:child_process'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { parse, stringify } from 'yaml'
-import type { Member } from './group.ts'
+import { cliProgram, tryCli } from '../../harness/clients/cli.ts'
+import type { Member } from '../../harness/member.ts'
 
-const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const CLI_MS_MAX = 20_000
 const END_MS_MAX = 20_000
-const servers = new Set<ChildProcess>()
-
-process.on('exit', () => {
-  for (const server of servers) server.kill('SIGKILL')
-})
 
 /** How a program ended. */
 export interface Ended {
@@ -22,19 +15,14 @@ export interface Ended {
 }
 
 /** Runs `dledger-cli` to its end. */
-export function cli(...args: readonly string[]): Promise<Ended> {
-  const file = join(BIN, 'dledger-cli.cjs')
-  return new Promise((resolve) => {
-    execFile(process.execPath, [file, ...args], { timeout: CLI_MS_MAX }, (error, out, notes) => {
-      const code = error === null ? 0 : Number(error.code ?? -1)
-      resolve({ code, text: `${out}${notes}` })
-    })
-  })
+export async function cli(...args: readonly string[]): Promise<Ended> {
+  const { code, stdout, stderr } = await tryCli(args)
+  return { code, text: `${stdout}${stderr}` }
 }
 
 /** Runs `dledger-cli` until `isEnough` of what it said, and ends it as a person does, with Ctrl-C. */
 export function cliUntil(isEnough: (text: string) => boolean, ...args: readonly string[]): Promise<Ended> {
-  const child = spawn(process.execPath, [join(BIN, 'dledger-cli.cjs'), ...args])
+  const child = spawn(process.execPath, [cliProgram(), ...args])
   let text = ''
   const heard = (chunk: Buffer): void => {
     text += chunk.toString()
@@ -75,52 +63,6 @@ export async function startInVain(member: Member): Promise<Ended> {
 export function editConfig(member: Member, change: Readonly<Record<string, unknown>>): void {
   const config = parse(readFileSync(member.configFile, 'utf8')) as Record<string, unknown>
   writeFileSync(member.configFile, stringify({ ...config, ...change }))
-}
-
-/** A name server on a port of its own. */
-export class NameServerProcess {
-  readonly address: string
-  readonly #folder: string
-  #process: ChildProcess | null = null
-
-  constructor(address: string, folder: string) {
-    this.address = address
-    this.#folder = folder
-  }
-
-  start(): void {
-    const name = this.#name
-    writeFileSync(`${name}.yaml`, stringify({ listen: this.address }))
-    const log = openSync(`${name}.log`, 'a')
-    const args = [join(BIN, 'dledger.cjs'), 'namesrv', '-c', `${name}.yaml`]
-    const child = spawn(process.execPath, args, { stdio: ['ignore', log, log] })
-    closeSync(log)
-    servers.add(child)
-    child.once('exit', () => servers.delete(child))
-    this.#process = child
-  }
-
-  get #name(): string {
-    return join(this.#folder, `namesrv-${this.address.replace(':', '-')}`)
-  }
-
-  /** Replaces the other keys of its configuration, and resolves when it has applied them. */
-  async reload(keys: Readonly<Record<string, unknown>>): Promise<void> {
-    const log = (): string => readFileSync(`${this.#name}.log`, 'utf8')
-    await vi.waitFor(() => expect(log()).toContain('name server ready'), END_MS_MAX)
-    const before = log().length
-    writeFileSync(`${this.#name}.yaml`, stringify({ listen: this.address, ...keys }))
-    this.#process?.kill('SIGHUP')
-    await vi.waitFor(() => expect(log().slice(before)).toContain('configuration reloaded'), END_MS_MAX)
-  }
-
-  async kill(): Promise<void> {
-    const child = this.#process
-    if (child === null || !servers.has(child)) return
-    const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()))
-    child.kill('SIGKILL')
-    await gone
-  }
 }
 
 function sizeOf(file: string): number {

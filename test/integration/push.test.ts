@@ -1,8 +1,9 @@
 /** The push consumer of the official Node client, with its retries. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member } from './group.ts'
 
 const TOPIC = 'pushed'
 let group: Group

@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { FilterExpression, type Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { startProducer } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member } from './group.ts'
 
 const CLI = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')
 const TOPIC = 'orders'

@@ -2,10 +2,11 @@
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member } from './group.ts'
 import { cli, editConfig, startInVain } from './programs.ts'
-import { RawClient } from './raw-client.ts'
 
 const NAMES = Array.from({ length: 40 }, (_, n) => `m${n}`)
 const DEADLINE = { timeout: 30_000, interval: 100 }

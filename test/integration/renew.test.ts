@@ -1,8 +1,10 @@
 /** Messages that are held for long: renewed while their client lives, through the death of the leader. */
 import { expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { sleep } from '../../harness/wait.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member, sleep } from './group.ts'
-import { RawClient } from './raw-client.ts'
 
 const TOPIC = 'long'
 const GROUP = 'workers'

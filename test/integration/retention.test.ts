@@ -2,12 +2,13 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
+import { LedgerClient } from '../../harness/clients/ledger-client.ts'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member } from './group.ts'
-import { LedgerClient } from './ledger-client.ts'
 import { cli } from './programs.ts'
-import { RawClient } from './raw-client.ts'
 
 const MIB = 1024 * 1024
 const TOPIC = 'kept'

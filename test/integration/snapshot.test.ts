@@ -2,10 +2,10 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group } from './group.ts'
 import { cli, editConfig } from './programs.ts'
-import { RawClient } from './raw-client.ts'
 
 const TOPIC = 'saved'
 

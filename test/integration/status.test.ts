@@ -2,8 +2,11 @@
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { freePort, Group, Member } from './group.ts'
-import { cli, editConfig, type Ended, NameServerProcess } from './programs.ts'
+import { Group } from '../../harness/group.ts'
+import { Member } from '../../harness/member.ts'
+import { NameServerProcess } from '../../harness/name-server.ts'
+import { freePort } from '../../harness/ports.ts'
+import { cli, editConfig, type Ended } from './programs.ts'
 
 const POLL = { timeout: 40_000, interval: 300 }
 
@@ -35,8 +38,8 @@ async function statusShows(pattern: RegExp): Promise<Ended> {
 
 /** Starts a new member on the addresses of a stopped one. Returns it with the flags that name those addresses. */
 async function startAt(old: Member, id: number, clusterId: string): Promise<[Member, string[]]> {
-  const member = new Member(id, old.endpoint, old.peerPort, group.folder, join(group.folder, `data-${id}`))
-  const [client, peer] = [old.endpoint, `127.0.0.1:${old.peerPort}`]
+  const member = new Member(id, old, group.folder, join(group.folder, `data-${id}`))
+  const [client, peer] = [old.endpoint, old.peerAddress]
   copyFileSync(old.configFile, member.configFile)
   editConfig(member, {
     id,

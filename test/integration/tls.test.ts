@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
-import { Group } from './group.ts'
 import { cli, editConfig, startInVain } from './programs.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')

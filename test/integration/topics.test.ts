@@ -1,8 +1,9 @@
 /** A topic that was made is there, on every node, whoever dies meanwhile. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { Group, type Member } from './group.ts'
-import { RawClient } from './raw-client.ts'
 
 const TOPICS = 1_000
 let group: Group

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { RemotingClient } from '../../harness/clients/remoting-client.ts'
+import type { Member } from '../../harness/member.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
 import { RequestCode, ResponseCode } from '../../src/remoting/codes.ts'
 import { TestCluster, WAIT } from '../browser/support/cluster.ts'
 import { Page } from '../support/metrics-page.ts'
-import { RemotingClient } from '../support/remoting-client.ts'
-import type { Member } from './group.ts'
 
 let cluster: TestCluster
 

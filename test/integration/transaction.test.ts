@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { Producer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
 import { DrainingConsumer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { Group, type Member } from './group.ts'
 import { cli } from './programs.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { Group } from '../../harness/group.ts'
 import {
   type Client,
   type ClientOptions,
@@ -11,7 +12,6 @@ import {
   type ReceivedMessage,
 } from '../../src/client/index.ts'
 import { MessageType } from '../../src/rpc/generated/apache-enums.ts'
-import { Group } from './group.ts'
 
 const EXAMPLE = join(import.meta.dirname, '..', '..', 'examples', 'client.mjs')
 

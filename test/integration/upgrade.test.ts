@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { projectFolder } from '../../bench/children.ts'
-import { type Cluster, loopbackPlaces, type Member, startMembers } from '../../bench/cluster.ts'
+import { Group } from '../../harness/group.ts'
+import type { Member } from '../../harness/member.ts'
+import { PROGRAM, programOf, projectFolder } from '../../harness/processes.ts'
 import { buildCommit, FIRST_RELEASE, LAST_RELEASE } from '../../jepsen-like/builds/build.ts'
-import { programOf } from '../../jepsen-like/cluster/programs.ts'
 import { checkDigests } from '../../jepsen-like/checkers/digests.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
 import { History } from '../../jepsen-like/history.ts'
@@ -31,9 +31,8 @@ const INCOMPLETE = /^not everything acknowledged was received/
 
 type Status = AdminCalls['DescribeMember']['response']
 
-const upgraded = new Set<number>()
 let folder: string
-let cluster: Cluster
+let cluster: Group
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'dledger-upgrade-'))
@@ -46,18 +45,17 @@ test.for(RELEASES)(
   'the official client loses nothing in a rolling upgrade from level $level, and mixed members agree',
   { timeout: TEST_MS_MAX },
   async ({ commit, level: releasedLevel }, { onTestFinished }) => {
-    upgraded.clear()
-    cluster = await startMembers(await loopbackPlaces(3), join(folder, `cluster-${releasedLevel}`), {
+    cluster = await Group.start({
       config: { transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 } },
-      program: (id) => [programOf(upgraded.has(id) ? projectFolder() : join(folder, commit))],
+      program: programOf(join(folder, commit)),
     })
     onTestFinished(() => cluster.close())
-    const [first, second, third] = cluster.members as readonly [Member, Member, Member]
+    const [first, second, third] = cluster.members as [Member, Member, Member]
     await levelBecomes(releasedLevel)
     const clients = await Promise.all(
       OFFICIAL_WORKLOADS.map(async ({ name, start }) => {
         const history = new History(() => performance.now())
-        const run = await start({ addresses: cluster.addresses(), history, rate: SENDS_PER_SECOND })
+        const run = await start({ addresses: cluster.endpoints, history, rate: SENDS_PER_SECOND })
         return { name, history, run }
       }),
     )
@@ -96,19 +94,19 @@ test.for(RELEASES)(
 
 test('a backup of a running member of the first release says so when it lacks the log tail', async () => {
   const released = programOf(join(folder, FIRST_RELEASE.commit))
-  const old = await startMembers(await loopbackPlaces(3), join(folder, 'old'), { program: () => [released] })
+  const old = await Group.start({ program: released })
   try {
     const leader = await old.healthy()
     const file = join(folder, 'old.dls')
-    await cli('topic', 'create', 't', '-e', leader.clientAddress)
-    expect((await cli('snapshot', 'save', file, '-e', leader.clientAddress)).text).toMatch(/holds everything/)
+    await cli('topic', 'create', 't', '-e', leader.endpoint)
+    expect((await cli('snapshot', 'save', file, '-e', leader.endpoint)).text).toMatch(/holds everything/)
     // An entry that cannot commit stands for the tail that a restarted member has not applied yet.
-    const client = new MessagingClient([leader.clientAddress], undefined, 1_000)
+    const client = new MessagingClient([leader.endpoint], undefined, 1_000)
     await client.send('t', [{ body: Buffer.from('committed') }])
-    for (const member of old.members) if (member !== leader) member.process.kill('SIGKILL')
+    for (const member of old.members) if (member !== leader) await member.signal('SIGKILL')
     await expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
     await client.close()
-    const { text } = await cli('snapshot', 'save', file, '-e', leader.clientAddress)
+    const { text } = await cli('snapshot', 'save', file, '-e', leader.endpoint)
     expect(text).toMatch(/omits its log tail/)
     expect(text).not.toMatch(/holds everything/)
   } finally {
@@ -119,11 +117,10 @@ test('a backup of a running member of the first release says so when it lacks th
 /** Stops the member as a service manager does, and starts this build on its data. */
 async function upgrade(member: Member): Promise<void> {
   expect((await statusOf(member)).formatLevelKnown).toBeLessThan(NEWEST_LEVEL)
-  const exitCode = new Promise((resolve) => member.process.once('exit', resolve))
-  member.process.kill('SIGTERM')
-  expect(await exitCode).toBe(0)
-  upgraded.add(member.id)
-  cluster.restart(member)
+  await member.signal('SIGTERM')
+  expect(member.process?.exitCode).toBe(0)
+  member.program = PROGRAM
+  member.start()
   await cluster.healthy()
   expect((await statusOf(member)).formatLevelKnown).toBe(NEWEST_LEVEL)
 }
@@ -132,7 +129,7 @@ async function lead(member: Member): Promise<void> {
   await until(`member ${member.id} leads`, WAIT_MS_MAX, async () => {
     const leader = await cluster.healthy()
     // A transfer can time out on a busy machine, and is then requested again.
-    if (leader !== member) await transferTo(leader.clientAddress, member.id).catch(() => undefined)
+    if (leader !== member) await transferTo(leader.endpoint, member.id).catch(() => undefined)
     return leader === member
   })
 }
@@ -174,7 +171,7 @@ function statuses(): Promise<Status[]> {
   return Promise.all(cluster.members.map(statusOf))
 }
 
-async function statusOf({ clientAddress: address }: Member): Promise<Status> {
+async function statusOf({ endpoint: address }: Member): Promise<Status> {
   await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
   return await admin.call('DescribeMember', {}, { timeoutMs: WAIT_MS_MAX })
 }

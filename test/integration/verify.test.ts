@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePort, Group } from './group.ts'
+import { Group } from '../../harness/group.ts'
+import { freePort } from '../../harness/ports.ts'
 import { cli } from './programs.ts'
 
 const CLI = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SlowStart } from '../../bench/cluster.ts'
+import { GroupTimeout } from '../../harness/group.ts'
 import { windowsOf } from '../../jepsen-like/checkers/availability.ts'
 import { misplacedIn } from '../../jepsen-like/checkers/classic-places.ts'
 import { beforeFinalRestore, finalRestore } from '../../jepsen-like/final-restore.ts'
@@ -20,8 +20,8 @@ test('the final restore is a fault of the history, but availability is judged wi
 
 test.each([
   { error: new Error('refused'), stoodStill: true, verdict: false },
-  { error: new SlowStart('slow'), stoodStill: false, verdict: false },
-  { error: new SlowStart('slow'), stoodStill: true, verdict: 'unknown' },
+  { error: new GroupTimeout('slow'), stoodStill: false, verdict: false },
+  { error: new GroupTimeout('slow'), stoodStill: true, verdict: 'unknown' },
 ])('a restore that fails with $error gives $verdict', async ({ error, stoodStill, verdict }) => {
   const judgement = await restoring(() => Promise.reject(error), new History(() => 0), stoodStill)
   expect(judgement).toMatchObject({ verdict, stories: [error.message] })

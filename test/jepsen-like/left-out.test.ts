@@ -14,9 +14,6 @@ test('a fault that is not possible is told with what is missing for it', () => {
 
 test('members run the older build until they are upgraded, and without one the newer build', () => {
   const programs = new Programs('/run', '/newer', '/older')
-  expect(programs.argsOf(1).at(-1)).toMatch(/^\/older/)
-  programs.upgrade(1)
-  expect([programs.isNewer(1), programs.isNewer(2)]).toEqual([true, false])
-  expect(programs.argsOf(1).at(-1)).toMatch(/^\/newer/)
-  expect(new Programs('/run', '/newer', '').isNewer(2)).toBe(true)
+  expect([programs.initial, programs.newer]).toEqual(['/older/bin/dledger.cjs', '/newer/bin/dledger.cjs'])
+  expect(new Programs('/run', '/newer', '').initial).toBe(programs.newer)
 })

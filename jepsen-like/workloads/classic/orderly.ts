@@ -1,9 +1,10 @@
 /** Ordered messages over the Remoting protocol, with the published Java client. */
 import { join } from 'node:path'
-import { adminOf } from '../../../bench/admin.ts'
-import { killHard, projectFolder, sleep, tailOf } from '../../../bench/children.ts'
-import { apacheJars, compileJava, SMALL_JVM, startJava } from '../../../bench/classic/java.ts'
-import { eventually, routed } from '../../../bench/classic/subject.ts'
+import { adminOf } from '../../../harness/clients/admin.ts'
+import { routed } from '../../../harness/clients/classic-calls.ts'
+import { apacheJars, compileJava, SMALL_JVM, startJava } from '../../../harness/java.ts'
+import { killHard, projectFolder, tailOf } from '../../../harness/processes.ts'
+import { sleep, eventually } from '../../../harness/wait.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { ownName } from '../../own-name.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from '../workload.ts'
@@ -33,7 +34,7 @@ async function start({ addresses, history, rate, classic }: WorkloadSetting): Pr
   const source = join(projectFolder(), 'jepsen-like', 'workloads', 'classic', 'Orderly.java')
   const classPath = await compileJava(await apacheJars(''), [source], home)
   const topic = ownName(NAME)
-  await eventually(() => adminOf(addresses[0] ?? '').createTopic(topic, TOPIC_TYPE_MIXED, QUEUES))
+  await eventually(() => adminOf(addresses[0] ?? '').createTopic(topic, QUEUES, TOPIC_TYPE_MIXED))
   await routed(classic.nameServer, topic)
 
   const recorder = new Recorder(history)

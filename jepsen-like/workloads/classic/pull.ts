@@ -1,5 +1,5 @@
 /** A classic producer and pull consumer, with the light Remoting client. Both follow the name server's route. */
-import { sleep } from '../../../bench/children.ts'
+import { sleep } from '../../../harness/wait.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { checkQueue } from '../../../src/cli/verify/checkers/queue.ts'
 import { misplacedIn } from '../../checkers/classic-places.ts'

@@ -1,8 +1,8 @@
 /** The data and traffic of an online shop, so that every page of the console has something to show. */
+import { newMessageId } from '../../../harness/clients/raw-client.ts'
+import { sleep } from '../../../harness/wait.ts'
 import type { Client, Message } from '../../../src/client/index.ts'
 import { MessageType } from '../../../src/rpc/generated/apache-enums.ts'
-import { sleep } from '../../integration/group.ts'
-import { newMessageId } from '../../integration/raw-client.ts'
 import type { TestCluster } from './cluster.ts'
 
 const TOPICS = [

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
+import { freePort } from '../../../harness/ports.ts'
 import { type DevShape, processesOf } from '../../../src/cli/dev/dev-plan.ts'
 import { withDefaultMetrics } from '../../../src/cli/dev/default-ports.ts'
-import { freePort } from '../../integration/group.ts'
 
 const shape: DevShape = { nodes: 1, port: 8081, namesrvPort: 9876, peerPort: 2000 }
 

@@ -1,8 +1,8 @@
 /** What a client says on its stream, and what it is asked there. */
 import type { ClientDuplexStream } from '@grpc/grpc-js'
 import { expect } from 'vitest'
+import { sleep } from '../../../harness/wait.ts'
 import { until } from '../../../jepsen-like/workloads/official-client.ts'
-import { sleep } from '../group.ts'
 import type { Answer, Caller } from './caller.ts'
 import { APACHE_ADMIN, bodies, MESSAGING, newGroup, newTopic, received, type Story, send } from './story.ts'
 

@@ -1,7 +1,8 @@
 /** What is done with ledgers, and with the broker group as a whole. */
 import { expect } from 'vitest'
+import type { Group } from '../../../harness/group.ts'
+import type { Member } from '../../../harness/member.ts'
 import { until } from '../../../jepsen-like/workloads/official-client.ts'
-import type { Group, Member } from '../group.ts'
 import type { Answer, Caller } from './caller.ts'
 import { ADMIN, newTopic, type Story, send } from './story.ts'
 

@@ -1,6 +1,7 @@
 /** What one call leaves behind, told so that it is seen through another call when the leader is dead. */
 import { randomBytes } from 'node:crypto'
-import type { Group, Member } from '../group.ts'
+import type { Group } from '../../../harness/group.ts'
+import type { Member } from '../../../harness/member.ts'
 import type { Answer, Caller } from './caller.ts'
 
 export const MESSAGING = 'apache.rocketmq.v2.MessagingService'

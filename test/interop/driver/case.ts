@@ -1,7 +1,7 @@
 /** What a case is, what it gets, and what it says. */
+import type { Member } from '../../../harness/member.ts'
 import type { Credentials } from '../../../src/rpc/client-security.ts'
 import { Caller } from '../../integration/calls/caller.ts'
-import type { Member } from '../../integration/group.ts'
 import type { Agent, Came, Received } from './agent.ts'
 import type { Feature } from './features.ts'
 import { lackOf } from './features.ts'

@@ -3,13 +3,14 @@
  * which may be joined with a second group.
  */
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import type { Group } from '../../../harness/group.ts'
+import { groupName, JoinedGroups } from '../../../harness/joined-groups.ts'
+import type { Member } from '../../../harness/member.ts'
+import { freePort, isFree } from '../../../harness/ports.ts'
 import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
-import { type Group, type Member, freePort } from '../../integration/group.ts'
-import { groupName, JoinedGroups } from '../../integration/joined-groups.ts'
 import { GROUP_NAME, noHosts, withHosts } from './hosts.ts'
 import type { Language } from './languages.ts'
 import type { Layout } from './options.ts'
@@ -116,16 +117,8 @@ function hostOf(member: Member): string {
 async function portOnAll(): Promise<number> {
   for (let n = 0; n < PORT_TRIES; n++) {
     const port = await freePort()
-    const free = await Promise.all(HOSTS.map((host) => isFree(host, port)))
+    const free = await Promise.all(HOSTS.map((host) => isFree(port, host)))
     if (free.every((one) => one)) return port
   }
   throw new Error('found no port that is free on all three addresses')
-}
-
-function isFree(host: string, port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen(port, host, () => server.close(() => resolve(true)))
-  })
 }

@@ -1,6 +1,6 @@
 /** A member is killed with -9 in the middle of steady traffic, and started again. */
 import { join } from 'node:path'
-import type { Member } from '../../integration/group.ts'
+import type { Member } from '../../../harness/member.ts'
 import { Agent } from './agent.ts'
 import { pause, Setting } from './case.ts'
 import type { Language, LanguageName } from './languages.ts'

@@ -1,8 +1,8 @@
 /** The users of a group that enforces access control, administered as its first super user. */
 import { randomBytes } from 'node:crypto'
+import { sleep } from '../../../harness/wait.ts'
 import type { Credentials } from '../../../src/rpc/client-security.ts'
 import { Caller } from '../../integration/calls/caller.ts'
-import { sleep } from '../../integration/group.ts'
 
 const FIRST_USER_MS_MAX = 60_000
 

@@ -1,8 +1,9 @@
 /** A real Prometheus scrapes a loaded cluster: a group of three members joined with a group of one. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import type { Member } from '../../../harness/member.ts'
+import { sleep } from '../../../harness/wait.ts'
 import { TestCluster, WAIT } from '../../browser/support/cluster.ts'
 import { seedDemo, startTraffic } from '../../browser/support/demo.ts'
-import { type Member, sleep } from '../../integration/group.ts'
 import { DASHBOARD, PANEL_QUERIES, RULES } from '../shipped.ts'
 import { Prometheus } from './server.ts'
 

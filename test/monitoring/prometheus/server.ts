@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { freePort } from '../../integration/group.ts'
+import { freePort } from '../../../harness/ports.ts'
 import { shipped } from '../shipped.ts'
 
 export interface Sample {

@@ -1,17 +1,16 @@
 /** What classic clients connect to: a name server and one or two joined broker groups of three members, all real processes. */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, cpSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
-import { projectFolder } from '../../../../bench/children.ts'
+import { groupName, JoinedGroups } from '../../../../harness/joined-groups.ts'
+import { NameServerProcess } from '../../../../harness/name-server.ts'
+import { freePort } from '../../../../harness/ports.ts'
+import { PROGRAM, programOf, projectFolder } from '../../../../harness/processes.ts'
 import { buildCommit, LAST_RELEASE } from '../../../../jepsen-like/builds/build.ts'
-import { programOf } from '../../../../jepsen-like/cluster/programs.ts'
 import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/catalog/topics.ts'
 import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { Caller } from '../../../integration/calls/caller.ts'
-import { freePort, PROGRAM } from '../../../integration/group.ts'
-import { groupName, JoinedGroups } from '../../../integration/joined-groups.ts'
 import { newCredentials, Users } from '../../driver/users.ts'
 import { eventually, mustEqual } from './checks.ts'
 
@@ -44,9 +43,8 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
   await loadOrCreateCertificate(directory, ['127.0.0.1'], Date.now())
   const tls = { cert: join(directory, 'server.crt'), key: join(directory, 'server.key') }
   const nameServer = `127.0.0.1:${await freePort()}`
-  const nameServerFile = join(directory, 'namesrv.yaml')
-  writeFileSync(nameServerFile, stringify({ listen: nameServer, tls }))
-  const nameServerProcess = startNameServer(nameServerFile, join(logs, 'namesrv.log'))
+  const nameServerProcess = new NameServerProcess(nameServer, logs, { config: { tls } })
+  nameServerProcess.start()
   const user = auth ? newCredentials('operator') : undefined
   const firstUserFile = join(directory, 'first-user.yaml')
   if (user !== undefined) writeFileSync(firstUserFile, stringify(user), { mode: 0o600 })
@@ -87,7 +85,7 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
         for (const { id, logFile } of members) cpSync(logFile, join(logs, `${groupName(index)}-${id}.log`))
       }
       users?.close()
-      nameServerProcess.kill('SIGKILL')
+      await nameServerProcess.kill()
       await groups.close()
       rmSync(directory, { recursive: true, force: true })
     },
@@ -97,14 +95,4 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
 function buildLastRelease(directory: string): string {
   buildCommit(projectFolder(), directory, LAST_RELEASE.commit)
   return programOf(directory)
-}
-
-function startNameServer(configFile: string, logFile: string): ChildProcess {
-  const log = openSync(logFile, 'a')
-  const child = spawn(process.execPath, [PROGRAM, 'namesrv', '-c', configFile], {
-    stdio: ['ignore', log, log],
-  })
-  closeSync(log)
-  process.once('exit', () => child.kill('SIGKILL'))
-  return child
 }

@@ -2,6 +2,7 @@
 import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { exitOnSignals } from '../../../../harness/processes.ts'
 import { chosen } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
 import { buildAll, inTurn } from '../../driver/steps.ts'
@@ -32,7 +33,7 @@ is named and left out; it fails the run when it was asked for by name.`
 type Options = ReturnType<typeof parseOptions>
 
 // Exit handlers stop the servers, and the agents end with their standard input.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+exitOnSignals()
 process.exitCode = await main(process.argv.slice(2))
 
 async function main(args: string[]): Promise<number> {

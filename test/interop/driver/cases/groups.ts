@@ -1,5 +1,5 @@
 /** Calls that cross from the clients' broker group to another one. */
-import { groupName } from '../../../integration/joined-groups.ts'
+import { groupName } from '../../../../harness/joined-groups.ts'
 import { type Case, must, mustBeOnce, pause, until } from '../case.ts'
 import { numbered } from './basic.ts'
 

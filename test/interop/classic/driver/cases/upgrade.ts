@@ -1,6 +1,7 @@
 /** A rolling upgrade from the last release under classic and gRPC traffic. */
+import type { Group } from '../../../../../harness/group.ts'
+import { PROGRAM } from '../../../../../harness/processes.ts'
 import { NEWEST_LEVEL } from '../../../../../src/broker/machine/levels.ts'
-import { type Group, PROGRAM } from '../../../../integration/group.ts'
 import type { Came } from '../../../driver/agent.ts'
 import { must, pause } from '../../../driver/case.ts'
 import { eventually, mustEqual } from '../checks.ts'

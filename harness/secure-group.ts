@@ -1,4 +1,4 @@
-/** Generates the users and certificates of a group that a bench or a chaos run starts with security on. */
+/** Generates the users and certificates of a group that a benchmark or a chaos run starts with security on. */
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,16 +8,13 @@ import type { Credentials } from '../src/rpc/client-security.ts'
 import type { AccessCalls } from '../src/rpc/generated/access-types.ts'
 import { createAuthority, issueCertificate } from '../src/rpc/tls/authority.ts'
 import { writeCertificatePair } from '../src/rpc/tls/pem-files.ts'
-import { sleep } from './children.ts'
-import { securityOf } from './client-security.ts'
-import { CLUSTER_NAME } from './member-config.ts'
+import { securityOf } from './clients/security.ts'
+import { type ConfigKeys, GROUP_NAME } from './group.ts'
+import { eventually } from './wait.ts'
 
+const CLUSTER_NAME = 'secure'
 const CALL_MS = 15_000
 const FIRST_USER_MS_MAX = 60_000
-const POLL_MS = 100
-
-/** Configuration keys, to be merged into a configuration file. */
-export type ConfigKeys = Readonly<Record<string, unknown>>
 
 /** A generated first super user, and the keys that make members enforce authentication. */
 export function generateAuth(folder: string): {
@@ -39,16 +36,12 @@ export interface GeneratedTls {
 }
 
 /** The members share one certificate for all `hosts`, so a replacement member needs no other. */
-export async function generateTls(
-  folder: string,
-  group: string,
-  hosts: readonly string[],
-): Promise<GeneratedTls> {
+export async function generateTls(folder: string, hosts: readonly string[]): Promise<GeneratedTls> {
   const [cluster, nowMs] = [CLUSTER_NAME, Date.now()]
   const authority = await createAuthority(cluster, nowMs)
   await writeCertificatePair(folder, 'ca', authority)
   for (const subject of [
-    { type: 'member', cluster, group, hosts },
+    { type: 'member', cluster, group: GROUP_NAME, hosts },
     { type: 'namesrv', cluster, hosts },
   ] as const) {
     await writeCertificatePair(folder, subject.type, await issueCertificate(authority, subject, nowMs))
@@ -62,7 +55,7 @@ export async function generateTls(
   const peerTls = { mode: 'required' }
   return {
     caPath: ca,
-    member: { tls: { ...files('member'), mode: 'required' }, peerTls },
+    member: { cluster, tls: { ...files('member'), mode: 'required' }, peerTls },
     nameServer: { tls: files('namesrv'), peerTls },
   }
 }
@@ -87,14 +80,7 @@ export async function createUser(
     ...securityOf(address),
   })
   // A new group elects a leader before it stores its first user, and until then refuses every call.
-  for (const end = performance.now() + FIRST_USER_MS_MAX; ; await sleep(POLL_MS)) {
-    try {
-      await access.call('ListUsers', {}, { timeoutMs: CALL_MS })
-      break
-    } catch (error) {
-      if (performance.now() > end) throw error
-    }
-  }
+  await eventually(() => access.call('ListUsers', {}, { timeoutMs: CALL_MS }), FIRST_USER_MS_MAX)
   await access.call('CreateUser', { name, secretKey, type: 'normal' }, { timeoutMs: CALL_MS })
   const entries = resources.map((resource) => ({
     resource,

@@ -1,12 +1,11 @@
-/** A cluster of broker groups for integration tests: real processes, joined with `dledger-cli cluster join`. */
-import { execFile } from 'node:child_process'
-import { dirname, join } from 'node:path'
-import { Group, type GroupOptions, type Member, PROGRAM, sleep } from './group.ts'
+/** A cluster of broker groups of real processes, joined with `dledger-cli cluster join`. */
+import { runCli } from './clients/cli.ts'
+import { Group, type GroupOptions } from './group.ts'
+import type { Member } from './member.ts'
+import { eventually } from './wait.ts'
 
-const CLI_MS_MAX = 60_000
 /** A new group refuses to join until it has raised its format level and stored its first user. */
 const JOIN_MS_MAX = 30_000
-const JOIN_RETRY_MS = 250
 
 export interface JoinedGroupsOptions {
   /** The number of broker groups. Default: 2. */
@@ -18,6 +17,13 @@ export interface JoinedGroupsOptions {
 /** `broker-a` for index 0, `broker-b` for index 1, and so on. */
 export function groupName(index: number): string {
   return `broker-${String.fromCharCode('a'.charCodeAt(0) + index)}`
+}
+
+/** Joins running groups, and waits until their members have applied the change. */
+export async function joinGroups(groups: readonly Group[]): Promise<void> {
+  const args = ['cluster', 'join', '-e', groups.map((group) => group.endpoints[0]).join(',')]
+  await eventually(() => runCli(args, { user: groups[0]?.members[0]?.admin.user }), JOIN_MS_MAX)
+  await Promise.all(groups.map((group) => group.healthy()))
 }
 
 export class JoinedGroups {
@@ -66,25 +72,13 @@ export class JoinedGroups {
     return this.#start(this.#groups.length)
   }
 
-  /** Joins all groups, and waits until their members have applied the change. */
-  async join(): Promise<void> {
-    const endpoints = this.#groups.map((group) => group.member(1).endpoint).join(',')
-    const end = Date.now() + JOIN_MS_MAX
-    for (;;) {
-      try {
-        await this.#cli(['cluster', 'join', '-e', endpoints])
-        break
-      } catch (error) {
-        if (Date.now() > end) throw error
-        await sleep(JOIN_RETRY_MS)
-      }
-    }
-    await Promise.all(this.#groups.map((group) => group.healthy()))
+  join(): Promise<void> {
+    return joinGroups(this.#groups)
   }
 
   /** Runs `dledger-cli` against the first member of a group. Returns its output, and rejects unless it exits with 0. */
   cli(index: number, ...args: readonly string[]): Promise<string> {
-    return this.#cli([...args, '-e', this.member(index).endpoint])
+    return runCli([...args, '-e', this.member(index).endpoint], { user: this.member(0).admin.user })
   }
 
   async close(): Promise<void> {
@@ -98,18 +92,5 @@ export class JoinedGroups {
     const group = await Group.start({ count: 1, ...options, config })
     this.#groups[index] = group
     return group
-  }
-
-  #cli(args: readonly string[]): Promise<string> {
-    const { user } = this.member(0).admin
-    const credentials = user && { DLEDGER_ACCESS_KEY: user.accessKey, DLEDGER_SECRET_KEY: user.secretKey }
-    const options = { timeout: CLI_MS_MAX, env: { ...process.env, ...credentials } }
-    const program = join(dirname(PROGRAM), 'dledger-cli.cjs')
-    return new Promise((resolve, reject) => {
-      execFile(process.execPath, [program, ...args], options, (error, out, notes) => {
-        if (error === null) resolve(out)
-        else reject(new Error(`dledger-cli ${args.join(' ')}: ${`${out}${notes}` || error.message}`))
-      })
-    })
   }
 }

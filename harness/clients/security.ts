@@ -1,8 +1,8 @@
 /**
- * The credentials and TLS settings with which benches and chaos runs reach a member. A process passes them to its
+ * The credentials and TLS settings with which the harness's clients reach a member. A process passes them to its
  * children in the environment variables that the CLI reads.
  */
-import type { ClientSecurity } from '../src/rpc/client-security.ts'
+import type { ClientSecurity } from '../../src/rpc/client-security.ts'
 
 const byAddress = new Map<string, ClientSecurity>()
 

@@ -1,8 +1,12 @@
-/** The calls of `dledger.v1.Admin` that integration tests need. */
+/** A client of `dledger.v1.Admin` for one member. It does not retry, and rejects with the errors of grpc-js. */
 import { join } from 'node:path'
-import { Client, credentials, Metadata } from '@grpc/grpc-js'
+import { Client, Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
-import { type Credentials, signatureHeaders } from '../../src/rpc/client-security.ts'
+import { channelSecurity, type Credentials, signatureHeaders } from '../../src/rpc/client-security.ts'
+import { projectFolder } from '../processes.ts'
+import { securityOf } from './security.ts'
+
+const QUERY_MS_MAX = 2_000
 
 export interface MemberStatus {
   readonly id: number
@@ -40,36 +44,67 @@ export interface GroupDescription {
 }
 
 const proto = loadSync('dledger/v1/admin.proto', {
-  includeDirs: [join(import.meta.dirname, '..', '..', 'proto')],
+  includeDirs: [join(projectFolder(), 'proto')],
   longs: Number,
   enums: String,
   defaults: true,
 })
 const service = proto['dledger.v1.Admin'] as ServiceDefinition
 
+const shared = new Map<string, Admin>()
+
+/** The shared client for an address, for callers that have no `Member`. */
+export function adminOf(address: string): Admin {
+  const admin = shared.get(address) ?? new Admin(address)
+  shared.set(address, admin)
+  return admin
+}
+
 export class Admin {
-  /** Signs the calls, if set. */
+  /** Signs the calls. Default: the user of `securityOf`. */
   user: Credentials | undefined
+  readonly #endpoint: string
   readonly #client: Client
 
   constructor(endpoint: string) {
-    this.#client = new Client(endpoint, credentials.createInsecure(), {
+    const channel = channelSecurity(endpoint, securityOf(endpoint).tls)
+    this.#endpoint = endpoint
+    this.#client = new Client(endpoint, channel.credentials, {
+      ...channel.options,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 100,
     })
   }
 
-  /** `undefined` when the member does not answer within a second. */
-  async describeMember(): Promise<MemberStatus | undefined> {
+  /** `undefined` if the member does not answer in time. */
+  async describeMember(msMax = QUERY_MS_MAX): Promise<MemberStatus | undefined> {
     try {
-      return (await this.call('DescribeMember', {}, 1_000)) as MemberStatus
+      return (await this.call('DescribeMember', {}, msMax)) as MemberStatus
     } catch {
       return undefined
     }
   }
 
-  async createTopic(name: string, queueCount = 0): Promise<void> {
-    await this.call('CreateTopic', { name, queueCount })
+  /** 0 selects the default queue count or type. `messageType` is as in apache.rocketmq.v2. */
+  async createTopic(name: string, queueCount = 0, messageType = 0): Promise<void> {
+    await this.call('CreateTopic', { name, queueCount, messageType })
+  }
+
+  /** Rejects if the member does not answer. */
+  async hasTopic(name: string): Promise<boolean> {
+    try {
+      await this.call('DescribeTopic', { name }, QUERY_MS_MAX)
+      return true
+    } catch (error) {
+      if ((error as ServiceError).code === status.NOT_FOUND) return false
+      throw error
+    }
+  }
+
+  /** How many messages the topic has ever stored, in all broker groups unless some are named. */
+  async storedMessages(name: string, brokerGroups: readonly string[] = []): Promise<number> {
+    const { queues } = await this.describeTopic(name, brokerGroups)
+    return queues.reduce((sum, { nextOffset }) => sum + nextOffset, 0)
   }
 
   async createGroup(name: string, attemptsMax = 0): Promise<void> {
@@ -87,13 +122,14 @@ export class Admin {
   call(method: string, request: object, msMax = 15_000): Promise<unknown> {
     const definition = service[method]
     if (definition === undefined) throw new Error(`dledger.v1.Admin has no ${method}`)
+    const user = this.user ?? securityOf(this.#endpoint).credentials
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         definition.path,
         definition.requestSerialize,
         definition.responseDeserialize,
         request,
-        Metadata.fromHttp2Headers(this.user ? signatureHeaders(this.user, Date.now()) : {}),
+        Metadata.fromHttp2Headers(user ? signatureHeaders(user, Date.now()) : {}),
         { deadline: Date.now() + msMax },
         (error, answer) => (error === null ? resolve(answer) : reject(error)),
       )

@@ -9,8 +9,9 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js'
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader'
+import { projectFolder } from '../processes.ts'
 
-const FOLDER = join(import.meta.dirname, '..', '..', 'proto')
+const FOLDER = join(projectFolder(), 'proto')
 const definitions = loadSync('dledger/v1/ledger.proto', {
   includeDirs: [FOLDER],
   longs: Number,

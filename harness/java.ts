@@ -4,13 +4,10 @@ import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync } f
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
-import { projectFolder, track } from '../children.ts'
+import { projectFolder, track } from './processes.ts'
 
 /** Options for a JVM under light load, which should use little CPU time and memory. */
 export const SMALL_JVM: readonly string[] = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m']
-
-/** Where the benchmarks' Java sources and the Maven project are. */
-export const JAVA_SOURCES: string = join(projectFolder(), 'bench', 'classic', 'java')
 
 /** Returns `given` after checking it. If it is empty, returns a directory that Maven fills on first use. */
 export async function apacheJars(given: string): Promise<string> {
@@ -27,7 +24,7 @@ export async function apacheJars(given: string): Promise<string> {
   console.log(`fetching Apache RocketMQ with Maven into ${directory}`)
   const partial = `${directory}-${process.pid}`
   const goal = ['dependency:copy-dependencies', '-DincludeScope=runtime', `-DoutputDirectory=${partial}`]
-  await runTool('mvn', ['-q', '-B', '-ntp', '-f', join(JAVA_SOURCES, 'pom.xml'), ...goal])
+  await runTool('mvn', ['-q', '-B', '-ntp', '-f', join(projectFolder(), 'harness', 'pom.xml'), ...goal])
   if (!existsSync(directory)) renameSync(partial, directory)
   return directory
 }

@@ -1,0 +1,26 @@
+/** Single Remoting calls to a broker or a name server, either this project's or Apache RocketMQ's. */
+import type { Command, Request } from '../../src/remoting/codec/command.ts'
+import { RequestCode } from '../../src/remoting/codes.ts'
+import { eventually } from '../wait.ts'
+import { RemotingClient } from './remoting-client.ts'
+
+const CALL_MS_MAX = 10_000
+
+/** Makes one call on a new connection. */
+export async function call(address: string, request: Request): Promise<Command> {
+  using client = await RemotingClient.connect(address)
+  client.socket.setTimeout(CALL_MS_MAX, () => client.close())
+  return await client.request(request)
+}
+
+/** Like `call`, but returns the body as text, and rejects unless the call succeeded. */
+export async function query(address: string, request: Request): Promise<string> {
+  const { code, remark, body } = await call(address, request)
+  if (code !== 0) throw new Error(`${address} answered request ${request.code} with ${code}: ${remark}`)
+  return Buffer.from(body).toString()
+}
+
+/** Waits until the name server has a route for the topic. */
+export async function routed(nameServer: string, topic: string): Promise<void> {
+  await eventually(() => query(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, fields: { topic } }))
+}
