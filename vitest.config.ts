@@ -16,7 +16,7 @@ const SLOW = [
   'broker/retention/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}',
   'dledger/{server,log/log-recovery,repair/bit-flips,tables/checkpoint-keeper}',
   'fuzz/*',
-  'sim/{sim,weather,long/*,service/seed}',
+  'sim/{sim,faults,long/*,service/seed}',
 ].map((name) => `test/${name}.test.ts`)
 
 /** The tests with real processes that `npm test` runs. */

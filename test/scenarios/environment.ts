@@ -235,7 +235,7 @@ class Environment {
       configuration: from.raft.configurationAt(index),
     }
     const message = { type: 'installSnapshot', term: from.raft.status().term, mark } as const
-    this.#hand({ from: from.id, to: to.id, message, isBeside: false })
+    this.#hand({ from: from.id, to: to.id, message, isSideChannel: false })
     this.#step(from, [{ type: 'snapshotReported', peer: to.id, index, ok: true }])
   }
 

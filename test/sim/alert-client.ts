@@ -53,13 +53,13 @@ export class AlertClient {
     if (!group.topics.includes(topic.id)) {
       return plain({ type: 'contact', group: ALERT_GROUP, topicId: topic.id, timeOffsets: [] })
     }
-    const dice = prng.below(100)
-    if (dice < 28) return this.#send(topic.id, prng)
-    if (dice < 56) return plain(this.#claim(machine, group, now, prng))
-    if (dice < 72) return plain(this.#ack(prng))
-    if (dice < 80) return plain(this.#renew(prng))
-    if (dice < 90) return plain(this.#keepOffset(machine, group, topic, prng))
-    if (dice < 93) return plain(this.#reset(machine, group, topic, prng))
+    const roll = prng.below(100)
+    if (roll < 28) return this.#send(topic.id, prng)
+    if (roll < 56) return plain(this.#claim(machine, group, now, prng))
+    if (roll < 72) return plain(this.#ack(prng))
+    if (roll < 80) return plain(this.#renew(prng))
+    if (roll < 90) return plain(this.#keepOffset(machine, group, topic, prng))
+    if (roll < 93) return plain(this.#reset(machine, group, topic, prng))
     return plain(redrive(machine, group, topic))
   }
 

@@ -24,7 +24,7 @@ interface Queue {
   length: number
   resets: number
   /** The offset that the group stored. */
-  kept: number | null
+  storedOffset: number | null
   /** By offset. */
   readonly held: Map<number, Held>
 }
@@ -57,7 +57,7 @@ export class AlertOracle {
   /** `ids` are the message ids of a send, or `null` if the command is not from an alert client. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     this.#now = now
-    if (command.type === 'deadLetter') this.#buried(command.queue, command.items)
+    if (command.type === 'deadLetter') this.#deadLettered(command.queue, command.items)
     else if (ids === null) return
     else if (reply.type === 'sent') this.#sentBy(ids, reply)
     else if (command.type === 'renew') this.#renewedBy(command.deliveries, command.invisibleMs)
@@ -68,11 +68,11 @@ export class AlertOracle {
   /** The final checks. */
   finish(machine: BrokerMachine): void {
     const group = machine.group(ALERT_GROUP)
-    for (const [queueId, { kept }] of this.#byId.entries()) {
+    for (const [queueId, { storedOffset }] of this.#byId.entries()) {
       const queue = this.queues[queueId]
       if (group === undefined || queue === undefined) continue
       const offset = machine.pullOffset(group.id, queue)?.offset ?? null
-      assert(offset === kept, 'an offset that a group keeps is the one that it said last', {
+      assert(offset === storedOffset, 'an offset that a group keeps is the one that it said last', {
         queueId,
         offset,
       })
@@ -87,7 +87,7 @@ export class AlertOracle {
     if (command.type === 'claim' && reply.type === 'claimed') {
       this.#claimed(reply.messages, command.autoRenew)
     } else if (command.type === 'ack' && reply.type === 'acked') this.#ackedBy(command.receipts, reply.valid)
-    else if (command.type === 'updateOffset') this.#kept(command.queue, command.offset, reply)
+    else if (command.type === 'updateOffset') this.#storedOffset(command.queue, command.offset, reply)
     else if (command.type === 'resetOffsets' && reply.type === 'reset') {
       const wanted = new Map(command.queues.map(({ queue, offset }) => [queue as number, offset as number]))
       for (const { queue, offset } of reply.queues) this.#resetTo(queue, wanted.get(queue), offset)
@@ -142,11 +142,11 @@ export class AlertOracle {
     }
   }
 
-  #kept(number: number, offset: number, reply: Reply): void {
+  #storedOffset(number: number, offset: number, reply: Reply): void {
     const queue = this.#queueOf(number)
     const isInside = offset <= queue.length
     assert((reply.type === 'done') === isInside, 'an offset that is kept is one of the queue', { offset })
-    if (isInside) queue.kept = offset
+    if (isInside) queue.storedOffset = offset
   }
 
   #resetTo(number: number, wanted: number | undefined, offset: number): void {
@@ -155,11 +155,11 @@ export class AlertOracle {
     assert(offset === nearest, 'a group goes on where it is said', { number, offset, nearest })
     queue.resets++
     queue.held.clear()
-    if (queue.kept !== null) queue.kept = offset
+    if (queue.storedOffset !== null) queue.storedOffset = offset
     this.#resets++
   }
 
-  #buried(number: number, items: readonly { readonly offset: number }[]): void {
+  #deadLettered(number: number, items: readonly { readonly offset: number }[]): void {
     const queue = this.#find(number)
     for (const { offset } of items) {
       const held = queue?.held.get(offset)
@@ -194,5 +194,5 @@ export class AlertOracle {
 }
 
 function newQueue(): Queue {
-  return { length: 0, resets: 0, kept: null, held: new Map() }
+  return { length: 0, resets: 0, storedOffset: null, held: new Map() }
 }

@@ -13,7 +13,7 @@ import {
   type AppendReply,
 } from './append-machine.ts'
 import type { Row } from './tables.ts'
-import type { Action, Asked, Workload } from './workload.ts'
+import type { Action, ContactedMember, Workload } from './workload.ts'
 
 /** An acknowledged call. Times are logical: a counter of the calls and replies of all clients. */
 interface Answered {
@@ -53,7 +53,7 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
     return AppendMachine.fromRows(rows)
   }
 
-  act(client: number, _asked: Asked<AppendMachine>, prng: Prng): Action<AppendReply> {
+  act(client: number, _asked: ContactedMember<AppendMachine>, prng: Prng): Action<AppendReply> {
     const open = this.#open.get(client) ?? this.#begin(client, prng)
     return {
       data: encodeAppend({ client, number: open.number }, open.filling),

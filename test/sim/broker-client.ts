@@ -103,13 +103,13 @@ export class BrokerClient {
     if (!group.topics.includes(topic.id)) {
       return plain({ type: 'contact', group: GROUP, topicId: topic.id, timeOffsets: [] })
     }
-    const dice = prng.below(100)
-    if (dice < 32) return this.#send(topic.id, now, prng)
-    if (dice < 38) return plain(this.#transaction(machine, topic.id, now, prng) ?? { type: 'advance' })
-    if (dice < 45) return plain(this.#timer(timers, now, prng) ?? { type: 'advance' })
-    if (dice < 70) return plain(this.#claim(machine, now, prng) ?? { type: 'advance' })
-    if (dice < 88) return plain(this.#ack(prng) ?? { type: 'advance' })
-    if (dice < 94) return plain(this.#change(prng) ?? { type: 'advance' })
+    const roll = prng.below(100)
+    if (roll < 32) return this.#send(topic.id, now, prng)
+    if (roll < 38) return plain(this.#transaction(machine, topic.id, now, prng) ?? { type: 'advance' })
+    if (roll < 45) return plain(this.#timer(timers, now, prng) ?? { type: 'advance' })
+    if (roll < 70) return plain(this.#claim(machine, now, prng) ?? { type: 'advance' })
+    if (roll < 88) return plain(this.#ack(prng) ?? { type: 'advance' })
+    if (roll < 94) return plain(this.#change(prng) ?? { type: 'advance' })
     return plain(deadLetter(machine, now) ?? { type: 'advance' })
   }
 

@@ -94,8 +94,8 @@ export class BrokerOracle {
     else if (command.type === 'fire' && reply.type === 'fired') this.#firedBy(command.timers, reply.count)
     else if (command.type === 'recall') this.#recalledBy(nameOf(command.request), command.timer, reply)
     else if (command.type === 'endTransaction') {
-      const came = this.transactions.ended(command, reply, this.#now)
-      if (came !== undefined) this.#cameAt(came.queueId, came.offset)
+      const enqueued = this.transactions.ended(command, reply, this.#now)
+      if (enqueued !== undefined) this.#enqueuedAt(enqueued.queueId, enqueued.offset)
     } else if (command.type === 'claim' && reply.type === 'claimed')
       this.#claimed(nameOf(command.request), reply)
     else if (command.type === 'ack' && reply.type === 'acked') {
@@ -127,7 +127,7 @@ export class BrokerOracle {
           this.transactions.opened(message.transaction)
           return
         }
-        this.#cameAt(message.queueId, message.offset)
+        this.#enqueuedAt(message.queueId, message.offset)
         return
       }
       this.#repeated++
@@ -140,12 +140,12 @@ export class BrokerOracle {
     })
   }
 
-  #cameAt(queueId: number, offset: number): void {
+  #enqueuedAt(queueId: number, offset: number): void {
     assert(offset === this.lengthOf(queueId), 'queue offsets have no gap', { queueId, offset })
-    this.#came(queueId)
+    this.#enqueued(queueId)
   }
 
-  #came(queueId: number): void {
+  #enqueued(queueId: number): void {
     this.#lengths.set(queueId, this.lengthOf(queueId) + 1)
     this.#nextQueue = (queueId + 1) % QUEUE_COUNT
   }
@@ -158,7 +158,7 @@ export class BrokerOracle {
       assert(timer !== undefined, 'a timer was made by a send', { id })
       if (timer.state !== 'waits' || timer.dueMs > this.#now) continue
       timer.state = 'came'
-      this.#came(this.#nextQueue)
+      this.#enqueued(this.#nextQueue)
       fired++
     }
     assert(fired === count, 'what waits and is due comes, once', { fired, count })

@@ -13,7 +13,7 @@ import { entryOf, type LogTime, LogTimes } from './log-times.ts'
 import { ORDER_TOPIC } from './order-client.ts'
 import { OrderOracle } from './order-oracle.ts'
 import type { Row } from './tables.ts'
-import type { Action, Asked, Workload } from './workload.ts'
+import type { Action, ContactedMember, Workload } from './workload.ts'
 
 /** Large enough that a run evicts no live item, and cheaper to allocate at each start than the production sizes. */
 const WINDOWS = { dedupeIdsMax: 1 << 14, requestsMax: 1 << 13, endedTransactionsMax: 1 << 12 }
@@ -53,7 +53,7 @@ export class BrokerWorkload implements Workload<Reply, BrokerMachine> {
     return machine
   }
 
-  act(number: number, asked: Asked<BrokerMachine>, prng: Prng): Action<Reply> | null {
+  act(number: number, asked: ContactedMember<BrokerMachine>, prng: Prng): Action<Reply> | null {
     const client = this.#clients[number]
     assert(client !== undefined, 'the client exists', { number })
     const time = this.#times.at(asked)

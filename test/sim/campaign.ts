@@ -2,7 +2,7 @@
 import { BrokerWorkload } from './broker-workload.ts'
 import { HashWorkload } from './hash-workload.ts'
 import { LedgerWorkload } from './ledger-workload.ts'
-import { hurry, stretch } from './long-run.ts'
+import { withClientLoad, stretch } from './long-run.ts'
 import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
@@ -65,9 +65,9 @@ async function run(
   }
   const settings = change(drawSettings(seed, without.filter(isFault)))
   if (kind === 'log') return runSeed(settings, new HashWorkload(), keepLines)
-  const hurried = hurry(settings)
-  const workload = kind === 'ledger' ? new LedgerWorkload(hurried) : new BrokerWorkload(hurried)
-  return runSeed(hurried, workload, keepLines)
+  const loaded = withClientLoad(settings)
+  const workload = kind === 'ledger' ? new LedgerWorkload(loaded) : new BrokerWorkload(loaded)
+  return runSeed(loaded, workload, keepLines)
 }
 
 /** The kinds for each value of `--machine`. */
@@ -110,7 +110,7 @@ export async function runChecked(kind: Kind, seed: number, length: Length): Prom
   const { hash } = await RUNS[length](kind, seed)
   return hash === once.hash
     ? once
-    : { ...once, failure: `the same seed gave the stories ${once.hash} and ${hash}` }
+    : { ...once, failure: `the same seed gave the traces ${once.hash} and ${hash}` }
 }
 
 /** Disables each kind of fault in turn if the seed still fails without it. Returns the smallest run with its trace. */

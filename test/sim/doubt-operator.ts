@@ -15,7 +15,8 @@ export async function clearBlockingDoubts(world: NodeWorld): Promise<boolean> {
   const members = currentMembers(world)
   const inDoubt = members.filter((member) => member.isUp && member.inDoubt)
   const hasWaited = (world.tally.all['reached: repair waits for a peer that has the record'] ?? 0) > 0
-  const isRepairing = hasWaited && members.some((member) => member.isAlive && !member.isUp && member.isRotten)
+  const isRepairing =
+    hasWaited && members.some((member) => member.isAlive && !member.isUp && member.isCorrupt)
   if (!isRepairing || inDoubt.length === 0 || members.some((member) => member.leads)) return false
   for (const member of inDoubt) {
     world.kill(member)

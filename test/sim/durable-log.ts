@@ -23,7 +23,7 @@ export class DurableLog {
   /** The most recently opened log. It still provides record positions after its process has ended. */
   log: LogStore | null = null
   /** The term of each entry that was durable when corruption was injected, by index. */
-  readonly #rotten = new Map<number, number>()
+  readonly #corrupted = new Map<number, number>()
 
   constructor(disk: SimDisk, segmentBytes: number, positions: readonly number[]) {
     this.#disk = disk
@@ -32,8 +32,8 @@ export class DurableLog {
   }
 
   /** Whether corruption was ever injected. */
-  get isRotten(): boolean {
-    return this.#rotten.size > 0
+  get isCorrupt(): boolean {
+    return this.#corrupted.size > 0
   }
 
   /** Whether the entry, or a snapshot that covers it, would survive a power loss. */
@@ -44,32 +44,32 @@ export class DurableLog {
   /** Whether the entry was made durable and not truncated, even if it has been corrupted since. */
   held(index: number, entryTerm: number): boolean {
     if (this.#isGone(index)) return true
-    return this.#termAt(index) === entryTerm || this.#rotten.get(index) === entryTerm
+    return this.#termAt(index) === entryTerm || this.#corrupted.get(index) === entryTerm
   }
 
   /** Flips a bit or loses a sector in a segment. Returns false if there is nothing to corrupt. */
-  rot(prng: Prng): boolean {
+  corrupt(prng: Prng): boolean {
     const { log } = this
     const paths = this.#disk.paths().filter((path) => path.endsWith('.segment'))
     if (log === null || paths.length === 0) return false
     // Any intact entry may now be found damaged, and the entries after it truncated, leaving the member in doubt.
     for (let index = log.base.index + 1; index <= log.lastIndex; index++) {
       const durableTerm = this.#termAt(index)
-      if (durableTerm > 0) this.#rotten.set(index, durableTerm)
+      if (durableTerm > 0) this.#corrupted.set(index, durableTerm)
     }
     return this.#disk.rot(prng.pick(paths), prng)
   }
 
   #termAt(index: number): number {
     const position = this.#positionOf(index)
-    if (position === undefined) return this.#rotten.get(index) ?? 0
+    if (position === undefined) return this.#corrupted.get(index) ?? 0
     const start = segmentStart(position, this.#segmentBytes)
     for (const ending of this.#endings()) {
       const path = segmentPath(start) + ending
       const parsed = parseHeader(this.#disk.durableBytes(path, position - start, RECORD_HEADER_BYTES))
       if (parsed.type === 'ok' && parsed.header.index === index) return parsed.header.term
     }
-    return this.#rotten.get(index) ?? 0
+    return this.#corrupted.get(index) ?? 0
   }
 
   #positionOf(index: number): number | undefined {

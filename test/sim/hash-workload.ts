@@ -13,7 +13,7 @@ export class HashWorkload implements Workload<number, HashMachine> {
   readonly counts = {}
   #numbers = 0
   /** The log index of each record. */
-  readonly #stands = new Map<number, LogIndex>()
+  readonly #indexes = new Map<number, LogIndex>()
   readonly #acknowledged = new Map<number, LogIndex>()
   readonly #failed = new Set<number>()
 
@@ -37,16 +37,16 @@ export class HashWorkload implements Workload<number, HashMachine> {
   observe(index: LogIndex, data: Uint8Array): void {
     if (data.byteLength === 0) return
     const number = Buffer.from(data.buffer, data.byteOffset, data.byteLength).readUInt32BE()
-    assert(!this.#stands.has(number), 'a record stands in the log once', { number })
-    this.#stands.set(number, index)
+    assert(!this.#indexes.has(number), 'a record stands in the log once', { number })
+    this.#indexes.set(number, index)
   }
 
   finish(): void {
     for (const [number, index] of this.#acknowledged) {
-      assert(this.#stands.get(number) === index, 'what was acknowledged is there', { number, index })
+      assert(this.#indexes.get(number) === index, 'what was acknowledged is there', { number, index })
     }
     for (const number of this.#failed) {
-      assert(!this.#stands.has(number), 'what was refused is nowhere', { number })
+      assert(!this.#indexes.has(number), 'what was refused is nowhere', { number })
     }
   }
 

@@ -46,12 +46,12 @@ interface Committed {
   readonly inTerm: Term
   readonly content: unknown
   /** The new configuration, if this is a configuration entry. */
-  readonly brings: Configuration | undefined
+  readonly newConfiguration: Configuration | undefined
   readonly configuration: Configuration
 }
 
 /** A node's state after its latest step. */
-interface Said {
+interface NodeState {
   readonly term: Term
   readonly commitIndex: LogIndex
   readonly applyTo: LogIndex
@@ -77,7 +77,7 @@ export class InvariantChecker {
   /** The entry that each node last acknowledged since it started. */
   readonly #acknowledged = new Map<NodeId, { readonly index: LogIndex; readonly term: number }>()
   /** Each node's latest state since it started. */
-  readonly #last = new Map<NodeId, Said>()
+  readonly #last = new Map<NodeId, NodeState>()
 
   constructor(nodes: ReadonlyMap<NodeId, Watched>) {
     this.#nodes = nodes
@@ -89,7 +89,10 @@ export class InvariantChecker {
 
   /** The newest committed configuration, or `null` while it is the initial one. */
   get configuration(): Configuration | null {
-    return this.#committed.findLast(({ brings }) => brings !== undefined)?.brings ?? null
+    return (
+      this.#committed.findLast(({ newConfiguration }) => newConfiguration !== undefined)?.newConfiguration ??
+      null
+    )
   }
 
   /** Checks a node that has started from its disk. */
@@ -123,7 +126,10 @@ export class InvariantChecker {
     const last = this.#committed.at(-1)
     if (last === undefined) return
     const { index, term } = last
-    assert(this.#isKept(last, last.configuration), 'a majority keeps what is committed', { index, term })
+    assert(this.#isOnMajority(last, last.configuration), 'a majority keeps what is committed', {
+      index,
+      term,
+    })
   }
 
   /** Checks every committed entry against a majority of the current members, at the end of a run. */
@@ -131,7 +137,9 @@ export class InvariantChecker {
     const configuration = this.#committed.at(-1)?.configuration
     if (configuration === undefined) return
     for (const entry of this.#committed) {
-      assert(this.#isKept(entry, configuration), 'a majority keeps what is committed', { index: entry.index })
+      assert(this.#isOnMajority(entry, configuration), 'a majority keeps what is committed', {
+        index: entry.index,
+      })
     }
   }
 
@@ -190,14 +198,14 @@ export class InvariantChecker {
       assert(entryTerm !== undefined, 'what is committed is in the log', { node: node.id, index })
       if (committed === undefined) {
         assert(this.#committed.length === index - 1, 'commits come in order', { index })
-        const brings = node.configurationIn(index)
+        const newConfiguration = node.configurationIn(index)
         const at = logIndex(index)
         this.#committed.push({
           index: at,
           term: entryTerm,
           inTerm: term,
           content,
-          brings,
+          newConfiguration,
           configuration: configuration.configuration,
         })
       } else {
@@ -260,19 +268,19 @@ export class InvariantChecker {
       term,
     })
     this.#votes.set(key, candidate)
-    this.#checkVoteDeserved(node, term, candidate)
+    this.#checkCandidateUpToDate(node, term, candidate)
   }
 
   /** While the candidate is still campaigning, its log must be at least as up to date as the voter's (thesis 3.6.1). */
-  #checkVoteDeserved(voter: Watched, term: Term, candidate: NodeId): void {
-    const asking = this.#nodes.get(candidate)
-    if (asking === undefined || !asking.isUp) return
+  #checkCandidateUpToDate(voter: Watched, term: Term, candidate: NodeId): void {
+    const candidateNode = this.#nodes.get(candidate)
+    if (candidateNode === undefined || !candidateNode.isUp) return
     // Another candidate won while the reply waited for the disk, so the voter now has that leader's log.
     if (voter.head().leader !== 0) return
-    const { role, term: itsTerm, lastIndex: its } = asking.head()
+    const { role, term: itsTerm, lastIndex: its } = candidateNode.head()
     if (role !== 'candidate' || itsTerm !== term) return
     const { lastIndex: own } = voter.head()
-    const [itsLast, ownLast] = [asking.termAt(its) ?? 0, voter.termAt(own) ?? 0]
+    const [itsLast, ownLast] = [candidateNode.termAt(its) ?? 0, voter.termAt(own) ?? 0]
     const isComplete = itsLast === ownLast ? its >= own : itsLast > ownLast
     assert(isComplete, 'a vote goes to a log as complete as the voter’s', { voter: voter.id, candidate })
   }
@@ -285,7 +293,7 @@ export class InvariantChecker {
   }
 
   /** Whether a majority made the entry durable, in both voter sets if the configuration is joint. */
-  #isKept(entry: Committed, configuration: Configuration): boolean {
+  #isOnMajority(entry: Committed, configuration: Configuration): boolean {
     const { voters, votersOutgoing } = configuration
     const byMajority = (members: readonly NodeId[]): boolean => {
       const holders = members.filter((id) => this.#nodes.get(id)?.held(entry.index, entry.term) === true)

@@ -83,13 +83,13 @@ export class LedgerClient {
     const name = prng.pick(Object.keys(LEDGERS))
     const ledger = ledgers.ledger(name)
     if (ledger === undefined) return { type: 'create', name }
-    const dice = prng.below(100)
-    if (dice < 80) return this.#append(ledger, prng)
-    if (dice < 88) {
+    const roll = prng.below(100)
+    if (roll < 80) return this.#append(ledger, prng)
+    if (roll < 88) {
       // Sometimes beyond the end.
       return { type: 'trim', name, firstIndex: prng.below(ledger.nextIndex + 2, ledger.firstIndex) }
     }
-    return dice < 98 ? { type: 'expire' } : { type: 'delete', name }
+    return roll < 98 ? { type: 'expire' } : { type: 'delete', name }
   }
 
   #append({ id, nextIndex }: LedgerView, prng: Prng): LedgerCall {

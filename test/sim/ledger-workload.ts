@@ -10,7 +10,7 @@ import { type LedgerCall, LedgerClient, ledgerCommandOf } from './ledger-client.
 import { LedgerOracle } from './ledger-oracle.ts'
 import { entryOf, type LogTime, LogTimes } from './log-times.ts'
 import type { Row } from './tables.ts'
-import type { Action, Asked, Workload } from './workload.ts'
+import type { Action, ContactedMember, Workload } from './workload.ts'
 
 const KEYS_MAX = 1 << 13
 
@@ -48,7 +48,7 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
     return machine
   }
 
-  act(number: number, asked: Asked<BrokerMachine>, prng: Prng): Action<Reply> {
+  act(number: number, asked: ContactedMember<BrokerMachine>, prng: Prng): Action<Reply> {
     const client = this.#clients[number]
     assert(client !== undefined, 'the client exists', { number })
     const time = this.#times.at(asked)

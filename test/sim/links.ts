@@ -16,7 +16,7 @@ const SILENCE_US = 2_000_000
 const RETRY_US = 200_000
 const REDIAL_US = 400_000
 /** The key offset of side connections, greater than any pair's key. */
-const BESIDE = 64 * 64
+const SIDE_CHANNEL = 64 * 64
 
 export interface LinkSettings {
   readonly faults: ReadonlySet<string>
@@ -36,7 +36,7 @@ interface Line {
   readonly from: NodeId
   readonly to: NodeId
   /** Whether this is the side connection, whose failure is not reported. */
-  readonly isBeside: boolean
+  readonly isSideChannel: boolean
   isUp: boolean
   /** Messages sent in an earlier epoch are lost. */
   epoch: number
@@ -56,7 +56,7 @@ export class Links {
   readonly #lines = new Map<number, Line>()
   readonly #cut = new Set<number>()
   /** Faults other than cuts occur only while this is set. */
-  stormy = false
+  isFaulty = false
 
   constructor(
     settings: LinkSettings,
@@ -74,10 +74,10 @@ export class Links {
     for (const from of ids) {
       for (const to of ids) {
         if (from === to) continue
-        for (const isBeside of [false, true]) {
-          const ends = { from, to, isBeside }
+        for (const isSideChannel of [false, true]) {
+          const ends = { from, to, isSideChannel }
           const line = { ...ends, isUp: false, epoch: 0, lastArrival: 0, blockedSince: null, waiting: [] }
-          this.#lines.set(keyOf(from, to) + (isBeside ? BESIDE : 0), line)
+          this.#lines.set(keyOf(from, to) + (isSideChannel ? SIDE_CHANNEL : 0), line)
         }
       }
     }
@@ -107,13 +107,13 @@ export class Links {
       this.#drop(line)
       if (line.from === id || !wasUp) continue
       const after = noticed ? this.#prng.below(2000, 100) : SILENCE_US
-      this.#later(line, after, () => this.#tell(line))
+      this.#later(line, after, () => this.#notify(line))
     }
   }
 
   /** Returns false, and sends nothing, if the connection is down. */
-  send(from: NodeId, to: NodeId, chunks: readonly Uint8Array[], isBeside: boolean): boolean {
-    const line = this.#line(from, to, isBeside)
+  send(from: NodeId, to: NodeId, chunks: readonly Uint8Array[], isSideChannel: boolean): boolean {
+    const line = this.#line(from, to, isSideChannel)
     if (!line.isUp) return false
     const body = Buffer.concat(chunks)
     if (this.#happens('breaks', 0.002)) this.#break(line)
@@ -174,13 +174,13 @@ export class Links {
   #break(line: Line): void {
     this.#tally.add('fault: connection broken')
     this.#drop(line)
-    this.#later(line, 50, () => this.#tell(line))
+    this.#later(line, 50, () => this.#notify(line))
     this.#redial(line)
   }
 
   /** Notifies the sender that messages in flight may have been lost. */
-  #tell({ from, to, isBeside }: Line): void {
-    if (!isBeside) this.#users.broke(from, to)
+  #notify({ from, to, isSideChannel }: Line): void {
+    if (!isSideChannel) this.#users.broke(from, to)
   }
 
   #drop(line: Line): void {
@@ -209,7 +209,7 @@ export class Links {
   }
 
   #happens(fault: 'breaks' | 'loss' | 'duplicates' | 'reorder' | 'delay', probability: number): boolean {
-    if (!this.stormy || !this.#settings.faults.has(fault) || !this.#prng.chance(probability)) return false
+    if (!this.isFaulty || !this.#settings.faults.has(fault) || !this.#prng.chance(probability)) return false
     if (fault !== 'breaks') this.#tally.add(`fault: message ${NAMES[fault]}`)
     return true
   }
@@ -218,8 +218,8 @@ export class Links {
     return [...this.#lines.values()].filter((line) => line.from === id || line.to === id)
   }
 
-  #line(from: NodeId, to: NodeId, isBeside: boolean): Line {
-    const line = this.#lines.get(keyOf(from, to) + (isBeside ? BESIDE : 0))
+  #line(from: NodeId, to: NodeId, isSideChannel: boolean): Line {
+    const line = this.#lines.get(keyOf(from, to) + (isSideChannel ? SIDE_CHANNEL : 0))
     if (line === undefined) throw new Error(`no link from ${from} to ${to}`)
     return line
   }

@@ -51,13 +51,13 @@ export class LiteClient {
     }
     const queues = NAMES.flatMap((name) => machine.liteTopic(topic.id, name)?.queue ?? [])
     if (queues.length < NAMES.length) return plain({ type: 'openLite', topicId: topic.id, names: NAMES })
-    const dice = prng.below(100)
-    if (machine.liteSubscription(group.id, this.#hash) === undefined || dice < 8) {
+    const roll = prng.below(100)
+    if (machine.liteSubscription(group.id, this.#hash) === undefined || roll < 8) {
       return plain(this.#subscribe(group, topic, queues, prng))
     }
-    if (dice < 40) return this.#send(topic.id, prng)
-    if (dice < 70) return plain(this.#claim(machine, group, topic, now, prng))
-    if (dice < 96) return plain(this.#ack(prng))
+    if (roll < 40) return this.#send(topic.id, prng)
+    if (roll < 70) return plain(this.#claim(machine, group, topic, now, prng))
+    if (roll < 96) return plain(this.#ack(prng))
     // Lite topics that have messages or subscribers are kept.
     return plain({ type: 'dropLite', leases: [], queues })
   }

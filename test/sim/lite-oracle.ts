@@ -2,11 +2,11 @@
 import { assert } from '../../src/base/assert.ts'
 import type { Command, Reply } from '../../src/broker/machine/commands.ts'
 import { liteQueueNumber } from '../../src/broker/machine/lite/lite-topics.ts'
-import { Cart } from './cart.ts'
+import { OrderModel } from './order-model.ts'
 import { LITE_ATTEMPTS_MAX } from './lite-client.ts'
 
 export class LiteOracle {
-  readonly #carts = new Map<number, Cart>()
+  readonly #models = new Map<number, OrderModel>()
   readonly #requests = new Set<string>()
   readonly #ids = new Set<number>()
   /** The number of deliveries in this seed. */
@@ -19,7 +19,7 @@ export class LiteOracle {
   /** `now` excludes leaderless periods. `ids` are those of a send, or `null` for commands of other clients. */
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     if (command.type === 'deadLetter') {
-      for (const { offset } of command.items) this.#carts.get(command.queue)?.moveToDeadLetters(offset, now)
+      for (const { offset } of command.items) this.#models.get(command.queue)?.moveToDeadLetters(offset, now)
     } else if (ids !== null && reply.type === 'sent') this.#sentBy(ids, reply)
     else if (ids !== null && 'request' in command) this.#asked(command, reply, now)
   }
@@ -28,11 +28,11 @@ export class LiteOracle {
     for (const [at, { queueId, offset, repeated }] of messages.entries()) {
       this.#ids.add(ids[at] ?? 0)
       const number = liteQueueNumber(queueId)
-      const cart = this.#carts.get(number) ?? new Cart(LITE_ATTEMPTS_MAX)
-      this.#carts.set(number, cart)
+      const model = this.#models.get(number) ?? new OrderModel(LITE_ATTEMPTS_MAX)
+      this.#models.set(number, model)
       if (repeated) continue
-      assert(offset === cart.sent, 'a lite topic has no hole', { number, offset })
-      cart.sent++
+      assert(offset === model.sent, 'a lite topic has no hole', { number, offset })
+      model.sent++
     }
   }
 
@@ -42,18 +42,18 @@ export class LiteOracle {
     if (this.#requests.has(name)) return
     this.#requests.add(name)
     if (reply.type === 'claimed') {
-      const carts = new Set<Cart>()
+      const models = new Set<OrderModel>()
       for (const { queue, offset, attempt, deadline } of reply.messages) {
-        const cart = this.#carts.get(queue)
-        assert(cart !== undefined, 'what is delivered was sent', { queue, offset })
-        if (!carts.has(cart)) cart.begin(now)
-        carts.add(cart)
-        cart.deliver(offset, attempt, deadline)
+        const model = this.#models.get(queue)
+        assert(model !== undefined, 'what is delivered was sent', { queue, offset })
+        if (!models.has(model)) model.begin(now)
+        models.add(model)
+        model.deliver(offset, attempt, deadline)
         this.delivered++
       }
     } else if (command.type === 'ack' && reply.type === 'acked') {
       for (const [at, { queue, offset, attempt }] of command.receipts.entries()) {
-        this.#carts.get(queue)?.ack(offset, attempt, now, reply.valid[at] === true)
+        this.#models.get(queue)?.ack(offset, attempt, now, reply.valid[at] === true)
       }
     }
   }

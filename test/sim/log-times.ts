@@ -3,7 +3,7 @@ import { millis, type Millis, type NodeId } from '../../src/base/brand.ts'
 import { LogClock } from '../../src/broker/clock/log-clock.ts'
 import { encodeEntry, type BrokerMachine } from '../../src/broker/machine/index.ts'
 import type { EncodedCommand } from '../../src/broker/machine/codec/command-encode.ts'
-import type { Asked } from './workload.ts'
+import type { ContactedMember } from './workload.ts'
 
 /** Log time, and how much of it passed without a leader. */
 export interface LogTime {
@@ -35,7 +35,7 @@ export class LogTimes {
   }
 
   /** The log time of a real leader whose wall clock agrees with the majority, continuing from the last stamp. */
-  at({ member, term, machine, mono, wall }: Asked<BrokerMachine>): LogTime {
+  at({ member, term, machine, mono, wall }: ContactedMember<BrokerMachine>): LogTime {
     let known = this.#clocks.get(member)
     if (known?.term !== term) {
       known = { term, clock: new LogClock() }

@@ -11,7 +11,7 @@ const OPERATIONS_PER_SECOND = 22
 
 interface Stretched extends PaceSettings {
   readonly seed: number
-  readonly stormUnits: number
+  readonly faultUnits: number
   readonly heartbeatTicks: number
   readonly appendEntriesMax: number
   readonly appendBytesMax: number
@@ -22,13 +22,13 @@ interface Stretched extends PaceSettings {
 const ENTRIES_MIN = 100
 const BYTES_MIN = 16_000
 
-/** The same faults, for `stormUnits` on average. */
-export function stretch<Drawn extends Stretched>(settings: Drawn, stormUnits: number): Drawn {
+/** The same faults, for `faultUnits` on average. */
+export function stretch<Drawn extends Stretched>(settings: Drawn, faultUnits: number): Drawn {
   const prng = new Prng(settings.seed * 4513 + 3)
   const ticks = new Prng(settings.seed * 4513 + 4).pick([10, 20, 30, 30])
   return {
     ...settings,
-    stormUnits: prng.below(Math.round(stormUnits * 1.5), Math.round(stormUnits / 2)),
+    faultUnits: prng.below(Math.round(faultUnits * 1.5), Math.round(faultUnits / 2)),
     heartbeatTicks: prng.pick([2, 3, 4]),
     tickUnits: ticks,
     tickMs: ticks * 10,
@@ -47,7 +47,7 @@ export function stretch<Drawn extends Stretched>(settings: Drawn, stormUnits: nu
  * At a steady rate, spreads the load over fewer clients, so that each acks its messages before their claims expire.
  * Also batches table writes, which would otherwise dominate the run time.
  */
-export function hurry(settings: Settings): Settings {
+export function withClientLoad(settings: Settings): Settings {
   const { clientCount, steady, tableEntriesMax } = settings
   if (steady === null) return settings
   return {

@@ -6,7 +6,7 @@ import type { Settings } from './settings.ts'
 import type { Tally } from './tally.ts'
 
 /** The key offset of side connections, on which messages may overtake. Greater than any pair's key. */
-const BESIDE = 64 * 64
+const SIDE_CHANNEL = 64 * 64
 
 /** All decisions derive from the seed. */
 export class Network {
@@ -18,7 +18,7 @@ export class Network {
   /** The arrival time of each connection's last packet. Only the `reorder` fault overtakes it. */
   readonly #lastArrival = new Map<number, number>()
   /** Loss, duplicates and long delays occur only while this is set. */
-  stormy = false
+  isFaulty = false
 
   constructor(prng: Prng, settings: Settings, tally: Tally) {
     this.#prng = prng
@@ -36,7 +36,7 @@ export class Network {
 
   /** Whether no network fault is active. */
   get isWhole(): boolean {
-    return !this.stormy && this.#cut.size === 0
+    return !this.isFaulty && this.#cut.size === 0
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
@@ -44,17 +44,17 @@ export class Network {
   }
 
   /** The arrival times of a packet sent now: none if it is lost, two if it is duplicated. */
-  arrivals({ from, to, isBeside }: Packet, now: number): readonly number[] {
+  arrivals({ from, to, isSideChannel }: Packet, now: number): readonly number[] {
     const { faults } = this.#settings
     const prng = this.#prng
     if (this.isCut(from, to)) return []
-    if (this.stormy && faults.has('loss') && prng.chance(0.1)) {
+    if (this.isFaulty && faults.has('loss') && prng.chance(0.1)) {
       this.#tally.add('fault: message lost')
       return []
     }
-    const connection = pairKey(from, to) + (isBeside ? BESIDE : 0)
+    const connection = pairKey(from, to) + (isSideChannel ? SIDE_CHANNEL : 0)
     const times = [this.#arrival(connection, now)]
-    if (this.stormy && faults.has('duplicates') && prng.chance(0.1)) {
+    if (this.isFaulty && faults.has('duplicates') && prng.chance(0.1)) {
       this.#tally.add('fault: message doubled')
       times.push(this.#arrival(connection, now))
     }
@@ -63,10 +63,10 @@ export class Network {
 
   #arrival(connection: number, now: number): number {
     const { faults, lateChance } = this.#settings
-    const slow = this.stormy && faults.has('delay') && this.#prng.chance(lateChance)
+    const slow = this.isFaulty && faults.has('delay') && this.#prng.chance(lateChance)
     if (slow) this.#tally.add('fault: message late')
     const at = now + this.#prng.below(slow ? 150 : 6, 1)
-    if (this.stormy && faults.has('reorder')) {
+    if (this.isFaulty && faults.has('reorder')) {
       if (at < (this.#lastArrival.get(connection) ?? 0)) this.#tally.add('fault: message overtaken')
       else this.#lastArrival.set(connection, at)
       return at

@@ -3,7 +3,7 @@ import type { Logger } from '../../src/base/ports.ts'
 import type { Tally } from './tally.ts'
 
 /** The `info` messages that are counted. */
-const TOLD: ReadonlySet<string> = new Set([
+const COUNTED: ReadonlySet<string> = new Set([
   'log repaired',
   'doubt about the log ended',
   'damaged log replaced by a snapshot',
@@ -16,7 +16,7 @@ export function countingLogger(
   const logger: Logger = {
     debug: () => undefined,
     info: (_facts, phrase) => {
-      if (TOLD.has(phrase)) tally.add(`reached: ${phrase}`)
+      if (COUNTED.has(phrase)) tally.add(`reached: ${phrase}`)
     },
     warn: (facts, phrase) => {
       tally.add(`reached: ${phrase}`)

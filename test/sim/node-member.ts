@@ -1,6 +1,6 @@
 /**
  * A simulated member across restarts: the production log service on a simulated disk, and the invariant checker's view
- * of it. A `Life` is one process: it begins with recovery and ends with a crash, a kill, a stop or a failure.
+ * of it. An `Incarnation` is one process: it begins with recovery and ends with a crash, a kill, a stop or a failure.
  */
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from '../../src/base/brand.ts'
@@ -30,16 +30,16 @@ import { SimCrash, SimDisk, SimDiskError } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
 import type { AppendMachine, AppendReply } from './append-machine.ts'
 import { DurableLog } from './durable-log.ts'
-import type { DiskWeather } from './disk-weather.ts'
+import type { DiskFaults } from './disk-faults.ts'
 import type { Watched } from './invariant-checker.ts'
 import type { MemberClock } from './member-clock.ts'
-import type { Serve, Surroundings } from './surroundings.ts'
+import type { Serve, MemberEnvironment } from './member-environment.ts'
 import { examineRows, machineIn, watched, watchedMachine } from './node-parts.ts'
 
 /** The time allowed for answering entries already in the log before leadership is transferred. */
 const HAND_OVER_MS = 1_000
 
-interface Life {
+interface Incarnation {
   readonly clock: MemberClock
   /** Serves peers that repair their logs, even before this member has finished recovery. */
   serve: Serve | null
@@ -53,22 +53,22 @@ export class NodeMember implements Watched {
   readonly id: NodeId
   readonly disk = new SimDisk()
   readonly kv = new SimKv()
-  readonly weather: DiskWeather
-  readonly #world: Surroundings
+  readonly diskFaults: DiskFaults
+  readonly #world: MemberEnvironment
   readonly #prng: Prng
-  #life: Life | null = null
+  #incarnation: Incarnation | null = null
   readonly #durable: DurableLog
   /** The positions of applied entries. Their index pages may be evicted before the world observes their commit. */
   readonly #appliedAt = new Map<number, number>()
 
-  constructor(id: NodeId, world: Surroundings, weather: DiskWeather, prng: Prng) {
+  constructor(id: NodeId, world: MemberEnvironment, diskFaults: DiskFaults, prng: Prng) {
     this.id = id
-    this.weather = weather
+    this.diskFaults = diskFaults
     this.#world = world
     this.#prng = prng
     this.#durable = new DurableLog(this.disk, world.settings.segmentBytes, world.positions)
-    this.disk.hook = (operation) => weather.before(operation)
-    this.kv.hook = () => this.#whileAlive(weather.beforeTables())
+    this.disk.hook = (operation) => diskFaults.before(operation)
+    this.kv.hook = () => this.#whileAlive(diskFaults.beforeTables())
   }
 
   /** Whether the `fullDisk` fault limits its disk. */
@@ -77,59 +77,59 @@ export class NodeMember implements Watched {
   }
 
   /** Whether corruption was ever injected into its disk. */
-  get isRotten(): boolean {
-    return this.#durable.isRotten
+  get isCorrupt(): boolean {
+    return this.#durable.isCorrupt
   }
 
   /** Whether it participates in Raft. */
   get isUp(): boolean {
-    return this.#life?.server != null
+    return this.#incarnation?.server != null
   }
 
   /** Whether it is up or starting. */
   get isAlive(): boolean {
-    return this.#life !== null
+    return this.#incarnation !== null
   }
 
   get server(): DLedgerServer<AppendReply> {
-    const server = this.#life?.server
+    const server = this.#incarnation?.server
     assert(server != null, 'the member runs', { id: this.id })
     return server
   }
 
   get machine(): AppendMachine {
-    const machine = this.#life?.machine
+    const machine = this.#incarnation?.machine
     assert(machine != null, 'the member runs', { id: this.id })
     return machine
   }
 
   get leads(): boolean {
-    return this.#life?.server?.leading === true
+    return this.#incarnation?.server?.leading === true
   }
 
   /** The entry that precedes its log. */
   get base(): EntryMark {
-    return this.#life?.log?.base ?? { index: logIndex(0), term: term(0) }
+    return this.#incarnation?.log?.base ?? { index: logIndex(0), term: term(0) }
   }
 
   get clock(): MemberClock | null {
-    return this.#life?.clock ?? null
+    return this.#incarnation?.clock ?? null
   }
 
   get serve(): Serve | null {
-    return this.#life?.serve ?? null
+    return this.#incarnation?.serve ?? null
   }
 
   /** Whether it may have lost acknowledged entries. */
   get inDoubt(): boolean {
-    return this.#life?.log?.integrity.doubtTerm != null
+    return this.#incarnation?.log?.integrity.doubtTerm != null
   }
 
   /** Starts a process. Startup takes time, and may fail or be interrupted. */
   start(): void {
-    assert(this.#life === null, 'a member lives once at a time', { id: this.id })
-    this.weather.failed = this.isFull
-    const life: Life = {
+    assert(this.#incarnation === null, 'a member lives once at a time', { id: this.id })
+    this.diskFaults.failed = this.isFull
+    const incarnation: Incarnation = {
       clock: this.#world.newClock(),
       serve: null,
       log: null,
@@ -137,8 +137,8 @@ export class NodeMember implements Watched {
       machine: null,
       server: null,
     }
-    this.#life = life
-    this.#open(life).catch((error: unknown) => this.#failed(life, error))
+    this.#incarnation = incarnation
+    this.#open(incarnation).catch((error: unknown) => this.#failed(incarnation, error))
   }
 
   /** Simulates power loss: unsynced data survives only in part. */
@@ -163,18 +163,18 @@ export class NodeMember implements Watched {
 
   /** Stops gracefully. Resolves to false if the process ended for another reason first. */
   async stop(): Promise<boolean> {
-    const life = this.#life
-    if (life?.server == null) return false
+    const incarnation = this.#incarnation
+    if (incarnation?.server == null) return false
     try {
-      life.server.requests.stopping()
+      incarnation.server.requests.stopping()
       await this.handOver(0)
-      if (this.#life !== life) return false
-      await life.server.close()
+      if (this.#incarnation !== incarnation) return false
+      await incarnation.server.close()
     } catch (error) {
-      this.#failed(life, error)
+      this.#failed(incarnation, error)
       return false
     }
-    if (this.#life !== life) return false
+    if (this.#incarnation !== incarnation) return false
     this.kill()
     return true
   }
@@ -184,25 +184,25 @@ export class NodeMember implements Watched {
   }
 
   head(): RaftHead {
-    const raft = this.#life?.raft
+    const raft = this.#incarnation?.raft
     assert(raft != null, 'the member runs', { id: this.id })
     return raft.head()
   }
 
   termAt(index: number): number | undefined {
-    const log = this.#life?.log
+    const log = this.#incarnation?.log
     return log == null || index < log.base.index || index > log.lastIndex
       ? undefined
       : log.termOf(logIndex(index))
   }
 
   configurationIn(index: number): Configuration | undefined {
-    return this.#life?.log?.configurations.find((known) => known.index === index)?.configuration
+    return this.#incarnation?.log?.configurations.find((known) => known.index === index)?.configuration
   }
 
   /** The header CRC, which covers the whole history up to the entry. */
   contentAt(index: number): number | undefined {
-    const log = this.#life?.log
+    const log = this.#incarnation?.log
     if (log == null || index <= log.base.index || index > log.lastIndex) return undefined
     const at = logIndex(index)
     const parsed = log.cachedRecords(at, at)?.[0]
@@ -212,7 +212,7 @@ export class NodeMember implements Watched {
 
   /** The position of an entry's record. */
   positionOf(index: number): number {
-    const log = this.#life?.log
+    const log = this.#incarnation?.log
     assert(log != null, 'the member runs', { id: this.id })
     return this.#appliedAt.get(index) ?? log.positionOf(logIndex(index))
   }
@@ -226,13 +226,13 @@ export class NodeMember implements Watched {
   }
 
   /** Flips a bit or loses a sector in its log. Returns false if there is nothing to corrupt. */
-  rot(prng: Prng): boolean {
-    return this.#durable.rot(prng)
+  corrupt(prng: Prng): boolean {
+    return this.#durable.corrupt(prng)
   }
 
   /** Reads and verifies all committed entries, which repairs the corrupt ones. */
   async scrub(): Promise<void> {
-    const log = this.#life?.log
+    const log = this.#incarnation?.log
     assert(log != null, 'the member runs', { id: this.id })
     let next: LogIndex | undefined = logIndex(1)
     while (next !== undefined) next = (await log.integrity.check(next, 100_000))?.next
@@ -254,37 +254,37 @@ export class NodeMember implements Watched {
 
   /** Awaits `waiting`, but never resolves if the process has ended, so that a dead process does nothing more. */
   async #whileAlive(waiting: Promise<void>): Promise<void> {
-    const life = this.#life
+    const incarnation = this.#incarnation
     await waiting
-    // `life` is null if a remaining continuation of a dead process made the call.
-    if (life === null || this.#life !== life) await new Promise<void>(() => undefined)
+    // `incarnation` is null if a remaining continuation of a dead process made the call.
+    if (incarnation === null || this.#incarnation !== incarnation) await new Promise<void>(() => undefined)
   }
 
   #end(): void {
-    this.#life?.clock.end()
-    this.#life = null
+    this.#incarnation?.clock.end()
+    this.#incarnation = null
   }
 
-  #failed(life: Life, error: unknown): void {
-    if (this.#life !== life || error instanceof SimCrash) return
+  #failed(incarnation: Incarnation, error: unknown): void {
+    if (this.#incarnation !== incarnation || error instanceof SimCrash) return
     const isOfDisk =
       error instanceof BrokerError ? error.code === 'STORAGE_FAILED' : error instanceof SimDiskError
     // A member also stops if no peer can currently supply its corrupt record.
-    const isRotten = error instanceof BrokerError && error.code === 'DATA_DAMAGED' && this.isRotten
-    if (!(isOfDisk && this.weather.failed) && !isRotten) this.#world.fail(error)
+    const isCorrupt = error instanceof BrokerError && error.code === 'DATA_DAMAGED' && this.isCorrupt
+    if (!(isOfDisk && this.diskFaults.failed) && !isCorrupt) this.#world.fail(error)
     else this.#world.stopped(this)
   }
 
-  async #open(life: Life): Promise<void> {
+  async #open(incarnation: Incarnation): Promise<void> {
     const { settings, logger } = this.#world
     const members = this.#founders
     const expected = { group: 'simulated', memberId: this.id, members, clusterId: 'simulated' }
     const known = await IdentityStore.load(this.disk, expected)
     const create = known === undefined
-    const { clock } = life
-    const onFailure = (error: BrokerError): void => this.#failed(life, error)
+    const { clock } = incarnation
+    const onFailure = (error: BrokerError): void => this.#failed(incarnation, error)
     const meta = await MetaStore.open(this.disk, { create, onFailure }, logger)
-    const repair = this.#repair(life)
+    const repair = this.#repair(incarnation)
     const options = { ...settings, clock, create, onFailure, term: meta.hardState.term, repair }
     const open = async (): Promise<{ readonly machine: AppendMachine; readonly log: LogStore }> => {
       await installState(this.disk, this.kv, logger)
@@ -293,26 +293,26 @@ export class NodeMember implements Watched {
       return { machine, log: await LogStore.open(this.disk, { ...options, committedIndex }, logger) }
     }
     const { machine, log } = await openOrFetchState(open, () => ({
-      ...this.#states(life),
+      ...this.#states(incarnation),
       clock,
       log: options,
       logger,
       signal: repair.signal,
     }))
     if (create) await IdentityStore.create(this.disk, expected, `folder ${this.id}`)
-    if (this.#life !== life) return
-    life.log = log
+    if (this.#incarnation !== incarnation) return
+    incarnation.log = log
     this.#durable.log = log
     const apply = machine.apply.bind(machine)
     machine.apply = (place, body) => {
       this.#appliedAt.set(place.index, place.position - RECORD_HEADER_BYTES)
       return apply(place, body)
     }
-    life.serve = (first, bytesMax) => log.integrity.serve(first, bytesMax)
-    this.#serve(life, log, meta, machine)
+    incarnation.serve = (first, bytesMax) => log.integrity.serve(first, bytesMax)
+    this.#serve(incarnation, log, meta, machine)
   }
 
-  #repair(life: Life): LogRepair {
+  #repair(incarnation: Incarnation): LogRepair {
     const peers = this.#world.members.filter((id) => id !== this.id)
     return {
       source: {
@@ -321,22 +321,22 @@ export class NodeMember implements Watched {
       },
       signal: new AbortController().signal,
       recovering: (serve) => {
-        life.serve = serve
+        incarnation.serve = serve
       },
     }
   }
 
-  #states(life: Life): StateOptions {
+  #states(incarnation: Incarnation): StateOptions {
     return {
       disk: this.disk,
       link: { call: (to, request) => this.#world.stateCall(this.id, to, request) },
-      source: this.#repair(life).source,
+      source: this.#repair(incarnation).source,
       examine: examineRows,
       bytesPerSecond: this.#world.settings.stateBytesPerSecond,
     }
   }
 
-  #serve(life: Life, log: LogStore, meta: MetaStore, machine: AppendMachine): void {
+  #serve(incarnation: Incarnation, log: LogStore, meta: MetaStore, machine: AppendMachine): void {
     const { settings, logger } = this.#world
     const raft = new Raft({
       ...settings,
@@ -355,9 +355,9 @@ export class NodeMember implements Watched {
       },
     })
     const steps: { readonly inputs: readonly Input[]; readonly ready: Ready }[] = []
-    life.raft = raft
-    life.machine = machine
-    life.server = new DLedgerServer<AppendReply>({
+    incarnation.raft = raft
+    incarnation.machine = machine
+    incarnation.server = new DLedgerServer<AppendReply>({
       id: this.id,
       raft: watched(raft, (inputs, ready) => steps.push({ inputs, ready })),
       log,
@@ -366,38 +366,39 @@ export class NodeMember implements Watched {
       machine: watchedMachine(machine, (index, data, replies) => this.#world.applied(index, data, replies)),
       link: {
         sendRaft: (to, chunks, mayOvertake = false, sent = () => undefined) => {
-          const isSent = this.#life === life && this.#world.send(this.id, to, chunks, mayOvertake)
+          const isSent =
+            this.#incarnation === incarnation && this.#world.send(this.id, to, chunks, mayOvertake)
           if (isSent) sent()
           return isSent
         },
         flush: () => undefined,
       },
-      clock: life.clock,
+      clock: incarnation.clock,
       logger,
       tickMs: settings.tickMs,
       encodeBatch: (commands) => ({
         size: commands.reduce((sum, command) => sum + command.size, 0),
         chunks: commands.flatMap((command) => command.chunks),
       }),
-      states: this.#states(life),
+      states: this.#states(incarnation),
       events: {
         stateReceived: () => {
-          if (this.#life === life) this.#world.renewed(this)
+          if (this.#incarnation === incarnation) this.#world.renewed(this)
         },
         roleChanged: () => undefined,
         leadingChanged: () => undefined,
         applied: () => undefined,
-        failed: (error) => this.#failed(life, error),
+        failed: (error) => this.#failed(incarnation, error),
       },
       schedule: (run) =>
         this.#world.soon(() => {
-          if (this.#life !== life) return
+          if (this.#incarnation !== incarnation) return
           run()
           for (const { inputs, ready } of steps.splice(0)) this.#world.stepped(this, inputs, ready)
           this.#world.compare(machine)
         }),
     })
     this.#world.started(this)
-    life.server.start()
+    incarnation.server.start()
   }
 }

@@ -11,7 +11,7 @@ import { clearBlockingDoubts } from './doubt-operator.ts'
 import type { NodeMember } from './node-member.ts'
 import type { NodeSettings } from './node-settings.ts'
 import { currentMembers } from './node-operator.ts'
-import { changeNodeWeather } from './node-weather.ts'
+import { scheduleNodeFaults } from './node-faults.ts'
 import { NodeWorld } from './node-world.ts'
 import { Trace } from './trace.ts'
 
@@ -31,7 +31,7 @@ export interface NodeVerdict {
   /** Counts of injected faults and of rare states reached. */
   readonly tally: Readonly<Record<string, number>>
   /** The last lines of the trace, if requested. */
-  readonly story: readonly string[]
+  readonly traceLines: readonly string[]
 }
 
 /** Never rejects: any thrown error becomes the verdict's `failure`. */
@@ -41,15 +41,15 @@ export async function runNodeSeed(settings: NodeSettings, keepLines = 0): Promis
   let world: NodeWorld | null = null
   let failure: string | null = null
   // An unhandled rejection would end a real process.
-  const unheard = (error: unknown): void => world?.fail(error)
-  process.on('unhandledRejection', unheard)
+  const onUnhandledRejection = (error: unknown): void => world?.fail(error)
+  process.on('unhandledRejection', onUnhandledRejection)
   try {
     world = new NodeWorld(settings, workload, trace)
     await runWorld(world, workload)
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
   } finally {
-    process.off('unhandledRejection', unheard)
+    process.off('unhandledRejection', onUnhandledRejection)
   }
   return {
     settings,
@@ -57,21 +57,21 @@ export async function runNodeSeed(settings: NodeSettings, keepLines = 0): Promis
     hash: trace.hash,
     events: trace.count,
     committed: world?.checker.committedCount ?? 0,
-    terms: Math.max(0, ...(world === null ? [] : ups(world).map((member) => member.status().term))),
+    terms: Math.max(0, ...(world === null ? [] : upMembers(world).map((member) => member.status().term))),
     answered: world?.answered ?? 0,
     simulatedMs: (world?.now ?? 0) * 10,
     faultyMs: world?.tally.faultyMs(world.now * 10) ?? 0,
     tally: world?.tally.all ?? {},
-    story: trace.lines,
+    traceLines: trace.lines,
   }
 }
 
 async function runWorld(world: NodeWorld, workload: AppendWorkload): Promise<void> {
   const { settings } = world
   const prng = new Prng(settings.seed + 1)
-  changeNodeWeather(world, prng, settings.stormUnits)
-  await world.runTo(settings.stormUnits)
-  world.calm()
+  scheduleNodeFaults(world, prng, settings.faultUnits)
+  await world.runTo(settings.faultUnits)
+  world.endFaults()
   const members = [...world.members.values()]
   const one = prng.pick(members)
   // A group with damaged tails, or with two voters, may need all of its members to start.
@@ -103,7 +103,7 @@ async function converge(world: NodeWorld, away: NodeMember | null): Promise<void
   while (world.now - start < timeoutMs) {
     await world.runTo(world.now + 20)
     const here = currentMembers(world).filter((member) => member !== away)
-    const leaders = ups(world).filter((member) => member.leads)
+    const leaders = upMembers(world).filter((member) => member.leads)
     const served = world.checker.committedCount
     if (leaders.length === 1 && served > before + 1 && target === 0) target = served
     if (target > 0 && here.every((member) => member.isUp && member.machine.appliedIndex >= target)) return
@@ -127,7 +127,7 @@ async function settle(world: NodeWorld): Promise<void> {
 
 /** Reads every log again, so that remaining corruption is repaired. */
 async function scrub(world: NodeWorld): Promise<void> {
-  const scrubs = ups(world).map((member) => ({ member, isDone: false }))
+  const scrubs = upMembers(world).map((member) => ({ member, isDone: false }))
   for (const scrubbed of scrubs) {
     const run = async (): Promise<void> => {
       await scrubbed.member.scrub()
@@ -148,7 +148,7 @@ function judge(world: NodeWorld): void {
   assert(first !== undefined, 'a member is up')
   const digest = first.machine.digests().applied.digest
   // Segments that readers hold are deleted slightly later.
-  const from = Math.max(...ups(world).map((member) => member.server.retained.span.start))
+  const from = Math.max(...upMembers(world).map((member) => member.server.retained.span.start))
   const segments = segmentsOf(first, from)
   for (const other of others) {
     assert(other.machine.digests().applied.digest === digest, 'state machines are equal', { id: other.id })
@@ -166,15 +166,15 @@ function segmentsOf(member: NodeMember, from: number): string[] {
   return member.disk.paths().filter((path) => path.endsWith('.segment') && path >= segmentPath(from))
 }
 
-function ups(world: NodeWorld): readonly NodeMember[] {
+function upMembers(world: NodeWorld): readonly NodeMember[] {
   return [...world.members.values()].filter((member) => member.isUp)
 }
 
 function states(world: NodeWorld): string {
-  const told = [...world.members.values()].map((member) => {
+  const states = [...world.members.values()].map((member) => {
     if (!member.isUp) return `${member.id} ${member.isAlive ? 'starting' : 'down'}`
     const { role, term, lastIndex, commitIndex } = member.status()
     return `${member.id} ${role} t${term} ${lastIndex}/${commitIndex}/${member.machine.appliedIndex}`
   })
-  return told.join(', ')
+  return states.join(', ')
 }

@@ -68,15 +68,15 @@ export function drawNodeSettings(seed: number, without: readonly NodeFault[] = [
   const faults = NODE_FAULTS.filter((_, at) => new Prng(seed * 6151 + at * 104_729).chance(0.35))
   const electionTicksMin = prng.below(16, 6)
   const segmentBytes = prng.pick([8192, 16_384, 65_536])
-  const happening = new Set(faults.filter((fault) => !without.includes(fault)))
+  const enabled = new Set(faults.filter((fault) => !without.includes(fault)))
   // The guarantees do not cover both together: the only intact copy may be on a member that the old voters do not ask.
-  if (happening.has('rot')) happening.delete('members')
+  if (enabled.has('rot')) enabled.delete('members')
   return {
     seed,
-    spareCount: happening.has('members') ? new Prng(seed * 6151 + 5).below(3, 1) : 0,
+    spareCount: enabled.has('members') ? new Prng(seed * 6151 + 5).below(3, 1) : 0,
     nodeCount: prng.chance(0.8) ? 3 : prng.chance(0.5) ? 5 : 4,
-    stormUnits: prng.below(70_000, 20_000),
-    faults: happening,
+    faultUnits: prng.below(70_000, 20_000),
+    faults: enabled,
     clientCount: prng.below(31, 15),
     pauseUnits: prng.pick([20, 35, 50]),
     steady: null,

@@ -12,7 +12,7 @@ import type { AppendMachine, AppendReply } from './append-machine.ts'
 import { AppliedChecker } from './applied.ts'
 import { ClientPace } from './client-pace.ts'
 import type { AppendWorkload } from './append-workload.ts'
-import { DiskWeather } from './disk-weather.ts'
+import { DiskFaults } from './disk-faults.ts'
 import { InvariantChecker } from './invariant-checker.ts'
 import { Links } from './links.ts'
 import { MemberClock } from './member-clock.ts'
@@ -54,7 +54,7 @@ export class NodeWorld {
   readonly #calls = new Map<NodeId, Set<(outcome: Outcome<AppendReply>) => void>>()
   readonly #reads = new NodeReads(this.tally, (error) => this.fail(error))
   #isServing = true
-  stormy = true
+  isFaulty = true
   /** The number of client calls that got a reply. */
   answered = 0
 
@@ -136,28 +136,28 @@ export class NodeWorld {
   }
 
   /** Reports to a member, after a short delay and possibly falsely, that a peer's process has ended. */
-  tellGone(member: NodeMember, peer: NodeId): void {
+  reportGone(member: NodeMember, peer: NodeId): void {
     this.at(this.now + this.#prng.below(40, 1), () => {
       if (member.isUp) member.server.gone(peer)
     })
   }
 
   /** Ends the fault phase permanently. */
-  calm(): void {
-    this.stormy = false
-    this.setStormy(false)
+  endFaults(): void {
+    this.isFaulty = false
+    this.setFaulty(false)
     this.links.heal()
-    for (const { disk, weather } of this.members.values()) {
+    for (const { disk, diskFaults } of this.members.values()) {
       disk.capacityBytes = Number.MAX_SAFE_INTEGER
-      weather.stuckUntil = 0
-      weather.failNext = null
+      diskFaults.stuckUntil = 0
+      diskFaults.failNext = null
     }
   }
 
   /** Enables or disables the randomly injected faults. */
-  setStormy(stormy: boolean): void {
-    this.links.stormy = stormy
-    for (const { weather } of this.members.values()) weather.stormy = stormy
+  setFaulty(isFaulty: boolean): void {
+    this.links.isFaulty = isFaulty
+    for (const { diskFaults } of this.members.values()) diskFaults.isFaulty = isFaulty
   }
 
   /** Ends the run as failed. */
@@ -175,12 +175,12 @@ export class NodeWorld {
   }
 
   #newMember(id: NodeId, ids: readonly NodeId[]): NodeMember {
-    const weather: DiskWeather = new DiskWeather(
+    const diskFaults: DiskFaults = new DiskFaults(
       this.settings,
       this.#scheduler,
       this.tally,
       this.#prng.split(),
-      () => this.#soon(() => this.#crashForAWhile(this.#member(id))),
+      () => this.#soon(() => this.#crashAndRestart(this.#member(id))),
     )
     const world = {
       settings: this.settings,
@@ -202,7 +202,7 @@ export class NodeWorld {
       stopped: (member: NodeMember) => this.#stopped(member),
       fail: (error: unknown) => this.#scheduler.fail(error),
     }
-    return new NodeMember(id, world, weather, this.#prng.split())
+    return new NodeMember(id, world, diskFaults, this.#prng.split())
   }
 
   #soon(run: () => void): void {
@@ -251,7 +251,7 @@ export class NodeWorld {
     this.#restartLater(member)
   }
 
-  #crashForAWhile(member: NodeMember): void {
+  #crashAndRestart(member: NodeMember): void {
     if (!member.isAlive) return
     this.crash(member)
     this.#restartLater(member)
@@ -268,7 +268,7 @@ export class NodeWorld {
     this.#calls.delete(member.id)
     for (const end of calls ?? []) end({ type: 'unknown' })
     if (!noticed || !this.settings.faults.has('gone')) return
-    for (const other of this.members.values()) if (other !== member) this.tellGone(other, member.id)
+    for (const other of this.members.values()) if (other !== member) this.reportGone(other, member.id)
   }
 
   #deliver(from: NodeId, to: NodeId, body: Uint8Array): void {
@@ -350,9 +350,9 @@ export class NodeWorld {
 
   #logger(id: NodeId): Logger {
     return countingLogger(this.tally, (phrase, facts) => {
-      const { isRotten, weather } = this.#member(id)
-      const isSound = !isRotten && !weather.failed
-      if (phrase === 'record damaged' && isSound)
+      const { isCorrupt, diskFaults } = this.#member(id)
+      const isHealthy = !isCorrupt && !diskFaults.failed
+      if (phrase === 'record damaged' && isHealthy)
         this.fail(new InvariantError('a sound disk is not damaged', facts))
       this.#note(this.#member(id), [11, phrase.length], () => `warns: ${phrase} ${JSON.stringify(facts)}`)
     })

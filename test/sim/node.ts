@@ -41,7 +41,7 @@ export interface Packet {
   readonly to: NodeId
   readonly message: InMessage
   /** Whether it uses the side connection, on which messages may overtake. */
-  readonly isBeside: boolean
+  readonly isSideChannel: boolean
 }
 
 /** The result of a step, with its messages ready to send. */
@@ -156,7 +156,7 @@ export class SimNode implements Watched {
     const packets = ready.send.map(({ to, message }): Packet => {
       const isAppend = message.type === 'append'
       const onWire = isAppend ? this.#withEntries(message) : message
-      return { from: this.id, to, message: onWire, isBeside: isAppend && message.mayOvertake }
+      return { from: this.id, to, message: onWire, isSideChannel: isAppend && message.mayOvertake }
     })
     return { ready, packets }
   }

@@ -14,7 +14,7 @@ export const ORDER_GROUP = 'in-order'
 /** Few attempts, so that dead letters happen. */
 export const ORDER_ATTEMPTS_MAX = 3
 /** The number of message groups. A message's group is its id modulo this. */
-export const CARTS = 4
+export const MESSAGE_GROUPS = 4
 /** The topic's initial number of queues. */
 export const QUEUE_COUNT = 2
 /** The topic grows occasionally, so later messages of a message group may be in another queue. */
@@ -55,11 +55,11 @@ export class OrderClient {
     if (!group.topics.includes(topic.id)) {
       return plain({ type: 'contact', group: ORDER_GROUP, topicId: topic.id, timeOffsets: [] })
     }
-    const dice = prng.below(100)
-    if (dice < 35) return this.#send(topic.id, prng)
-    if (dice < 65) return plain(this.#claim(machine, sent, now, prng))
-    if (dice < 91) return plain(this.#ack(prng))
-    if (dice < 92) return plain(grow(topic.queues.length))
+    const roll = prng.below(100)
+    if (roll < 35) return this.#send(topic.id, prng)
+    if (roll < 65) return plain(this.#claim(machine, sent, now, prng))
+    if (roll < 91) return plain(this.#ack(prng))
+    if (roll < 92) return plain(grow(topic.queues.length))
     return plain(this.#change(prng))
   }
 
@@ -138,7 +138,7 @@ function grow(queueCount: number): Command | null {
 
 /** The message group hash that the queue stores for this id. */
 export function orderHashOfId(id: number): number {
-  return 1 + (id % CARTS)
+  return 1 + (id % MESSAGE_GROUPS)
 }
 
 function fifoMessage(id: number): Uint8Array {
@@ -146,7 +146,7 @@ function fifoMessage(id: number): Uint8Array {
   const message = new Uint8Array(TYPED_HEADER_BYTES + raw.byteLength)
   writeStoredHeader(message, {
     messageType: 2,
-    hash: (BigInt(orderHashOfId(id)) << 32n) | BigInt(id % CARTS),
+    hash: (BigInt(orderHashOfId(id)) << 32n) | BigInt(id % MESSAGE_GROUPS),
     identityA: Math.imul(id, 0x9e37_79b1) >>> 0,
     identityB: id,
     bodyCrc: crc32(raw),

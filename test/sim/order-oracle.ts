@@ -11,11 +11,11 @@ import type {
   Receipt,
   Reply,
 } from '../../src/broker/machine/commands.ts'
-import { Cart } from './cart.ts'
-import { CARTS, ORDER_ATTEMPTS_MAX, orderHashOfId, QUEUE_COUNT } from './order-client.ts'
+import { OrderModel } from './order-model.ts'
+import { MESSAGE_GROUPS, ORDER_ATTEMPTS_MAX, orderHashOfId, QUEUE_COUNT } from './order-client.ts'
 
 interface Place {
-  readonly cart: Cart
+  readonly model: OrderModel
   readonly number: number
   readonly entry: QueueEntry
 }
@@ -28,7 +28,10 @@ export class OrderOracle {
   #sent = 0
   #delivered = 0
   #deliveredOfAdded = 0
-  readonly #carts: readonly Cart[] = Array.from({ length: CARTS }, () => new Cart(ORDER_ATTEMPTS_MAX))
+  readonly #models: readonly OrderModel[] = Array.from(
+    { length: MESSAGE_GROUPS },
+    () => new OrderModel(ORDER_ATTEMPTS_MAX),
+  )
   readonly #places = new Map<string, Place>()
   readonly #requests = new Set<string>()
   readonly #ids = new Set<number>()
@@ -59,7 +62,7 @@ export class OrderOracle {
   observe(command: Command, reply: Reply, now: number, ids: readonly number[] | null): void {
     this.#now = now
     if (ids !== null && reply.type === 'sent') this.#sentBy(ids, reply)
-    else if (command.type === 'deadLetter') this.#buried(command.queue, command.items)
+    else if (command.type === 'deadLetter') this.#deadLettered(command.queue, command.items)
     else if (ids !== null && 'request' in command) this.#asked(command, reply)
   }
 
@@ -72,7 +75,7 @@ export class OrderOracle {
     else if (command.type === 'ack' && reply.type === 'acked') this.#ackedBy(command.receipts, reply.valid)
     else if (command.type === 'changeInvisible' && reply.type === 'changed' && reply.valid) {
       const place = this.#placeOf(command.receipt.queue, command.receipt.offset)
-      const held = place?.cart.heldBy(place.number, command.receipt.attempt, this.#now)
+      const held = place?.model.heldBy(place.number, command.receipt.attempt, this.#now)
       assert(held !== undefined, 'only who holds a message can hide it longer')
       held.until = reply.deadline
     }
@@ -82,23 +85,23 @@ export class OrderOracle {
     for (const [at, { queueId, offset, repeated }] of reply.messages.entries()) {
       const id = ids[at] ?? 0
       this.#ids.add(id)
-      const cart = this.#carts[id % CARTS]
-      if (repeated || cart === undefined) continue
+      const model = this.#models[id % MESSAGE_GROUPS]
+      if (repeated || model === undefined) continue
       const position = ++this.#sent as LogPosition
       const entry = { position, size: 1, tagHash: 0, sinceSeconds: 0, orderHash: orderHashOfId(id) }
-      this.#places.set(`${queueId}/${offset}`, { cart, number: cart.sent++, entry })
+      this.#places.set(`${queueId}/${offset}`, { model, number: model.sent++, entry })
     }
   }
 
   #claimed(messages: readonly ClaimedMessage[]): void {
-    const carts = new Set<Cart>()
+    const models = new Set<OrderModel>()
     for (const { queue, offset, attempt, deadline } of messages) {
       const place = this.#placeOf(queue, offset)
       assert(place !== undefined, 'what is delivered was sent', { queue, offset })
-      const { cart, number } = place
-      if (!carts.has(cart)) cart.begin(this.#now)
-      carts.add(cart)
-      cart.deliver(number, attempt, deadline)
+      const { model, number } = place
+      if (!models.has(model)) model.begin(this.#now)
+      models.add(model)
+      model.deliver(number, attempt, deadline)
       this.#delivered++
       if (this.#queues.indexOf(queue) >= QUEUE_COUNT) this.#deliveredOfAdded++
     }
@@ -107,14 +110,14 @@ export class OrderOracle {
   #ackedBy(receipts: readonly Receipt[], valid: readonly boolean[]): void {
     for (const [at, receipt] of receipts.entries()) {
       const place = this.#placeOf(receipt.queue, receipt.offset)
-      place?.cart.ack(place.number, receipt.attempt, this.#now, valid[at] === true)
+      place?.model.ack(place.number, receipt.attempt, this.#now, valid[at] === true)
     }
   }
 
-  #buried(queue: number, items: readonly { readonly offset: number }[]): void {
+  #deadLettered(queue: number, items: readonly { readonly offset: number }[]): void {
     for (const { offset } of items) {
       const place = this.#placeOf(queue, offset)
-      place?.cart.moveToDeadLetters(place.number, this.#now)
+      place?.model.moveToDeadLetters(place.number, this.#now)
     }
   }
 

@@ -6,7 +6,7 @@ import type { Prng } from '../../src/base/prng.ts'
 import type { FetchedLog } from '../../src/dledger/repair/repair-codec.ts'
 import type { Links } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
-import type { Serve } from './surroundings.ts'
+import type { Serve } from './member-environment.ts'
 
 /** The call timeout. */
 const CALL_US = 2_000_000

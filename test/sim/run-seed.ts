@@ -11,7 +11,7 @@ import type { Member } from './member.ts'
 import { operate } from './operator.ts'
 import type { Settings } from './settings.ts'
 import { Trace } from './trace.ts'
-import { changeWeather } from './weather.ts'
+import { scheduleFaults } from './faults.ts'
 import type { Workload } from './workload.ts'
 import { UNIT_MS, World } from './world.ts'
 
@@ -34,7 +34,7 @@ export interface Verdict {
   /** Counts of injected faults and of rare states reached. */
   readonly tally: Readonly<Record<string, number>>
   /** The last lines of the trace, if requested. */
-  readonly story: readonly string[]
+  readonly traceLines: readonly string[]
 }
 
 /** Never throws: any thrown error becomes the verdict's `failure`. */
@@ -53,7 +53,7 @@ export function runSeed<Reply, Machine extends StateMachine<Reply>>(
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
   }
   const terms =
-    world === null ? 0 : Math.max(0, ...ups(world).map((member) => member.node.raft.status().term))
+    world === null ? 0 : Math.max(0, ...upMembers(world).map((member) => member.node.raft.status().term))
   return {
     settings,
     failure,
@@ -65,7 +65,7 @@ export function runSeed<Reply, Machine extends StateMachine<Reply>>(
     simulatedMs: (world?.now ?? 0) * UNIT_MS,
     faultyMs: world?.tally.faultyMs(world.now * UNIT_MS) ?? 0,
     tally: { ...world?.tally.all, ...world?.marks.all, ...reached(workload.counts) },
-    story: trace.lines,
+    traceLines: trace.lines,
   }
 }
 
@@ -75,10 +75,10 @@ function runWorld<Reply, Machine extends StateMachine<Reply>>(
 ): void {
   const { settings } = world
   const prng = new Prng(settings.seed + 1)
-  changeWeather(world, prng, settings.stormUnits)
-  operate(world, prng.split(), settings.stormUnits)
-  world.runTo(settings.stormUnits)
-  world.calm()
+  scheduleFaults(world, prng, settings.faultUnits)
+  operate(world, prng.split(), settings.faultUnits)
+  world.runTo(settings.faultUnits)
+  world.endFaults()
   const timeoutUnits = settings.electionTicksMax * settings.tickUnits * 12 + 1500
   const spared = needless(world)
   // A group with damaged tails may need all of its members to start.
@@ -93,7 +93,7 @@ function runWorld<Reply, Machine extends StateMachine<Reply>>(
   }
   world.checker.checkAll()
   world.compareAll()
-  const [furthest] = [...ups(world)].sort((a, b) => b.appliedIndex - a.appliedIndex)
+  const [furthest] = [...upMembers(world)].sort((a, b) => b.appliedIndex - a.appliedIndex)
   assert(furthest !== undefined, 'a member is up')
   workload.finish(furthest.machine)
 }
@@ -124,8 +124,8 @@ function present<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
 ): readonly Member<Reply, Machine>[] {
   const { configuration } = world.checker
-  if (configuration === null) return ups(world).filter(({ id }) => id <= world.settings.nodeCount)
-  return ups(world).filter(
+  if (configuration === null) return upMembers(world).filter(({ id }) => id <= world.settings.nodeCount)
+  return upMembers(world).filter(
     ({ id }) => configuration.voters.includes(id) || configuration.learners.includes(id),
   )
 }
@@ -138,24 +138,24 @@ function converge<Reply, Machine extends StateMachine<Reply>>(
   const start = world.now
   const before = world.checker.committedCount
   // With windows of one entry a member catches up one round trip at a time.
-  const furthest = Math.max(0, ...ups(world).map(({ appliedIndex }) => appliedIndex))
+  const furthest = Math.max(0, ...upMembers(world).map(({ appliedIndex }) => appliedIndex))
   const behind = Math.max(0, ...present(world).map(({ appliedIndex }) => furthest - appliedIndex))
   let target = 0
   while (world.now - start < timeoutUnits + behind * ROUND_TRIP_UNITS) {
     world.runTo(world.now + 50)
-    const leaders = ups(world).filter((member) => member.leads)
+    const leaders = upMembers(world).filter((member) => member.leads)
     const served = world.checker.committedCount
     const isSettled = leaders.every(({ node }) => !isJoint(node.raft.status().configuration.configuration))
     if (leaders.length === 1 && isSettled && served > before + 1 && target === 0) target = served
     if (target > 0 && present(world).every((member) => member.appliedIndex >= target)) return
   }
-  const states = ups(world).map((member) => {
+  const states = upMembers(world).map((member) => {
     return `${member.id} ${describeStatus(member.node.raft.status())}, applied ${member.appliedIndex}`
   })
   assert(false, 'a healed group converges and serves', { states: states.join(', '), before })
 }
 
-function ups<Reply, Machine extends StateMachine<Reply>>(
+function upMembers<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
 ): readonly Member<Reply, Machine>[] {
   return [...world.members.values()].filter((member) => member.node.isUp)

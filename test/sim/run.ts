@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { lacking } from './aims.ts'
+import { missedTargets } from './coverage-targets.ts'
 import {
   kindOf,
   kindsOf,
@@ -18,19 +18,19 @@ import {
 import { runJobs, type Job } from './pool.ts'
 import { Summary } from './summary.ts'
 
-const STORY_LINES = 40
+const TRACE_LINES = 40
 const HELP = `npm run sim -- [options]
 
   --seeds N        how many seeds (200)
   --seconds S      as many seeds as fit this time; with --seeds, a run that does not get that far fails
   --first F        the first seed (1)
-  --aims           goes on until the run shows what it is to show (test/sim/aims.ts) or its time ends, and judges that
+  --aims           goes on until the run shows what it is to show (test/sim/coverage-targets.ts) or its time ends, and judges that
   --short          seeds last as long as in tests: a tenth of the time, and less to do
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
                    service: whole brokers with retention, clients and the conservation check
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one a processor)
-  --seed X         replays one seed and prints the end of its story
+  --seed X         replays one seed and prints the end of its trace
   --without a,b    leaves out faults, for --seed
   --story N        how many lines of it (40)`
 
@@ -46,7 +46,7 @@ export async function main(args: readonly string[]): Promise<number> {
       seed: { type: 'string' },
       machine: { type: 'string', default: 'both' },
       without: { type: 'string', default: '' },
-      story: { type: 'string', default: String(STORY_LINES) },
+      story: { type: 'string', default: String(TRACE_LINES) },
       aims: { type: 'boolean', default: false },
       workers: { type: 'string', default: String(availableParallelism()) },
       short: { type: 'boolean', default: false },
@@ -96,7 +96,7 @@ async function campaign(
   let seed = first
   const next = (): Job | null => {
     if (seed >= first + count || performance.now() > end) return null
-    if (aims && lacking(summary).length === 0) return null
+    if (aims && missedTargets(summary).length === 0) return null
     return { kind: kindOf(kinds, seed), seed: seed++, length }
   }
   await runJobs(workers, next, (job, verdict) => {
@@ -106,14 +106,14 @@ async function campaign(
     console.log(`  ${verdict.failure}`)
     failed.push(job)
   })
-  for (const job of failed.slice(0, 3)) await tell(job)
-  for (const told of summary.lines) console.log(told)
+  for (const job of failed.slice(0, 3)) await reportFailure(job)
+  for (const line of summary.lines) console.log(line)
   const isShort = Number.isFinite(count) && summary.seeds < count && !aims
   if (isShort) console.log(`only ${summary.seeds} of ${count} seeds in ${seconds} seconds`)
-  const lacks = aims ? lacking(summary) : []
-  for (const { text } of lacks) console.log(`lacking: ${text}`)
+  const missed = aims ? missedTargets(summary) : []
+  for (const { text } of missed) console.log(`lacking: ${text}`)
   console.log(`${summary.seeds - failed.length} seeds hold, ${failed.length} fail`)
-  return failed.length === 0 && !isShort && lacks.every(({ isOfSpeed }) => isOfSpeed) ? 0 : 1
+  return failed.length === 0 && !isShort && missed.every(({ isOfSpeed }) => isOfSpeed) ? 0 : 1
 }
 
 async function replay(
@@ -126,7 +126,7 @@ async function replay(
   let failed = false
   for (const kind of kinds) {
     const verdict = await RUNS[length](kind, seed, without, lines)
-    for (const told of verdict.story.slice(-lines)) console.log(told)
+    for (const line of verdict.traceLines.slice(-lines)) console.log(line)
     console.log(line(kind, verdict))
     if (verdict.failure !== null) console.log(verdict.failure)
     failed ||= verdict.failure !== null
@@ -135,9 +135,9 @@ async function replay(
 }
 
 /** Prints the end of the shrunk run's trace, and the command that reproduces it. */
-async function tell({ kind, seed, length }: Job): Promise<void> {
-  const { verdict, without } = await shrink(kind, seed, length, STORY_LINES)
-  for (const told of verdict.story.slice(-STORY_LINES)) console.log(`    ${told}`)
+async function reportFailure({ kind, seed, length }: Job): Promise<void> {
+  const { verdict, without } = await shrink(kind, seed, length, TRACE_LINES)
+  for (const line of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${line}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
   const ring = kind === 'node' || kind === 'service' ? `--ring ${kind}` : `--ring core --machine ${kind}`

@@ -38,7 +38,7 @@ export interface Settings extends PaceSettings {
   /** The number of members that may join later. */
   readonly spareCount: number
   /** The length of the fault phase. */
-  readonly stormUnits: number
+  readonly faultUnits: number
   readonly faults: ReadonlySet<Fault>
   /** Time units per tick. All other times are in these units too. */
   readonly tickUnits: number
@@ -68,17 +68,17 @@ export function drawSettings(seed: number, without: readonly Fault[] = []): Sett
   // One generator per fault, so that adding a fault does not change the other settings of existing seeds.
   const faults = FAULTS.filter((_, at) => new Prng(seed * 7919 + at * 104_729).chance(0.35))
   const electionTicksMin = prng.below(16, 6)
-  const happening = new Set(faults.filter((fault) => !without.includes(fault)))
+  const enabled = new Set(faults.filter((fault) => !without.includes(fault)))
   // The guarantees do not cover both together: the only intact copy may be on a member that the old voters do not ask.
-  if (happening.has('damagedTail')) happening.delete('members')
+  if (enabled.has('damagedTail')) enabled.delete('members')
   return {
     seed,
-    spareCount: happening.has('members') ? new Prng(seed * 7919 + 5).below(5, 1) : 0,
+    spareCount: enabled.has('members') ? new Prng(seed * 7919 + 5).below(5, 1) : 0,
     nodeCount: prng.chance(0.6) ? 3 : prng.chance(0.9) ? 5 : 1,
-    stormUnits: prng.below(8000, 2500),
-    faults: happening,
+    faultUnits: prng.below(8000, 2500),
+    faults: enabled,
     tickUnits: 10,
-    priorities: happening.has('preferred') ? drawPriorities(new Prng(seed * 7919 + 6)) : new Map(),
+    priorities: enabled.has('preferred') ? drawPriorities(new Prng(seed * 7919 + 6)) : new Map(),
     clientCount: prng.below(7, 1),
     pauseUnits: prng.pick([5, 15, 40, 120]),
     steady: null,
@@ -92,7 +92,7 @@ export function drawSettings(seed: number, without: readonly Fault[] = []): Sett
     emptyPeerEntriesMax: new Prng(seed * 7919 + 8).pick([10, 50, 1e9, 1e9]),
     gatherUnits: prng.pick([0, 0, 2, 8]),
     lateChance: 0.2,
-    behindEntries: happening.has('slowApply') ? new Prng(seed * 7919 + 7).pick([3, 20, 1000]) : 1000,
+    behindEntries: enabled.has('slowApply') ? new Prng(seed * 7919 + 7).pick([3, 20, 1000]) : 1000,
     tableEntriesMax: 1,
   }
 }

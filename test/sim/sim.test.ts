@@ -60,7 +60,7 @@ test('a member that the floor has passed takes the state of the group, and all e
   expect(verdict.tally['reached: state taken']).toBeGreaterThan(0)
 })
 
-test.each(['broker', 'node'] as const)('the same %s seed twice is the same story', async (kind) => {
+test.each(['broker', 'node'] as const)('the same %s seed twice gives the same trace', async (kind) => {
   const once = await runOne(kind, 38)
   expect((await runOne(kind, 38, [], 10)).hash).toBe(once.hash)
   expect((await runOne(kind, 181)).hash).not.toBe(once.hash)

@@ -1,5 +1,5 @@
 /** The totals of a campaign over its seeds: hours, operations, faults and rare states. */
-import { OPERATIONS_PER_SECOND_MIN, struck, type Sums } from './aims.ts'
+import { OPERATIONS_PER_SECOND_MIN, faultCount, type Sums } from './coverage-targets.ts'
 import type { AnyVerdict, Kind } from './campaign.ts'
 import { Tally } from './tally.ts'
 
@@ -51,7 +51,7 @@ export class Summary implements Sums {
     return RINGS.reduce((sum, ring) => sum + this.rings[ring].seeds, 0)
   }
 
-  /** Simulated hours that count (`aims.ts`). */
+  /** Simulated hours that count (`coverage-targets.ts`). */
   get hours(): number {
     return (this.rings.core.countedMs + this.rings.node.countedMs) / HOUR_MS
   }
@@ -67,7 +67,7 @@ export class Summary implements Sums {
       rings.map((ring) => ring.padStart(9)).join(' '),
       ...names.map((name) => `${rings.map((ring) => count(ring, name)).join(' ')} ${name}`),
       ...rings.map((ring) => ringLine(ring, this.rings[ring])),
-      `${this.seeds} seeds, ${this.twice} of them twice, ${this.hours.toFixed(1)} simulated hours that count and ${struck(this.rings)} faults in ${seconds.toFixed(0)} s`,
+      `${this.seeds} seeds, ${this.twice} of them twice, ${this.hours.toFixed(1)} simulated hours that count and ${faultCount(this.rings)} faults in ${seconds.toFixed(0)} s`,
     ]
   }
 }

@@ -17,7 +17,7 @@ export interface Action<Reply> {
 }
 
 /** A client's view of the member that it contacts. The member may have lost its leadership without knowing. */
-export interface Asked<Machine> {
+export interface ContactedMember<Machine> {
   readonly member: NodeId
   readonly term: Term
   readonly machine: Machine
@@ -32,7 +32,7 @@ export interface Workload<Reply, Machine extends StateMachine<Reply>> {
   /** Loads a machine from a member's flushed rows, which are empty at the first start. */
   start(rows: readonly Row[]): Machine
   /** A client's next action, or `null` if it has nothing to do. A client has at most one action in progress. */
-  act(client: number, asked: Asked<Machine>, prng: Prng): Action<Reply> | null
+  act(client: number, asked: ContactedMember<Machine>, prng: Prng): Action<Reply> | null
   /** Called once per index, in log order, when the entry is first applied on any member. */
   observe(index: LogIndex, data: Uint8Array, replies: readonly Reply[]): void
   /** Runs the final checks, after the group has converged. */

@@ -26,7 +26,7 @@ import { ReadChecker } from './reads.ts'
 import type { Settings } from './settings.ts'
 import { Tally } from './tally.ts'
 import type { Trace } from './trace.ts'
-import type { Asked, Workload } from './workload.ts'
+import type { ContactedMember, Workload } from './workload.ts'
 
 /** Milliseconds per time unit. */
 export const UNIT_MS = 10
@@ -56,7 +56,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   /** The number of client calls that got a reply. */
   answered = 0
   now = 0
-  stormy = true
+  isFaulty = true
 
   constructor(settings: Settings, workload: Workload<Reply, Machine>, trace: Trace) {
     this.settings = settings
@@ -116,7 +116,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     member.crash(this.#prng)
     if (this.settings.faults.has('damagedTail')) this.#damageTail(member)
     if (this.settings.faults.has('gone')) {
-      for (const other of this.members.values()) if (other !== member) this.tellGone(other, member.id)
+      for (const other of this.members.values()) if (other !== member) this.reportGone(other, member.id)
     }
     this.checker.checkMajority()
   }
@@ -145,20 +145,20 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   }
 
   /** Reports to a member, after a short delay and possibly falsely, that a peer's process has ended. */
-  tellGone(member: Member<Reply, Machine>, peer: NodeId): void {
+  reportGone(member: Member<Reply, Machine>, peer: NodeId): void {
     if (!member.node.isUp) return
-    const life = member.node.raft
+    const incarnation = member.node.raft
     this.at(this.now + this.#prng.below(40, 1), () => {
-      if (!member.node.isUp || member.node.raft !== life) return
+      if (!member.node.isUp || member.node.raft !== incarnation) return
       member.put({ type: 'gone', peer })
       this.#turnSoon(member)
     })
   }
 
   /** Ends the fault phase permanently. */
-  calm(): void {
-    this.stormy = false
-    this.network.stormy = false
+  endFaults(): void {
+    this.isFaulty = false
+    this.network.isFaulty = false
     this.network.heal()
     this.#stuckUntil.clear()
   }
@@ -180,10 +180,10 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.#turnSoon(member)
   }
 
-  #tick(member: Member<Reply, Machine>, life: unknown, every: number): void {
+  #tick(member: Member<Reply, Machine>, incarnation: unknown, every: number): void {
     this.at(this.now + every, () => {
-      if (!member.node.isUp || member.node.raft !== life) return
-      this.#tick(member, life, every)
+      if (!member.node.isUp || member.node.raft !== incarnation) return
+      this.#tick(member, incarnation, every)
       member.put({ type: 'tick', isBehind: member.unapplied > this.settings.behindEntries })
       this.#turnSoon(member)
     })
@@ -193,11 +193,11 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     if (member.turnDue) return
     member.turnDue = true
     const { gatherUnits, steady } = this.settings
-    const life = member.node.raft
+    const incarnation = member.node.raft
     const least = steady === null ? 0 : 1 // Batch the simultaneous requests of steady-rate clients into one step.
     const gather = gatherUnits <= least ? least : this.#prng.below(gatherUnits, least)
     this.at(this.now + gather, () => {
-      if (member.node.isUp && member.node.raft === life) this.#turn(member)
+      if (member.node.isUp && member.node.raft === incarnation) this.#turn(member)
     })
   }
 
@@ -221,7 +221,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
       return
     }
     if (ready.write !== null) this.#writeSoon(member)
-    const isSlow = this.stormy && this.settings.faults.has('slowApply')
+    const isSlow = this.isFaulty && this.settings.faults.has('slowApply')
     const slowMax = SLOW_APPLY_MAX[this.settings.steady === null ? 0 : 1]
     const isBehind = member.apply(isSlow ? slowMax : 1000)
     if (isSlow && isBehind) this.tally.add('fault: slow machine')
@@ -260,7 +260,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   }
 
   #crashesAtWrite(): boolean {
-    if (!this.stormy || !this.settings.faults.has('crashAtWrite') || !this.#prng.chance(0.01)) return false
+    if (!this.isFaulty || !this.settings.faults.has('crashAtWrite') || !this.#prng.chance(0.01)) return false
     this.tally.add('fault: crash at write')
     return true
   }
@@ -287,14 +287,14 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   #sendState(from: NodeId, to: NodeId, term: Term): void {
     const [sender, receiver] = [this.#member(from), this.#member(to)]
     const state = sender.state()
-    const life = sender.node.raft
+    const incarnation = sender.node.raft
     this.marks.hit('state sent')
     this.at(this.now + this.#prng.below(120, 5), () => {
-      const isLost = this.network.isCut(from, to) || (this.stormy && this.#prng.chance(0.2))
+      const isLost = this.network.isCut(from, to) || (this.isFaulty && this.#prng.chance(0.2))
       const ok = !isLost && receiver.node.isUp
       if (ok) this.#offer(receiver, from, term, state)
       this.at(this.now + this.#prng.below(20, 1), () => {
-        if (!sender.node.isUp || sender.node.raft !== life) return
+        if (!sender.node.isUp || sender.node.raft !== incarnation) return
         this.give(sender, { type: 'snapshotReported', peer: to, index: state.mark.index, ok })
       })
     })
@@ -305,9 +305,9 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     receiver.offer(from, term, state)
     this.#turnSoon(receiver)
     if (!this.settings.faults.has('duplicates') || !this.#prng.chance(0.3)) return
-    const life = receiver.node.raft
+    const incarnation = receiver.node.raft
     this.at(this.now + this.#prng.below(200, 1), () => {
-      if (receiver.node.isUp && receiver.node.raft === life) this.#offer(receiver, from, term, state)
+      if (receiver.node.isUp && receiver.node.raft === incarnation) this.#offer(receiver, from, term, state)
     })
   }
 
@@ -315,9 +315,9 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   #lost({ from, to }: Packet): void {
     if (!this.settings.faults.has('unreachable') || !this.#prng.chance(0.3)) return
     const member = this.#member(from)
-    const life = member.node.raft
+    const incarnation = member.node.raft
     this.at(this.now + this.#prng.below(50, 1), () => {
-      if (!member.node.isUp || member.node.raft !== life) return
+      if (!member.node.isUp || member.node.raft !== incarnation) return
       this.tally.add('fault: word that a peer is not reached')
       member.put({ type: 'unreachable', peer: to })
       this.#turnSoon(member)
@@ -327,13 +327,13 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   #writeSoon(member: Member<Reply, Machine>): void {
     if (this.#writing.has(member.id)) return
     this.#writing.add(member.id)
-    const slow = this.stormy && this.settings.faults.has('slowDisk') && this.#prng.chance(0.3)
+    const slow = this.isFaulty && this.settings.faults.has('slowDisk') && this.#prng.chance(0.3)
     if (slow) this.tally.add('fault: slow disk')
     const stuck = this.#stuckUntil.get(member.id) ?? 0
     const done = Math.max(this.now, stuck) + this.#prng.below(slow ? 120 : 4, 1)
-    const life = member.node.raft
+    const incarnation = member.node.raft
     this.at(done, () => {
-      if (!member.node.isUp || member.node.raft !== life) return
+      if (!member.node.isUp || member.node.raft !== incarnation) return
       this.#writing.delete(member.id)
       // One sync completes some or all of the pending writes.
       const count = this.#prng.below(member.node.disk.pendingCount + 1, 1)
@@ -383,7 +383,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
    * A client's view of a member. `wall` is its estimate of the majority's time (`broker/clock/agreed-time.ts`).
    * Under the `skew` fault, it differs between members by 150 ms per member id.
    */
-  #ask(member: Member<Reply, Machine>): Asked<Machine> {
+  #ask(member: Member<Reply, Machine>): ContactedMember<Machine> {
     const skew = this.settings.faults.has('skew') ? member.id * 150 : 0
     const mono = this.now * UNIT_MS
     const { term } = member.node.head()

@@ -209,7 +209,7 @@ async function changeBrokerGroup(
 
 async function endDrain({ cluster }: Scratch, name: string): Promise<void> {
   await cluster.sleep(DRAINING_MS)
-  await cluster.insist(async ({ broker }) => {
+  await cluster.retryOnLeader(async ({ broker }) => {
     const known = broker.machine.brokerGroups.groups.get(name)
     if (known !== undefined) await broker.clusterChanges.updateGroup(known, { state: 'active' })
   })

@@ -132,8 +132,8 @@ async function expectReport(
     const isReported = verdict !== 'healthy' && reasons.some(isAboutUnreadable)
     if (isReported) cluster.tally.add('reached: unreadable offset degrades status')
     const isListed = offset >= (machine.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY)
-    const isHindered = leader.service !== service || !leader.server.leading || leader.syncFloorUs > 0
-    return isReported || !isListed || isHindered
+    const isImpaired = leader.service !== service || !leader.server.leading || leader.syncFloorUs > 0
+    return isReported || !isListed || isImpaired
   })
 }
 
@@ -145,11 +145,11 @@ function missing(): never {
 function checkStatus(cluster: Cluster): void {
   const { verdict } = statusOf(cluster)
   cluster.tally.add(`reached: status ${verdict}`)
-  const unwell = cluster.members.filter(
+  const unhealthy = cluster.members.filter(
     ({ id, service }) =>
       service === null ||
       service.jobs.some((job) => job.problem !== undefined || cluster.watchdog.keepsFailing(job)) ||
       cluster.ids.some((peer) => cluster.links.isCut(id, peer)),
   )
-  assert(verdict !== 'healthy' || unwell.length === 0, 'status is not healthy while a member is unwell')
+  assert(verdict !== 'healthy' || unhealthy.length === 0, 'status is not healthy while a member is unwell')
 }

@@ -77,7 +77,7 @@ export const LANES = ['a', 'b', 'c']
 /** The one ledger. */
 export const LEDGER = 'journal'
 /** It keeps this many entries, which reach back further than the log is kept. */
-export const LEDGER_ENTRIES_KEPT = 150
+export const LEDGER_ENTRIES_MAX = 150
 
 const BRIEF = { invisibleMs: 3000, pauseMsMax: 25_000 }
 const CLASSIC = { ...BRIEF, protocol: 'classic' } as const

@@ -79,7 +79,7 @@ export class ClassicSession implements Session {
 
   async close(): Promise<void> {
     const request = { group: this.#plan.name, clientId: this.#clientId }
-    await this.#cluster.insist(async ({ broker: { classic } }) => {
+    await this.#cluster.retryOnLeader(async ({ broker: { classic } }) => {
       await classic.unlock({ ...request, queues: this.#places.map(({ queue }) => queue) })
       await classic.unregister(request.group, request.clientId)
     })

@@ -14,7 +14,7 @@ import { Scheduler } from '../scheduler.ts'
 import { Tally } from '../tally.ts'
 import type { Trace } from '../trace.ts'
 import { DataDirectory } from './data-directory.ts'
-import { type Service, ServiceMember, type Surroundings } from './member.ts'
+import { type Service, ServiceMember, type MemberEnvironment } from './member.ts'
 import type { ServiceSettings } from './settings.ts'
 import { Watchdog } from './watchdog.ts'
 
@@ -22,7 +22,7 @@ import { Watchdog } from './watchdog.ts'
 const CALL_TIMEOUT_MS = 15_000
 const RETRY_MS = 300
 
-export class Cluster implements Surroundings {
+export class Cluster implements MemberEnvironment {
   readonly settings: ServiceSettings
   readonly ids = [1, 2, 3].map(nodeId)
   readonly scheduler = new Scheduler()
@@ -36,7 +36,7 @@ export class Cluster implements Surroundings {
   /** Calls that were answered without an error. */
   answered = 0
   lostBelow = 0
-  checkTransaction: Surroundings['checkTransaction'] = () => false
+  checkTransaction: MemberEnvironment['checkTransaction'] = () => false
   readonly #trace: Trace
   readonly #prng: Prng
   #faultsActive = 0
@@ -113,7 +113,7 @@ export class Cluster implements Surroundings {
   }
 
   /** Calls leaders until one answers. */
-  async insist<T>(run: (service: Service) => Promise<T>): Promise<T> {
+  async retryOnLeader<T>(run: (service: Service) => Promise<T>): Promise<T> {
     for (;;) {
       const answer = await this.call(run)
       if (answer !== undefined) return answer.value
@@ -144,7 +144,7 @@ export class Cluster implements Surroundings {
     return key
   }
 
-  /** Runs a fault. Until it ends, `isCalmSince` is false. */
+  /** Runs a fault. Until it ends, `isFaultFreeSince` is false. */
   async during(fault: string, run: () => Promise<void>): Promise<void> {
     this.tally.add(`fault: ${fault}`)
     this.note(`fault begins: ${fault}`)
@@ -160,7 +160,7 @@ export class Cluster implements Surroundings {
   }
 
   /** Whether no fault was active and leadership did not change since a time. */
-  isCalmSince(timeMs: number): boolean {
+  isFaultFreeSince(timeMs: number): boolean {
     return this.#faultsActive === 0 && this.#disturbedMs < timeMs
   }
 

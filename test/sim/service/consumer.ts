@@ -92,7 +92,8 @@ export class Consumer {
     for (;;) {
       const isLate = cluster.nowMs >= startMs + this.plan.invisibleMs * STEERING + SETTLE_MS
       const messages = await this.#receive()
-      if (messages === undefined || !(await this.#process(messages)) || !cluster.isCalmSince(startMs)) return
+      if (messages === undefined || !(await this.#process(messages)) || !cluster.isFaultFreeSince(startMs))
+        return
       if (messages.length > 0) continue
       if (isLate) break
       await cluster.sleep(DRAIN_POLL_EVERY_MS)
@@ -104,7 +105,7 @@ export class Consumer {
     const { cluster } = this.#options
     const startMs = cluster.nowMs
     const messages = await this.#session.receive(messagesMax)
-    if (messages?.length !== 0 || !cluster.isCalmSince(startMs)) return messages
+    if (messages?.length !== 0 || !cluster.isFaultFreeSince(startMs)) return messages
     // The broker keeps nothing for a classic consumer until that has sent its failures back.
     if (this.#session instanceof ClassicSession) this.#unsettledPollMs = startMs
     else this.emptyPolls.push(this.#periodSince(startMs))

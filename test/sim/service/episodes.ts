@@ -15,13 +15,13 @@ const RECOVERY_LIMIT_MS = 90_000
 const CLOCKS_SETTLE_MS = 15_000
 const OUTAGE_MS = RETENTION_MS + 20_000
 
-interface Scene {
+interface EpisodeContext {
   readonly cluster: Cluster
   readonly clients: Clients
   readonly prng: Prng
 }
 
-type Episode = (scene: Scene) => Promise<void>
+type Episode = (context: EpisodeContext) => Promise<void>
 
 const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   aged: null,
@@ -48,14 +48,14 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
 
 /** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */
 export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<void> {
-  const { seed, faults, stormMs } = cluster.settings
-  const scene = { cluster, clients, prng: new Prng(seed + 1) }
+  const { seed, faults, faultMs } = cluster.settings
+  const context = { cluster, clients, prng: new Prng(seed + 1) }
   const episodes = [...faults].flatMap((fault) => EPISODES[fault] ?? [])
   for (;;) {
-    await cluster.sleep(scene.prng.below(25_000, 5000))
-    if (cluster.nowMs >= stormMs) return
-    if (episodes.length > 0) await scene.prng.pick(episodes)(scene)
-    await servesAgain(scene, 'the group serves after a fault')
+    await cluster.sleep(context.prng.below(25_000, 5000))
+    if (cluster.nowMs >= faultMs) return
+    if (episodes.length > 0) await context.prng.pick(episodes)(context)
+    await servesAgain(context, 'the group serves after a fault')
   }
 }
 
@@ -64,20 +64,20 @@ export function restoreAll(cluster: Cluster, clients: Clients): Promise<void> {
   return restore({ cluster, clients, prng: new Prng(cluster.settings.seed + 3) })
 }
 
-function servesAgain({ cluster, clients }: Scene, promise: string): Promise<void> {
+function servesAgain({ cluster, clients }: EpisodeContext, promise: string): Promise<void> {
   const sinceMs = cluster.nowMs
   return cluster.until(promise, RECOVERY_LIMIT_MS, () => clients.producers.lastSentMs > sinceMs)
 }
 
 /** Any member, often the leader. */
-function pickMember({ cluster, prng }: Scene): ServiceMember {
+function pickMember({ cluster, prng }: EpisodeContext): ServiceMember {
   const { leaders, members } = cluster
   return prng.pick(leaders.length > 0 && prng.chance(0.5) ? leaders : members)
 }
 
 /** Stops members, runs `meanwhile`, starts them, and waits until they are up. */
 async function restart(
-  { cluster, prng }: Scene,
+  { cluster, prng }: EpisodeContext,
   members: readonly ServiceMember[],
   meanwhile: () => Promise<void>,
 ): Promise<void> {
@@ -89,41 +89,43 @@ async function restart(
 }
 
 /** One member is down, sometimes until the floor has passed its log. */
-async function crash(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
-  const member = pickMember(scene)
+async function crash(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
+  const member = pickMember(context)
   const downMs = prng.pick([100, 3000, 10_000, 70_000])
   await cluster.during('crash of one member', async () => member.stop(prng.chance(0.7)))
   await cluster.sleep(downMs)
-  await restart(scene, [member], () => Promise.resolve())
+  await restart(context, [member], () => Promise.resolve())
 }
 
-function powerCut(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
+function powerCut(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
   return cluster.during('crash of all members', () =>
-    restart(scene, cluster.members, () => cluster.sleep(prng.below(3000))),
+    restart(context, cluster.members, () => cluster.sleep(prng.below(3000))),
   )
 }
 
 /** All members restart with parked FIFO messages in their tables, and nobody asks for those until the floor has passed. */
-async function restartWhileParked(scene: Scene): Promise<void> {
-  await scene.clients.parkMessages(90_000)
-  await scene.cluster.sleep(5000)
-  await powerCut(scene)
-  await scene.cluster.sleep(40_000)
+async function restartWhileParked(context: EpisodeContext): Promise<void> {
+  await context.clients.parkMessages(90_000)
+  await context.cluster.sleep(5000)
+  await powerCut(context)
+  await context.cluster.sleep(40_000)
 }
 
 /** The whole group is down for longer than a retention by time, after which nothing expires by age for as long again. */
-function outage(scene: Scene): Promise<void> {
-  const { cluster, clients } = scene
+function outage(context: EpisodeContext): Promise<void> {
+  const { cluster, clients } = context
   const startMs = cluster.nowMs
   clients.gracePeriods.push({ startMs, endMs: startMs + OUTAGE_MS + RETENTION_MS })
-  return cluster.during('long outage', () => restart(scene, cluster.members, () => cluster.sleep(OUTAGE_MS)))
+  return cluster.during('long outage', () =>
+    restart(context, cluster.members, () => cluster.sleep(OUTAGE_MS)),
+  )
 }
 
-function partition(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
-  const { id } = pickMember(scene)
+function partition(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
+  const { id } = pickMember(context)
   return cluster.during('partition', async () => {
     for (const other of cluster.ids) {
       cluster.links.cut(id, other)
@@ -134,17 +136,17 @@ function partition(scene: Scene): Promise<void> {
   })
 }
 
-function breaks({ cluster, prng }: Scene): Promise<void> {
+function breaks({ cluster, prng }: EpisodeContext): Promise<void> {
   return cluster.during('unreliable links', async () => {
-    cluster.links.stormy = true
+    cluster.links.isFaulty = true
     await cluster.sleep(prng.below(15_000, 5000))
-    cluster.links.stormy = false
+    cluster.links.isFaulty = false
   })
 }
 
 /** Every sync of every member is slow, and the leader is killed: the group must elect another and acknowledge a send. */
-function slowDisks(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
+function slowDisks(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
   const syncMs = prng.pick([100, 250, 500, 1000, 2000])
   return cluster.during('slow disks on all members', async () => {
     for (const member of cluster.members) member.syncFloorUs = syncMs * 1000
@@ -152,15 +154,15 @@ function slowDisks(scene: Scene): Promise<void> {
     const { leaders } = cluster
     for (const member of leaders) member.stop(false)
     for (const member of leaders) member.start()
-    await servesAgain(scene, `the group serves while a sync takes ${syncMs} ms`)
+    await servesAgain(context, `the group serves while a sync takes ${syncMs} ms`)
     for (const member of cluster.members) member.syncFloorUs = 0
     await cluster.sleep(syncMs)
   })
 }
 
-function clockStep(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
-  const member = pickMember(scene)
+function clockStep(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
+  const member = pickMember(context)
   return cluster.during('clock step of one member', async () => {
     member.setWallOffset(prng.pick([-HOUR_MS, -5000, 5000, HOUR_MS]))
     await cluster.sleep(prng.below(15_000, 1000))
@@ -169,7 +171,7 @@ function clockStep(scene: Scene): Promise<void> {
 }
 
 /** All clocks are an hour off for a while. */
-function clockStepOfAll({ cluster, clients, prng }: Scene): Promise<void> {
+function clockStepOfAll({ cluster, clients, prng }: EpisodeContext): Promise<void> {
   const offsetMs = prng.pick([-HOUR_MS, HOUR_MS, HOUR_MS])
   const wrongMs = prng.below(20_000, 5000)
   const startMs = cluster.nowMs
@@ -183,32 +185,32 @@ function clockStepOfAll({ cluster, clients, prng }: Scene): Promise<void> {
 }
 
 /** Damages a row of one member or of all, while they run or while they are stopped. */
-function tableCorruption(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
-  const members = prng.chance(0.7) ? [pickMember(scene)] : cluster.members
+function tableCorruption(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
+  const members = prng.chance(0.7) ? [pickMember(context)] : cluster.members
   const corrupt = async (): Promise<void> => {
     for (const { directory } of members) await directory.corruptTables(prng)
   }
   if (prng.chance(0.4)) return cluster.during('corrupt tables of running members', corrupt)
-  return cluster.during('corrupt tables of stopped members', () => restart(scene, members, corrupt))
+  return cluster.during('corrupt tables of stopped members', () => restart(context, members, corrupt))
 }
 
-function tableLoss(scene: Scene): Promise<void> {
-  const { cluster, prng } = scene
+function tableLoss(context: EpisodeContext): Promise<void> {
+  const { cluster, prng } = context
   const isAll = prng.chance(0.5)
-  const members = isAll ? cluster.members : [pickMember(scene)]
+  const members = isAll ? cluster.members : [pickMember(context)]
   return cluster.during(`deleted tables of ${isAll ? 'all members' : 'one member'}`, () =>
-    restart(scene, members, async () => {
+    restart(context, members, async () => {
       for (const { directory } of members) directory.loseTables()
     }),
   )
 }
 
 /** All members crash, each is saved, and a new group is restored from the backup with the most recent log. */
-function restore(scene: Scene): Promise<void> {
-  const { cluster, clients } = scene
+function restore(context: EpisodeContext): Promise<void> {
+  const { cluster, clients } = context
   return cluster.during('restore after a crash', () =>
-    restart(scene, cluster.members, async () => {
+    restart(context, cluster.members, async () => {
       clients.inspector.inspect()
       const backups: Backup[] = []
       for (const { id, directory } of cluster.members)
@@ -222,11 +224,11 @@ function restore(scene: Scene): Promise<void> {
   )
 }
 
-function topicRecreation({ cluster, clients }: Scene): Promise<void> {
+function topicRecreation({ cluster, clients }: EpisodeContext): Promise<void> {
   const { name, messageType, queueCount } = RECREATED_TOPIC
   return cluster.during('topic deleted and created again', async () => {
     await cluster.call(({ admin }) => admin.deleteTopic(name))
-    await cluster.insist(({ admin }) => admin.createTopic(name, messageType, queueCount))
+    await cluster.retryOnLeader(({ admin }) => admin.createTopic(name, messageType, queueCount))
     clients.recreatedMs = cluster.nowMs
   })
 }

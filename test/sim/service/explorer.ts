@@ -48,8 +48,8 @@ export class Explorer {
   async #abandon(): Promise<void> {
     const names = { clientId: 'gone', group: 'gone', topic: LITE_TOPIC.name, names: ['gone'] }
     const request = { requestKey: this.#scratch.key(), ...names, version: 1, start: null }
-    await this.#scratch.cluster.insist(({ broker }) => broker.lite.sync({ ...request, action: 'add' }))
-    await this.#scratch.cluster.insist(({ broker }) => broker.operations.contact('unused', [], 'gone'))
+    await this.#scratch.cluster.retryOnLeader(({ broker }) => broker.lite.sync({ ...request, action: 'add' }))
+    await this.#scratch.cluster.retryOnLeader(({ broker }) => broker.operations.contact('unused', [], 'gone'))
   }
 
   async #run(): Promise<void> {

@@ -23,7 +23,7 @@ export class GrpcSession implements Session {
     const cluster = this.#cluster
     const { name, topic } = this.#plan
     if (topic !== LITE_TOPIC.name) return true
-    await cluster.insist(({ broker }) => {
+    await cluster.retryOnLeader(({ broker }) => {
       const version = ++this.#subscriptionVersion
       const request = { requestKey: cluster.newRequestKey(), clientId: name, group: name, topic, version }
       const start = this.#hasReceived ? null : ({ from: 'min' } as const)

@@ -23,7 +23,7 @@ import type { SnapshotFrame, SnapshotRow } from '../../../src/dledger/snapshot/s
 import { encodeLedgerCommand, LedgerMachine } from '../../../src/broker/machine/ledger/index.ts'
 import { Ledger } from '../../../src/broker/machine/ledger/ledger.ts'
 import { WALL_START_MS } from '../member-clock.ts'
-import { GROUPS, LANES, LEDGER, LEDGER_ENTRIES_KEPT, LITE_TOPIC, TOPICS } from './catalog.ts'
+import { GROUPS, LANES, LEDGER, LEDGER_ENTRIES_MAX, LITE_TOPIC, TOPICS } from './catalog.ts'
 import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 
 /** Topic, group and queue ids are 32 bits wide, and the last 2^24 are reserved, so they only approach 2^32. */
@@ -104,7 +104,7 @@ function createTopics(machine: BrokerMachine): void {
     if (messageType !== MESSAGE_TYPE_LITE) continue
     apply(machine, encodeCommand({ type: 'openLite', topicId: topicIdOf(machine, name), names: LANES }))
   }
-  const retention = { entriesMax: LEDGER_ENTRIES_KEPT, bytesMax: 1 << 15, ageMsMax: 0, dropOldest: true }
+  const retention = { entriesMax: LEDGER_ENTRIES_MAX, bytesMax: 1 << 15, ageMsMax: 0, dropOldest: true }
   apply(machine, encodeLedgerCommand({ type: 'createLedger', name: LEDGER, retention }))
 }
 

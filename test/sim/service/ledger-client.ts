@@ -4,7 +4,7 @@ import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { EntryReader } from '../../../src/ledger-service/entry-reader.ts'
 import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
-import { LEDGER, LEDGER_ENTRIES_KEPT } from './catalog.ts'
+import { LEDGER, LEDGER_ENTRIES_MAX } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import type { Service } from './member.ts'
 
@@ -32,14 +32,14 @@ export class LedgerClient {
       await cluster.sleep(this.#prng.below(1500))
       if (this.isAppending) await this.#append()
       const { service } = this.#prng.pick(cluster.members)
-      const from = this.#lastIndex - this.#prng.below(LEDGER_ENTRIES_KEPT)
+      const from = this.#lastIndex - this.#prng.below(LEDGER_ENTRIES_MAX)
       if (service !== null && from > 0) await cluster.callOn(service, () => this.#read(service, from))
     }
   }
 
   /** Checks that a member that has applied everything holds every acknowledged entry that the ledger must keep. */
   async verify(service: Service): Promise<void> {
-    const firstRetained = this.#lastIndex + this.#unknownCount - LEDGER_ENTRIES_KEPT + 1
+    const firstRetained = this.#lastIndex + this.#unknownCount - LEDGER_ENTRIES_MAX + 1
     for (const index of this.#entries.keys()) {
       if (index < firstRetained) continue
       assert(await this.#read(service, index), 'an acknowledged ledger entry is kept', { index })

@@ -26,7 +26,7 @@ import type { Links } from '../links.ts'
 import { MemberClock } from '../member-clock.ts'
 import type { PeerCalls } from '../peer-calls.ts'
 import type { Scheduler } from '../scheduler.ts'
-import type { Serve } from '../surroundings.ts'
+import type { Serve } from '../member-environment.ts'
 import type { Tally } from '../tally.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { RAFT_TIMES, type ServiceSettings } from './settings.ts'
@@ -54,7 +54,7 @@ export interface Service {
 }
 
 /** What a member uses of the cluster around it. */
-export interface Surroundings {
+export interface MemberEnvironment {
   readonly settings: ServiceSettings
   readonly ids: readonly NodeId[]
   readonly scheduler: Scheduler
@@ -86,13 +86,13 @@ export class ServiceMember {
   directory = new DataDirectory()
   /** Every sync takes at least this long. */
   syncFloorUs = 0
-  readonly #world: Surroundings
+  readonly #world: MemberEnvironment
   readonly #prng: Prng
   readonly #logger: Logger
   #process: Process | null = null
   #wallOffsetMs = 0
 
-  constructor(id: NodeId, world: Surroundings, prng: Prng) {
+  constructor(id: NodeId, world: MemberEnvironment, prng: Prng) {
     this.id = id
     this.#world = world
     this.#prng = prng
@@ -160,7 +160,7 @@ export class ServiceMember {
   }
 
   /** Until the upgrade, retention leaves the bytes of late messages below the floor, as earlier versions could. */
-  #overlookLatePages(machine: OpenedDirectory['machine']): void {
+  #ignoreLatePages(machine: OpenedDirectory['machine']): void {
     const latePages = machine.latePages.bind(machine)
     machine.latePages = (queue, target) => {
       if (this.#isUpgraded) return latePages(queue, target)
@@ -226,7 +226,7 @@ export class ServiceMember {
     if (this.#process !== process) return
     if (settings.faults.has('smallSteps'))
       Object.assign(Reflect.get(opened.machine, 'state'), { bulkStepCostMax: SMALL_STEP_COST })
-    if (settings.faults.has('lostBytes')) this.#overlookLatePages(opened.machine)
+    if (settings.faults.has('lostBytes')) this.#ignoreLatePages(opened.machine)
     const broker = this.#openBroker(process, opened, states)
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))

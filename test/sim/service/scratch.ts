@@ -15,7 +15,7 @@ export const SCRATCH_KEY = messageKey(0)
 
 const TOPICS = ['t0', 't1', 't2', 't3']
 const GROUPS = ['g0', 'g1', 'g2']
-const HANDLES_KEPT = 8
+const HANDLES_MAX = 8
 
 /** One call of a user. It may be refused with a `BrokerError`. */
 export type Operation = (service: Service, scratch: Scratch) => Promise<unknown>
@@ -30,7 +30,7 @@ export class Recent<T> {
   }
 
   add(value: T): void {
-    if (this.#values.push(value) > HANDLES_KEPT) this.#values.shift()
+    if (this.#values.push(value) > HANDLES_MAX) this.#values.shift()
   }
 
   /** Throws BAD_REQUEST while there is none, which ends the operation. */

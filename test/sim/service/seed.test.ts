@@ -8,7 +8,7 @@ import { KIND_NAMES } from './watchdog.ts'
 /** A seed with a short storm, and these faults only. */
 function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettings {
   const upgradeMs = faults.includes('upgrade') ? 10_000 : 0
-  return { ...drawServiceSettings(seed), faults: new Set(faults), stormMs: 80_000, upgradeMs }
+  return { ...drawServiceSettings(seed), faults: new Set(faults), faultMs: 80_000, upgradeMs }
 }
 
 test('two seeds hold, and commit every kind of command between them', async () => {
@@ -25,7 +25,7 @@ test('two seeds hold, and commit every kind of command between them', async () =
 }, 300_000)
 
 test('the same seed gives the same trace', async () => {
-  const settings = { ...shortened(7, ['crash']), stormMs: 20_000 }
+  const settings = { ...shortened(7, ['crash']), faultMs: 20_000 }
   const verdict = await runServiceSeed(settings)
   expect(verdict.failure).toBeNull()
   expect((await runServiceSeed(settings, 10)).hash).toBe(verdict.hash)

@@ -57,7 +57,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     ...counts,
     faultyMs: tally.faultyMs(nowMs),
     tally: tally.all,
-    story: trace.lines,
+    traceLines: trace.lines,
   }
 }
 

@@ -50,7 +50,7 @@ export interface ServiceSettings {
   readonly nodeCount: number
   readonly faults: ReadonlySet<ServiceFault>
   /** No episode starts after this time. */
-  readonly stormMs: number
+  readonly faultMs: number
   /** Either a size limit of a few segments or a time limit of one minute. */
   readonly retention: RetentionConfig
   /** With `aged`, the power of two that the counters are about to cross. */
@@ -92,7 +92,7 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     seed,
     nodeCount: 3,
     faults: new Set(faults),
-    stormMs: prng.below(260_000, 180_000),
+    faultMs: prng.below(260_000, 180_000),
     retention: isBySize
       ? { hours: 72, bytes: 8 * segmentBytes, awayBytes }
       : { hours: RETENTION_MS / HOUR_MS, bytes: undefined, awayBytes },

@@ -114,7 +114,7 @@ export class Watchdog {
     const sinceMs = cluster.nowMs - FAULT_REACH_MS
     if (directory.isCorrupt) return
     await cluster.sleep(FAULT_REACH_MS)
-    assert(!cluster.isCalmSince(sinceMs), 'no job fails without a fault', {
+    assert(!cluster.isFaultFreeSince(sinceMs), 'no job fails without a fault', {
       id,
       name: job.name,
       error: messageOf(error),

@@ -10,23 +10,24 @@ import type { Fault } from './settings.ts'
 import type { World } from './world.ts'
 
 /** Faults that are counted when chosen. The others are counted where they take effect. */
-const STRIKES: Partial<Record<Fault, string>> = {
+const COUNTED_FAULTS: Partial<Record<Fault, string>> = {
   gone: 'wrong word that a member is gone',
   stuckDisk: 'disk that stands still',
 }
 
 /** Schedules faults from now until `end`. */
-export function changeWeather<Reply, Machine extends StateMachine<Reply>>(
+export function scheduleFaults<Reply, Machine extends StateMachine<Reply>>(
   world: World<Reply, Machine>,
   prng: Prng,
   end: number,
 ): void {
   const next = world.now + prng.below(900, 60)
   world.network.heal()
-  const calm = prng.chance(0.25)
-  world.network.stormy = !calm
-  if (!calm) for (const fault of world.settings.faults) if (prng.chance(0.5)) strike(world, prng, fault, next)
-  if (next < end) world.at(next, () => changeWeather(world, prng, end))
+  const isFaultFree = prng.chance(0.25)
+  world.network.isFaulty = !isFaultFree
+  if (!isFaultFree)
+    for (const fault of world.settings.faults) if (prng.chance(0.5)) strike(world, prng, fault, next)
+  if (next < end) world.at(next, () => scheduleFaults(world, prng, end))
 }
 
 function strike<Reply, Machine extends StateMachine<Reply>>(
@@ -37,7 +38,7 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
 ): void {
   const members = [...world.members.values()]
   const one = pickMember(members, prng)
-  const name = STRIKES[fault]
+  const name = COUNTED_FAULTS[fault]
   if (name !== undefined) world.tally.add(`fault: ${name}`)
   if (fault === 'partition') {
     const side = new Set(members.filter(() => prng.chance(0.5)))
@@ -65,7 +66,7 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
     const isCut = prng.chance(0.5)
     for (const member of members) {
       if (member === one) continue
-      world.tellGone(member, one.id)
+      world.reportGone(member, one.id)
       if (!isCut) continue
       world.network.cut(one.id, member.id)
       world.network.cut(member.id, one.id)

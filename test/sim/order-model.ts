@@ -8,7 +8,7 @@ interface Held {
 }
 
 /** Messages are numbered in log order. */
-export class Cart {
+export class OrderModel {
   readonly #attemptsMax: number
   sent = 0
   /** All messages before this number are consumed. */

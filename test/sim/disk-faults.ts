@@ -24,13 +24,13 @@ const CRASH_CHANCES: Partial<Record<Kind, number>> = {
 }
 const NEVER = new Promise<void>(() => undefined)
 
-export class DiskWeather {
+export class DiskFaults {
   readonly #settings: NodeSettings
   readonly #scheduler: Scheduler
   readonly #tally: Tally
   readonly #prng: Prng
   readonly #crash: () => void
-  stormy = false
+  isFaulty = false
   /** The disk is stalled until this time. */
   stuckUntil = 0
   /** The next operation of this kind fails. */
@@ -56,13 +56,13 @@ export class DiskWeather {
       throw new SimDiskError('EIO')
     }
     const chance = (steady === null ? undefined : CRASH_CHANCES[kind]) ?? CRASH_CHANCE
-    if (this.stormy && faults.has('crashAtWrite') && CHANGES.has(kind) && this.#prng.chance(chance)) {
+    if (this.isFaulty && faults.has('crashAtWrite') && CHANGES.has(kind) && this.#prng.chance(chance)) {
       this.#tally.add(`fault: crash at ${kind}`)
       this.#crash()
       return NEVER
     }
     let takes = SLOW.has(kind) ? this.#prng.below(syncUs, 50) : 0
-    if (this.stormy && faults.has('slowDisk') && SLOW.has(kind) && this.#prng.chance(0.1)) {
+    if (this.isFaulty && faults.has('slowDisk') && SLOW.has(kind) && this.#prng.chance(0.1)) {
       this.#tally.add('fault: slow disk')
       takes += this.#prng.below(1_200_000)
     }
@@ -72,7 +72,7 @@ export class DiskWeather {
 
   /** Before each call to the tables. */
   beforeTables(): Promise<void> {
-    const slow = this.stormy && this.#settings.faults.has('slowTables') && this.#prng.chance(0.2)
+    const slow = this.isFaulty && this.#settings.faults.has('slowTables') && this.#prng.chance(0.2)
     if (slow) this.#tally.add('fault: slow tables')
     return this.#pass(this.#prng.below(slow ? 800_000 : 1000, 20))
   }

@@ -127,20 +127,20 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
 }
 
 /** A missed target. */
-export interface Lack {
+export interface MissedTarget {
   readonly text: string
   /** A faster machine, or more time, would have met the target. */
   readonly isOfSpeed: boolean
 }
 
 /** The targets that a campaign has missed. */
-export function lacking({ rings, twice }: Sums): readonly Lack[] {
+export function missedTargets({ rings, twice }: Sums): readonly MissedTarget[] {
   const both = [rings.core, rings.node]
   const seeds = both.reduce((sum, ring) => sum + ring.seeds, 0)
   const countedMs = both.reduce((sum, ring) => sum + ring.countedMs, 0)
-  const lacks: Lack[] = []
+  const missed: MissedTarget[] = []
   const need = (what: string, is: number, least: number, isOfSpeed = false): void => {
-    if (is < least) lacks.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isOfSpeed })
+    if (is < least) missed.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isOfSpeed })
   }
   // A count that is proportional to the seeds that ran is attributed to lack of time.
   const needInAll = (what: string, is: number, least: number): void => {
@@ -151,7 +151,7 @@ export function lacking({ rings, twice }: Sums): readonly Lack[] {
   need('seeds of whole members', rings.node.seeds, Math.floor(seeds * NODE_PART_MIN))
   need('hours of whole members', rings.node.countedMs / HOUR_MS, (countedMs / HOUR_MS) * NODE_PART_MIN)
   need('seeds that ran twice', twice, Math.floor(seeds * TWICE_PART_MIN))
-  needInAll('faults', struck(rings), FAULTS_MIN)
+  needInAll('faults', faultCount(rings), FAULTS_MIN)
   for (const ring of ['core', 'node'] as const) {
     const { counts } = rings[ring]
     for (const name of FAULTS[ring]) {
@@ -160,11 +160,11 @@ export function lacking({ rings, twice }: Sums): readonly Lack[] {
     for (const name of REACHED[ring])
       needInAll(`${ring}, reached ${name}`, counts[`reached: ${name}`] ?? 0, 1)
   }
-  return lacks
+  return missed
 }
 
 /** The total number of injected faults. */
-export function struck(rings: Sums['rings']): number {
+export function faultCount(rings: Sums['rings']): number {
   const counts = Object.values(rings).flatMap((ring) => Object.entries(ring.counts))
   return counts.reduce((sum, [name, count]) => (name.startsWith('fault: ') ? sum + count : sum), 0)
 }

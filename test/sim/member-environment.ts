@@ -11,7 +11,7 @@ import type { NodeSettings } from './node-settings.ts'
 /** Answers a peer that repairs its log. */
 export type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
-export interface Surroundings {
+export interface MemberEnvironment {
   readonly settings: NodeSettings
   readonly members: readonly NodeId[]
   /** The initial members. The others may join later. */
@@ -22,8 +22,8 @@ export interface Surroundings {
   newClock(): MemberClock
   /** Schedules `run` at the current simulated time, after the events already queued. */
   soon(run: () => void): void
-  /** `isBeside` selects the side connection, on which messages may overtake. */
-  send(from: NodeId, to: NodeId, chunks: readonly Uint8Array[], isBeside: boolean): boolean
+  /** `isSideChannel` selects the side connection, on which messages may overtake. */
+  send(from: NodeId, to: NodeId, chunks: readonly Uint8Array[], isSideChannel: boolean): boolean
   /** Asks a peer for a part of its log. */
   fetch(from: NodeId, to: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog>
   /** Offers a peer a state, or asks it for a part of one. */

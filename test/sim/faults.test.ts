@@ -12,9 +12,9 @@ test.each([
   'a partition counts only if it cuts a link between two members: a group of %i',
   async (nodeCount, counted) => {
     const faults = new Set(['partition', 'oneWay'] as const)
-    const weather = { nodeCount, spareCount: 0, stormUnits: 8_000, faults }
-    const core = runSeed({ ...drawSettings(1), ...weather, priorities: new Map() }, new HashWorkload())
-    const whole = await runNodeSeed({ ...drawNodeSettings(1), ...weather })
+    const overrides = { nodeCount, spareCount: 0, faultUnits: 8_000, faults }
+    const core = runSeed({ ...drawSettings(1), ...overrides, priorities: new Map() }, new HashWorkload())
+    const whole = await runNodeSeed({ ...drawNodeSettings(1), ...overrides })
     for (const { failure, tally } of [core, whole]) {
       expect(failure).toBeNull()
       expect.soft(Object.keys(tally).filter((name) => name.endsWith('partition'))).toEqual(counted)

@@ -10,14 +10,15 @@ import type { NodeWorld } from './node-world.ts'
 const FAILING = ['write', 'sync', 'read', 'truncate', 'syncFolder', 'open'] as const
 
 /** Schedules faults from now until `end`, in units. */
-export function changeNodeWeather(world: NodeWorld, prng: Prng, end: number): void {
-  if (!world.stormy) return
+export function scheduleNodeFaults(world: NodeWorld, prng: Prng, end: number): void {
+  if (!world.isFaulty) return
   const next = world.now + prng.below(900, 60)
   world.links.heal()
-  const calm = prng.chance(0.25)
-  world.setStormy(!calm)
-  for (const fault of world.settings.faults) if (!calm && prng.chance(0.5)) strike(world, prng, fault, next)
-  if (next < end) world.at(next, () => changeNodeWeather(world, prng, end))
+  const isFaultFree = prng.chance(0.25)
+  world.setFaulty(!isFaultFree)
+  for (const fault of world.settings.faults)
+    if (!isFaultFree && prng.chance(0.5)) strike(world, prng, fault, next)
+  if (next < end) world.at(next, () => scheduleNodeFaults(world, prng, end))
 }
 
 function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): void {
@@ -26,15 +27,16 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
   // Scheduled actions are skipped once the fault phase has ended.
   const later = (run: () => void): void => {
     world.at(world.now + prng.below(Math.max(2, end - world.now), 1), () => {
-      if (world.stormy) run()
+      if (world.isFaulty) run()
     })
   }
-  const told = (what: string, as: 'fault' | 'reached' = 'fault'): void => {
+  const record = (what: string, as: 'fault' | 'reached' = 'fault'): void => {
     world.tally.add(`${as}: ${what}`)
     world.note(one, 20, what)
   }
   // A partition that cuts no link is traced, but not counted as a fault.
-  const toldPartition = (what: string, cuts: boolean): void => (cuts ? told(what) : world.note(one, 20, what))
+  const recordPartition = (what: string, cuts: boolean): void =>
+    cuts ? record(what) : world.note(one, 20, what)
   switch (fault) {
     case 'partition': {
       const side = new Set(members.filter(() => prng.chance(0.5)))
@@ -42,24 +44,24 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       for (const from of members) {
         for (const to of members) if (side.has(from) !== side.has(to)) world.links.cut(from.id, to.id)
       }
-      return toldPartition('partition', side.size > 0 && side.size < members.length)
+      return recordPartition('partition', side.size > 0 && side.size < members.length)
     }
     case 'oneWay': {
       const other = prng.pick(members)
       const whole = prng.chance(0.5)
       for (const member of members) if (whole || member === other) world.links.cut(one.id, member.id)
-      return toldPartition('one-way partition', whole ? members.length > 1 : other !== one)
+      return recordPartition('one-way partition', whole ? members.length > 1 : other !== one)
     }
     case 'crash':
       return later(() => {
-        told('loss of power')
+        record('loss of power')
         world.crash(one)
         later(() => world.restart(one))
       })
     case 'powerCut':
       if (prng.chance(0.6)) return
       return later(() => {
-        told('loss of power of all')
+        record('loss of power of all')
         for (const member of members) {
           world.crash(member)
           world.at(world.now + prng.below(100), () => world.restart(member))
@@ -67,30 +69,30 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       })
     case 'kill':
       return later(() => {
-        told('killed process')
+        record('killed process')
         world.kill(one)
         later(() => world.restart(one))
       })
     case 'stop':
       return later(() => {
-        told('stopped process')
+        record('stopped process')
         world.stop(one).catch((error: unknown) => world.fail(error))
       })
     case 'gone':
-      for (const member of members) if (member !== one) world.tellGone(member, one.id)
-      return told('wrong word that a member is gone')
+      for (const member of members) if (member !== one) world.reportGone(member, one.id)
+      return record('wrong word that a member is gone')
     case 'stuckDisk':
-      one.weather.stuckUntil = prng.below(end, Math.floor(world.now)) * 10_000
-      return told('disk that stands still')
+      one.diskFaults.stuckUntil = prng.below(end, Math.floor(world.now)) * 10_000
+      return record('disk that stands still')
     case 'diskError':
       return later(() => {
         world.note(one, 20, 'disk about to fail')
-        one.weather.failNext = prng.pick(FAILING)
+        one.diskFaults.failNext = prng.pick(FAILING)
       })
     case 'fullDisk':
       return later(() => {
-        told('full disk')
-        one.weather.failed = true
+        record('full disk')
+        one.diskFaults.failed = true
         one.disk.capacityBytes = one.disk.usedBytes + prng.below(3000)
         later(() => {
           one.disk.capacityBytes = Number.MAX_SAFE_INTEGER
@@ -100,33 +102,33 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       // Only one member's disk is corrupted, so that an intact copy of each entry remains.
       const bad = members[world.settings.seed % members.length]
       return later(() => {
-        if (bad?.rot(prng) === true) told('rot')
+        if (bad?.corrupt(prng) === true) record('rot')
       })
     }
     case 'retention':
       for (let times = prng.below(4, 1); times > 0; times--) {
         later(() => {
-          if (raiseFloor(members)) told('log removed', 'reached')
+          if (raiseFloor(members)) record('log removed', 'reached')
         })
       }
       return
     case 'wallJump':
       return later(() => {
-        told('jump of the wall clock')
+        record('jump of the wall clock')
         if (one.clock !== null) one.clock.wallOffsetMs += prng.below(3_600_000, -3_600_000)
       })
     case 'transfer':
       return later(() => handOver(world, prng))
     case 'members': {
       const again = (): void => {
-        if (world.now >= end || !world.stormy) return
+        if (world.now >= end || !world.isFaulty) return
         changeMembers(world, prng)
         world.at(world.now + prng.below(150, 10), again)
       }
       again()
-      return told('changes of members begun', 'reached')
+      return record('changes of members begun', 'reached')
     }
-    // These are injected at random while `stormy` is set.
+    // These are injected at random while `isFaulty` is set.
     case 'breaks':
     case 'delay':
     case 'loss':
