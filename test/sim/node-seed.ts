@@ -171,10 +171,10 @@ function upMembers(world: NodeWorld): readonly NodeMember[] {
 }
 
 function states(world: NodeWorld): string {
-  const states = [...world.members.values()].map((member) => {
+  const lines = [...world.members.values()].map((member) => {
     if (!member.isUp) return `${member.id} ${member.isAlive ? 'starting' : 'down'}`
     const { role, term, lastIndex, commitIndex } = member.status()
     return `${member.id} ${role} t${term} ${lastIndex}/${commitIndex}/${member.machine.appliedIndex}`
   })
-  return states.join(', ')
+  return lines.join(', ')
 }

@@ -107,7 +107,7 @@ async function campaign(
     failed.push(job)
   })
   for (const job of failed.slice(0, 3)) await reportFailure(job)
-  for (const line of summary.lines) console.log(line)
+  for (const text of summary.lines) console.log(text)
   const isShort = Number.isFinite(count) && summary.seeds < count && !aims
   if (isShort) console.log(`only ${summary.seeds} of ${count} seeds in ${seconds} seconds`)
   const missed = aims ? missedTargets(summary) : []
@@ -126,7 +126,7 @@ async function replay(
   let failed = false
   for (const kind of kinds) {
     const verdict = await RUNS[length](kind, seed, without, lines)
-    for (const line of verdict.traceLines.slice(-lines)) console.log(line)
+    for (const text of verdict.traceLines.slice(-lines)) console.log(text)
     console.log(line(kind, verdict))
     if (verdict.failure !== null) console.log(verdict.failure)
     failed ||= verdict.failure !== null
@@ -137,7 +137,7 @@ async function replay(
 /** Prints the end of the shrunk run's trace, and the command that reproduces it. */
 async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   const { verdict, without } = await shrink(kind, seed, length, TRACE_LINES)
-  for (const line of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${line}`)
+  for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
   const ring = kind === 'node' || kind === 'service' ? `--ring ${kind}` : `--ring core --machine ${kind}`

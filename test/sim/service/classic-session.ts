@@ -12,7 +12,7 @@ import { keyOf, ODD_TEXTS, wellFormed } from './messages.ts'
 import { expressionOf, filterOf, POLL_MS, type Received, type Session } from './session.ts'
 
 /** The client's progress in one queue. */
-interface Place {
+interface QueueProgress {
   readonly queue: { readonly topic: string; readonly queueId: number }
   /** The next offset to pull; undefined until the broker has been asked. */
   next?: number | undefined
@@ -30,7 +30,7 @@ export class ClassicSession implements Session {
   readonly #cluster: Cluster
   readonly #clientId: string
   readonly #isBroadcasting: boolean
-  readonly #places: readonly Place[]
+  readonly #queueProgress: readonly QueueProgress[]
   readonly #tokens = new WeakMap<Received, bigint>()
 
   constructor(plan: GroupPlan, cluster: Cluster, prng: Prng) {
@@ -42,7 +42,7 @@ export class ClassicSession implements Session {
     const length = TOPICS.find((one) => one.name === topic)?.queueCount ?? 1
     const queues = Array.from({ length }, (_, queueId) => ({ topic, queueId }))
     if (!this.#isBroadcasting) queues.push({ topic: RETRY_PREFIX + name, queueId: 0 })
-    this.#places = queues.map((queue) => ({ queue }))
+    this.#queueProgress = queues.map((queue) => ({ queue }))
   }
 
   /** Sends a heartbeat and takes the locks. It continues from the stored offsets, as after a restart. */
@@ -51,7 +51,7 @@ export class ClassicSession implements Session {
     const clientId = this.#clientId
     const expressionType = filter === 'sql' ? 'SQL92' : 'TAG'
     const subscription = { topic, expressionType, expression: expressionOf(this.#plan), version: 1 }
-    const queues = this.#places.map(({ queue }) => queue)
+    const queues = this.#queueProgress.map(({ queue }) => queue)
     this.#forgetOffsets()
     const answer = await this.#cluster.call(async ({ broker: { classic } }) => {
       await classic.register(group, classicMember(clientId, this.#isBroadcasting), [subscription])
@@ -61,7 +61,7 @@ export class ClassicSession implements Session {
   }
 
   async receive(messagesMax: number): Promise<readonly Received[] | undefined> {
-    const pulls = await Promise.all(this.#places.map((place) => this.#pull(place, messagesMax)))
+    const pulls = await Promise.all(this.#queueProgress.map((progress) => this.#pull(progress, messagesMax)))
     const messages = pulls.flatMap((pulled) => pulled ?? [])
     return messages.length === 0 && pulls.includes(undefined) ? undefined : messages
   }
@@ -71,7 +71,7 @@ export class ClassicSession implements Session {
     if (this.#isBroadcasting) return true
     const sentBack = await Promise.all(failed.map((message) => this.#sendBack(message)))
     if (sentBack.every(Boolean)) {
-      return (await Promise.all(this.#places.map((place) => this.#commit(place)))).every(Boolean)
+      return (await Promise.all(this.#queueProgress.map((progress) => this.#commit(progress)))).every(Boolean)
     }
     this.#forgetOffsets()
     return false
@@ -80,29 +80,29 @@ export class ClassicSession implements Session {
   async close(): Promise<void> {
     const request = { group: this.#plan.name, clientId: this.#clientId }
     await this.#cluster.retryOnLeader(async ({ broker: { classic } }) => {
-      await classic.unlock({ ...request, queues: this.#places.map(({ queue }) => queue) })
+      await classic.unlock({ ...request, queues: this.#queueProgress.map(({ queue }) => queue) })
       await classic.unregister(request.group, request.clientId)
     })
   }
 
   #forgetOffsets(): void {
-    if (!this.#isBroadcasting) for (const place of this.#places) place.next = undefined
+    if (!this.#isBroadcasting) for (const progress of this.#queueProgress) progress.next = undefined
   }
 
   /** Undefined if the pull failed, or was told to continue elsewhere. */
-  async #pull(place: Place, messagesMax: number): Promise<Received[] | undefined> {
+  async #pull(progress: QueueProgress, messagesMax: number): Promise<Received[] | undefined> {
     const { name: group, topic, deadLettersOf } = this.#plan
-    const offset = place.next ?? (await this.#fetchOffset(place))
+    const offset = progress.next ?? (await this.#fetchOffset(progress))
     if (offset === undefined) return undefined
     const detached = this.#isBroadcasting && { isDetached: true, connection: this.#clientId }
-    const request = { ...place.queue, group, offset, messagesMax, ...detached }
+    const request = { ...progress.queue, group, offset, messagesMax, ...detached }
     const answer = await this.#cluster.call(({ broker, clock }) => {
       const wait = { pollUntilMono: clock.mono() + POLL_MS, signal: new Aborter() }
       return broker.classic.pull({ ...request, ...wait, filter: filterOf(this.#plan) })
     })
-    place.next = answer?.value.nextOffset ?? offset
+    progress.next = answer?.value.nextOffset ?? offset
     if (answer?.value.status !== 'read') return undefined
-    const isCopy = place.queue.topic !== topic || deadLettersOf !== undefined
+    const isCopy = progress.queue.topic !== topic || deadLettersOf !== undefined
     return answer.value.messages.map((message) => {
       const received = { key: keyOf(message.stored), offset: isCopy ? undefined : message.offset }
       this.#tokens.set(received, message.token)
@@ -110,12 +110,12 @@ export class ClassicSession implements Session {
     })
   }
 
-  async #fetchOffset(place: Place): Promise<number | undefined> {
+  async #fetchOffset(progress: QueueProgress): Promise<number | undefined> {
     const answer = await this.#cluster.call(async ({ broker }) => {
-      const stored = await broker.classic.getOffset(this.#plan.name, place.queue)
-      return { stored, start: stored ?? (await broker.queueReads.queryOffset(place.queue, 'beginning')) }
+      const stored = await broker.classic.getOffset(this.#plan.name, progress.queue)
+      return { stored, start: stored ?? (await broker.queueReads.queryOffset(progress.queue, 'beginning')) }
     })
-    place.committed = answer?.value.stored
+    progress.committed = answer?.value.stored
     return answer?.value.start
   }
 
@@ -127,12 +127,12 @@ export class ClassicSession implements Session {
     return (await this.#cluster.call(({ broker }) => broker.classic.sendBack(request))) !== undefined
   }
 
-  async #commit(place: Place): Promise<boolean> {
-    const { queue, next: offset, committed } = place
+  async #commit(progress: QueueProgress): Promise<boolean> {
+    const { queue, next: offset, committed } = progress
     if (offset === undefined || offset === committed) return true
     const request = { ...queue, requestKey: this.#cluster.newRequestKey(), group: this.#plan.name, offset }
     const answer = await this.#cluster.call(({ broker }) => broker.classic.commitOffset(request))
-    place.committed = answer && offset
+    progress.committed = answer && offset
     return answer !== undefined
   }
 }

@@ -98,7 +98,7 @@ export const CLIENT_OPERATIONS: Readonly<Record<string, readonly [weight: number
     async (service, scratch) =>
       service.broker.queueReads.updateOffset({
         requestKey: scratch.key(),
-        ...(await place(service, scratch)),
+        ...(await drawPosition(service, scratch)),
       }),
   ],
 
@@ -130,7 +130,10 @@ export const CLIENT_OPERATIONS: Readonly<Record<string, readonly [weight: number
   commitOffset: [
     3,
     async (service, scratch) =>
-      service.broker.classic.commitOffset({ requestKey: scratch.key(), ...(await place(service, scratch)) }),
+      service.broker.classic.commitOffset({
+        requestKey: scratch.key(),
+        ...(await drawPosition(service, scratch)),
+      }),
   ],
   sendBack: [
     2,
@@ -247,7 +250,7 @@ function filterOf(scratch: Scratch): MessageFilter {
 }
 
 /** A group and an offset in a queue, or just outside it. */
-async function place({ broker }: Service, scratch: Scratch) {
+async function drawPosition({ broker }: Service, scratch: Scratch) {
   const queue = scratch.queue()
   const start = await broker.queueReads.queryOffset(queue, 'beginning')
   const end = await broker.queueReads.queryOffset(queue, 'end')
@@ -256,7 +259,7 @@ async function place({ broker }: Service, scratch: Scratch) {
 }
 
 async function pullRequest(service: Service, scratch: Scratch) {
-  const at = await place(service, scratch)
+  const at = await drawPosition(service, scratch)
   const wait = { pollUntilMono: service.clock.mono() + POLL_MS, signal: new Aborter() }
   return { ...at, ...wait, filter: filterOf(scratch), messagesMax: 4 }
 }

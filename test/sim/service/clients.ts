@@ -66,9 +66,9 @@ export class Clients {
   }
 
   /** Leaves messages parked in each FIFO group, whose consumer then stays away for a time. */
-  async parkMessages(awayMs: number): Promise<void> {
+  async parkMessages(pauseMs: number): Promise<void> {
     const ordered = this.#consumers.filter(({ plan }) => plan.name === 'ordered')
-    await Promise.all(ordered.map((consumer) => consumer.parkAndLeave(awayMs)))
+    await Promise.all(ordered.map((consumer) => consumer.parkAndLeave(pauseMs)))
   }
 
   /** Stops producing, waits for the last delays and transactions, and drains every group, the dead letters last. */

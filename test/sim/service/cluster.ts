@@ -89,11 +89,11 @@ export class Cluster implements MemberEnvironment {
     return new Promise((resolve) => this.scheduler.at(this.scheduler.now + ms * 1000, resolve))
   }
 
-  /** Waits for a condition. The run fails with `promise` as its message if that takes longer than `limitMs`. */
-  async until(promise: string, limitMs: number, holds: () => boolean): Promise<void> {
+  /** Waits for a condition. The run fails with `property` as its message if that takes longer than `limitMs`. */
+  async until(property: string, limitMs: number, holds: () => boolean): Promise<void> {
     const endMs = this.nowMs + limitMs
     while (!holds()) {
-      assert(this.nowMs < endMs, promise, { limitMs, members: this.#describe() })
+      assert(this.nowMs < endMs, property, { limitMs, members: this.#describe() })
       await this.sleep(200)
     }
   }

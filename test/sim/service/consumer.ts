@@ -12,7 +12,7 @@ import type { LogInspector } from './log-inspector.ts'
 import type { Received, Session } from './session.ts'
 
 /** Log time can run this much slower than true time while it is steered. */
-const STEERING = 1.15
+const SLEW_FACTOR = 1.15
 /** Time for the leader to notice an expired claim or a due timer, and to move a retry to the other protocol. */
 const SETTLE_MS = 2500
 const DRAIN_POLL_EVERY_MS = 1000
@@ -36,7 +36,7 @@ export class Consumer {
   readonly emptyPolls: Period[] = []
   readonly #options: ConsumerOptions
   #isFinishing = false
-  #awayUntilMs = 0
+  #pausedUntilMs = 0
   #session: Session
   #unsettledPollMs: number | undefined
 
@@ -56,15 +56,15 @@ export class Consumer {
       const drains = this.#isFinishing || (this.plan.failChance === undefined && prng.chance(0.6))
       if (await this.#session.open()) await (drains ? this.#drain() : this.#readAhead())
       const endMs = cluster.nowMs + prng.below(this.plan.pauseMsMax)
-      while (cluster.nowMs < Math.max(endMs, this.#awayUntilMs) && !this.#isFinishing)
+      while (cluster.nowMs < Math.max(endMs, this.#pausedUntilMs) && !this.#isFinishing)
         await cluster.sleep(1000)
     }
   }
 
   /** Lets a backlog build up, consumes only the first message of each message group, and stays away for a time. */
-  async parkAndLeave(awayMs: number): Promise<void> {
+  async parkAndLeave(pauseMs: number): Promise<void> {
     const { cluster } = this.#options
-    this.#awayUntilMs = cluster.nowMs + BACKLOG_MS + awayMs
+    this.#pausedUntilMs = cluster.nowMs + BACKLOG_MS + pauseMs
     await cluster.sleep(BACKLOG_MS)
     await this.#readAhead(1)
   }
@@ -90,7 +90,7 @@ export class Consumer {
     const { cluster } = this.#options
     const startMs = cluster.nowMs
     for (;;) {
-      const isLate = cluster.nowMs >= startMs + this.plan.invisibleMs * STEERING + SETTLE_MS
+      const isLate = cluster.nowMs >= startMs + this.plan.invisibleMs * SLEW_FACTOR + SETTLE_MS
       const messages = await this.#receive()
       if (messages === undefined || !(await this.#process(messages)) || !cluster.isFaultFreeSince(startMs))
         return

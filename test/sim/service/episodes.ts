@@ -64,9 +64,9 @@ export function restoreAll(cluster: Cluster, clients: Clients): Promise<void> {
   return restore({ cluster, clients, prng: new Prng(cluster.settings.seed + 3) })
 }
 
-function servesAgain({ cluster, clients }: EpisodeContext, promise: string): Promise<void> {
+function servesAgain({ cluster, clients }: EpisodeContext, property: string): Promise<void> {
   const sinceMs = cluster.nowMs
-  return cluster.until(promise, RECOVERY_LIMIT_MS, () => clients.producers.lastSentMs > sinceMs)
+  return cluster.until(property, RECOVERY_LIMIT_MS, () => clients.producers.lastSentMs > sinceMs)
 }
 
 /** Any member, often the leader. */
@@ -75,15 +75,15 @@ function pickMember({ cluster, prng }: EpisodeContext): ServiceMember {
   return prng.pick(leaders.length > 0 && prng.chance(0.5) ? leaders : members)
 }
 
-/** Stops members, runs `meanwhile`, starts them, and waits until they are up. */
+/** Stops members, runs `whileStopped`, starts them, and waits until they are up. */
 async function restart(
   { cluster, prng }: EpisodeContext,
   members: readonly ServiceMember[],
-  meanwhile: () => Promise<void>,
+  whileStopped: () => Promise<void>,
 ): Promise<void> {
   const losesPower = prng.chance(0.7)
   for (const member of members) member.stop(losesPower)
-  await meanwhile()
+  await whileStopped()
   for (const member of members) member.start()
   await cluster.until('a member starts', RECOVERY_LIMIT_MS, () => members.every(({ isUp }) => isUp))
 }

@@ -139,10 +139,10 @@ export class ServiceMember {
       if (this.#process !== process) return NEVER
       if (kind !== 'read' && !SYNCS.has(kind)) return undefined
       const floorUs = SYNCS.has(kind) ? this.syncFloorUs : 0
-      return this.#pass(process, floorUs + this.#prng.below(this.#world.settings.syncUs, 50))
+      return this.#delay(process, floorUs + this.#prng.below(this.#world.settings.syncUs, 50))
     }
     kv.hook = (call) =>
-      this.#pass(process, (call === 'sync' ? this.syncFloorUs : 0) + this.#prng.below(300, 20))
+      this.#delay(process, (call === 'sync' ? this.syncFloorUs : 0) + this.#prng.below(300, 20))
     this.#open(process).catch((error: unknown) => this.#failed(process, error))
   }
 
@@ -170,7 +170,7 @@ export class ServiceMember {
   }
 
   /** Resolves after a delay, or never if the process has ended by then. */
-  #pass(process: Process, us: number): Promise<void> {
+  #delay(process: Process, us: number): Promise<void> {
     const { scheduler } = this.#world
     return new Promise((resolve) => {
       scheduler.at(scheduler.now + us, () => {

@@ -42,15 +42,15 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     clock,
     jobs,
     connected: (peer) => !links.isCut(id, peer) && members.some((one) => one.id === peer && one.isUp),
-    config: standIn({ id, group: 'simulated', raft: RAFT_TIMES, log: { diskReserveBytes: 0 } }),
+    config: stub({ id, group: 'simulated', raft: RAFT_TIMES, log: { diskReserveBytes: 0 } }),
     storage: {
-      identity: standIn({ identity: { clusterId: 'simulated', members: ids } }),
+      identity: stub({ identity: { clusterId: 'simulated', members: ids } }),
       disk,
       log,
       rebuilds,
     },
-    members: standIn({ members: voters, isRemoved: () => false }),
-    overload: standIn({ connections: {}, problems: () => [] }),
+    members: stub({ members: voters, isRemoved: () => false }),
+    overload: stub({ connections: {}, problems: () => [] }),
     links: { directory: { groups: new Map(), version: 0 }, isAvailable: () => true },
     startedMono: 0,
     scrub: { passes: 0, bytes: 0 },
@@ -68,6 +68,6 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
 }
 
 /** Stands in for a part, with only the fields that a report reads. */
-function standIn(fields: object): never {
+function stub(fields: object): never {
   return fields as never
 }

@@ -25,7 +25,7 @@ export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
 /** Looks at a clock or a queue in one simulated second, by all members together. */
 const STEPS_PER_SECOND_MAX = 500_000
 /** A job's failure is put down to a fault or an election that is this close to it. */
-const FAULT_REACH_MS = 3000
+const FAULT_WINDOW_MS = 3000
 /** A job keeps failing after so many failures in a row that span this time. */
 const FAILING = { count: 3, ms: 10_000 }
 
@@ -111,9 +111,9 @@ export class Watchdog {
     const cluster = this.#cluster
     if (!(error instanceof BrokerError && error.code === 'NOT_LEADER'))
       this.#failures.set(job, [...(this.#failures.get(job) ?? []), cluster.nowMs])
-    const sinceMs = cluster.nowMs - FAULT_REACH_MS
+    const sinceMs = cluster.nowMs - FAULT_WINDOW_MS
     if (directory.isCorrupt) return
-    await cluster.sleep(FAULT_REACH_MS)
+    await cluster.sleep(FAULT_WINDOW_MS)
     assert(!cluster.isFaultFreeSince(sinceMs), 'no job fails without a fault', {
       id,
       name: job.name,
