@@ -1,4 +1,4 @@
-/** The explorer's operations of administrators and of ledger clients, each with its weight. */
+/** The explorer's administrative and ledger operations, with their weights. */
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
@@ -31,7 +31,7 @@ const TOPIC_TYPES = [
   MESSAGE_TYPE_PRIORITY,
   TOPIC_TYPE_MIXED,
 ]
-/** 0 leaves the permission as it is, and 4 is READ_WRITE. */
+/** 0 leaves the permission unchanged, and 4 is READ_WRITE. */
 const PERMISSIONS = [0, 0, 1, 2, 3, 4, 4, 4, 4]
 const DRAINING_MS = 1000
 
@@ -191,7 +191,7 @@ function userChange(scratch: Scratch): ChangeRequest {
   ])
 }
 
-/** Joins, leaves or drains. The own group drains only briefly, because it then refuses every producer. */
+/** Adds, removes or drains a broker group. A drain is brief, because the local group rejects all sends during its own. */
 async function changeBrokerGroup(
   { broker: { clusterChanges, machine } }: Service,
   scratch: Scratch,

@@ -1,4 +1,4 @@
-/** The invariants of a running member that no client sees, checked every few seconds and at the end of a run. */
+/** Checks the invariants of a running member that clients cannot observe, every few seconds and at the end of a run. */
 import { assert } from '../../../src/base/assert.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { BrokerError, messageOf } from '../../../src/base/errors.ts'
@@ -15,12 +15,12 @@ import { keyOf } from './messages.ts'
 import { isAboutUnreadable, statusOf } from './status.ts'
 
 const AUDIT_EVERY_MS = 6000
-/** While the run lasts, only so many messages of each queue are read. The pointers of the others are checked. */
+/** The messages read from each queue by a periodic audit. For the others, only the pointers are checked. */
 const READS_PER_QUEUE = 1
-/** Under one leader, `status` reports an unreadable offset within this time: the pause between retention rounds, and their work. */
+/** The time in which `status` must report an unreadable offset under a stable leader: one retention interval and round. */
 const REPORT_LIMIT_MS = RETENTION_CHECK_MS + 5000
 
-/** Audits one member after the other, and what `status` says, until the run ends. */
+/** Periodically checks the `status` verdict and audits a random member, until the run ends. */
 export async function runAudits(cluster: Cluster): Promise<void> {
   const prng = new Prng(cluster.settings.seed + 4)
   for (;;) {
@@ -48,7 +48,7 @@ export async function auditMember(
   const loadFaults = [...problems, ...faultsOf(machine)]
   assert(loadFaults.length === 0, 'the stored rows load without problems', { id, loadFaults })
   cluster.watchdog.checkDigest(machine)
-  // Tables that were rebuilt from a checkpoint have an older floor than the log, and serve nobody yet.
+  // Tables rebuilt from a checkpoint have an older floor than the log, and do not serve requests yet.
   if (cluster.watchdog.isReplaying(broker.machine)) return
   const queues = Array.from(broker.machine.queues(), ({ queue }) => queue)
   const reads = Promise.all(queues.map((queue) => unreadableIn(cluster, broker, queue, readsPerQueue)))
@@ -61,7 +61,7 @@ export async function auditMember(
   })
 }
 
-/** Undefined if the member stops first, because its reads then never end. */
+/** Resolves to `undefined` if the member stops first, because its reads then never complete. */
 async function unlessStopped<T>(
   cluster: Cluster,
   isStopped: () => boolean,
@@ -73,7 +73,7 @@ async function unlessStopped<T>(
   }
 }
 
-/** An aged queue starts at a high offset without ever having had a page, which no real queue does. */
+/** The machine's invariant violations, except one artifact: an `aged` queue starts at a high offset without a page. */
 function faultsOf(machine: BrokerMachine): readonly string[] {
   const isUnused = [...machine.queues()].some(
     ({ firstPage, nextOffset }) => firstPage === undefined && nextOffset > 0,
@@ -83,7 +83,7 @@ function faultsOf(machine: BrokerMachine): readonly string[] {
     .filter((fault) => !isUnused || fault !== 'the newest page reaches the end of its queue')
 }
 
-/** The first offset of a queue that cannot be read, in a sentence. */
+/** Describes the first unreadable offset of a queue, if any. */
 async function unreadableIn(
   cluster: Cluster,
   { machine, reader }: Broker,
@@ -111,13 +111,13 @@ async function unreadableIn(
     if (reason === undefined || offset < (machine.queue(queue)?.minOffset ?? nextOffset)) continue
     return `offset ${offset} of ${machine.topicById(topicId)?.name}: ${reason}`
   }
-  // The last one stays in the queue longest.
+  // The last lost offset expires last.
   if (lastLost !== undefined && machine.level >= INTEGRITY_LEVEL)
     cluster.spawn(expectReport(cluster, machine, queue, lastLost))
   return undefined
 }
 
-/** `status` comes to report an unreadable offset, unless the offset expires first or the leader is hindered. */
+/** `status` must eventually report an unreadable offset, unless it expires or the leader is replaced or slowed first. */
 async function expectReport(
   cluster: Cluster,
   machine: BrokerMachine,
@@ -141,7 +141,7 @@ function missing(): never {
   throw new BrokerError('OFFSET_NOT_FOUND', 'the read found nothing')
 }
 
-/** `status` is not healthy while the simulator knows of a member that is down, cut off or has a failing job. */
+/** The verdict must not be healthy while a member is down, partitioned or has a failing job. */
 function checkStatus(cluster: Cluster): void {
   const { verdict } = statusOf(cluster)
   cluster.tally.add(`reached: status ${verdict}`)

@@ -1,4 +1,4 @@
-/** The topics, consumer groups and ledger whose messages are accounted for: a topic of each type, and how each is used. */
+/** The topics (one of each type), consumer groups and ledger whose messages are checked, and the load on each. */
 import {
   DEAD_LETTER_PREFIX,
   MESSAGE_TYPE_DELAY,
@@ -11,14 +11,14 @@ import {
 } from '../../../src/broker/machine/catalog/topics.ts'
 import type { Protocol } from './messages.ts'
 
-/** A topic and the load on it. */
+/** A topic and its load. */
 export interface TopicPlan {
   readonly name: string
   readonly messageType: number
   readonly queueCount: number
   /** The mean time between two sends. */
   readonly everyMs: number
-  /** A send holds up to this many messages. */
+  /** The maximum number of messages in a send. */
   readonly countMax: number
   /** Body sizes to draw from. */
   readonly sizes: readonly number[]
@@ -30,19 +30,19 @@ export interface GroupPlan {
   readonly topic: string
   /** Default: `grpc`. A `switching` group changes its protocol between sessions. */
   readonly protocol?: Protocol | 'broadcasting' | 'switching'
-  /** It subscribes to the even messages only, with a filter in this language. */
+  /** If set, the group selects only even messages, with a filter in this language. */
   readonly filter?: 'tag' | 'sql'
   /** For a classic group: the longest delay of a retry. */
   readonly invisibleMs: number
-  /** The consumer stays away for up to this long between two sessions. */
+  /** The maximum pause between two sessions. */
   readonly pauseMsMax: number
-  /** The probability that it neither processes nor acknowledges a delivery. */
+  /** The probability that the consumer neither processes nor acknowledges a delivery. */
   readonly failChance?: number
   readonly attemptsMax?: number
-  /** A classic consumer of such a group locks its queues. */
+  /** A classic consumer of a FIFO group locks its queues. */
   readonly fifo?: boolean
   readonly start?: 'latest'
-  /** It reads the dead-letter queue of this group. */
+  /** The group whose dead-letter queue this group reads. */
   readonly deadLettersOf?: string
 }
 
@@ -52,9 +52,9 @@ const LIGHT = { queueCount: 1, everyMs: 1200, countMax: 3, sizes: [20, 100] }
 
 /** The parent of the lite topics. */
 export const LITE_TOPIC: TopicPlan = { ...LIGHT, name: 'lite', messageType: MESSAGE_TYPE_LITE }
-/** Its group turns messages into dead letters. */
+/** Its consumer group dead-letters most messages. */
 export const POISON_TOPIC: TopicPlan = { ...LIGHT, name: 'poison', messageType: MESSAGE_TYPE_NORMAL }
-/** Deleted and created again under its group. */
+/** Deleted and recreated while its consumer group is subscribed. */
 export const RECREATED_TOPIC: TopicPlan = { ...LIGHT, name: 'recreated', messageType: MESSAGE_TYPE_NORMAL }
 
 /** The topics that producers send to. */
@@ -74,15 +74,14 @@ export const TOPICS: readonly TopicPlan[] = [
 /** The message groups of the FIFO topic, and the lite topics of the lite topic. */
 export const LANES = ['a', 'b', 'c']
 
-/** The one ledger. */
 export const LEDGER = 'journal'
-/** It keeps this many entries, which reach back further than the log is kept. */
+/** The ledger's retention limit. These entries span a longer time than the log retains. */
 export const LEDGER_ENTRIES_MAX = 150
 
 const BRIEF = { invisibleMs: 3000, pauseMsMax: 25_000 }
 const CLASSIC = { ...BRIEF, protocol: 'classic' } as const
 
-/** The consumer groups. A pause of 90 s is longer than the log is kept. */
+/** The consumer groups. A pause of 90 s exceeds the log's retention. */
 export const GROUPS: readonly GroupPlan[] = [
   { ...BRIEF, name: 'prompt', topic: 'bulk', pauseMsMax: 5000 },
   { ...BRIEF, name: 'lagging', topic: 'bulk', pauseMsMax: 90_000 },

@@ -1,6 +1,6 @@
 /**
- * A classic consumer, as the Java push consumer works: it pulls each queue and the group's retry queue, sends failed
- * messages back and then commits. A broadcasting consumer keeps its offsets itself.
+ * A classic consumer that behaves like the Java push consumer: it pulls each queue and the group's retry queue, sends
+ * failed messages back and then commits. A broadcasting consumer stores its offsets locally.
  */
 import type { Prng } from '../../../src/base/prng.ts'
 import { Aborter } from '../../../src/base/signal.ts'
@@ -14,12 +14,12 @@ import { expressionOf, filterOf, POLL_MS, type Received, type Session } from './
 /** The client's progress in one queue. */
 interface QueueProgress {
   readonly queue: { readonly topic: string; readonly queueId: number }
-  /** The next offset to pull; undefined until the broker has been asked. */
+  /** The next offset to pull; `undefined` until it has been fetched from the broker. */
   next?: number | undefined
   committed?: number | undefined
 }
 
-/** A member as a heartbeat describes it. */
+/** A consumer group member as described in a heartbeat. */
 export function classicMember(clientId: string, isBroadcasting: boolean): ClassicMember {
   const settings = { consumeType: 'CONSUME_PASSIVELY', consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' }
   return { clientId, address: '10.0.0.1:4000', language: 'JAVA', version: 1, ...settings, isBroadcasting }
@@ -45,7 +45,7 @@ export class ClassicSession implements Session {
     this.#queueProgress = queues.map((queue) => ({ queue }))
   }
 
-  /** Sends a heartbeat and takes the locks. It continues from the stored offsets, as after a restart. */
+  /** Sends a heartbeat and acquires the locks. Consumption resumes at the stored offsets, as after a restart. */
   async open(): Promise<boolean> {
     const { name: group, topic, filter, fifo } = this.#plan
     const clientId = this.#clientId
@@ -89,7 +89,7 @@ export class ClassicSession implements Session {
     if (!this.#isBroadcasting) for (const progress of this.#queueProgress) progress.next = undefined
   }
 
-  /** Undefined if the pull failed, or was told to continue elsewhere. */
+  /** Returns `undefined` if the pull failed or was redirected to another offset. */
   async #pull(progress: QueueProgress, messagesMax: number): Promise<Received[] | undefined> {
     const { name: group, topic, deadLettersOf } = this.#plan
     const offset = progress.next ?? (await this.#fetchOffset(progress))

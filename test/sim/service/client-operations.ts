@@ -1,4 +1,4 @@
-/** The explorer's operations of gRPC and classic clients, each with its weight. */
+/** The explorer's gRPC and classic client operations, with their weights. */
 import { assert } from '../../../src/base/assert.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { halfToken } from '../../../src/broker/classic/message-token.ts'
@@ -192,7 +192,7 @@ export async function endTransaction(
   else await broker.classic.endTransaction(halfToken(id.transaction), resolution)
 }
 
-/** A gRPC producer mostly sends the type of its topic; a classic one does not know it. */
+/** A gRPC producer usually sends the topic's message type; a classic producer does not know that type. */
 async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): Promise<void> {
   const { prng } = scratch
   const { topic, queueId } = scratch.queue()
@@ -220,7 +220,7 @@ async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): 
   }
 }
 
-/** Sometimes the request is repeated, as after a lost answer. */
+/** Sometimes repeats the request, as after a lost reply. */
 async function receive({ broker, clock }: Service, scratch: Scratch): Promise<void> {
   const { prng } = scratch
   const names = { group: scratch.grpcGroup(), topic: scratch.topic(), clientId: scratch.clientId() }
@@ -249,7 +249,7 @@ function filterOf(scratch: Scratch): MessageFilter {
   return parseFilter('sql', `text ${prng.pick(['=', '<>'])} '${scratch.text()}'`)
 }
 
-/** A group and an offset in a queue, or just outside it. */
+/** Draws a group, a queue, and an offset in or just outside that queue. */
 async function drawPosition({ broker }: Service, scratch: Scratch) {
   const queue = scratch.queue()
   const start = await broker.queueReads.queryOffset(queue, 'beginning')

@@ -1,4 +1,4 @@
-/** All clients of the service ring, the checks of single deliveries, and the conservation check over their history. */
+/** The clients of the service ring, the checks on each delivery, and the conservation check over their history. */
 import {
   checkConservation,
   type ConservationFindings,
@@ -21,7 +21,7 @@ import { SCRATCH_KEY } from './scratch.ts'
 import type { Received } from './session.ts'
 import { HOUR_MS, LOG_SHAPE } from './settings.ts'
 
-/** How far log time can be from true time while a majority of the clocks is right. */
+/** The maximum difference between log time and true time while a majority of the clocks is correct. */
 const CLOCK_ERROR_MS = 2000
 const DRAIN_LIMIT_MS = 180_000
 
@@ -30,7 +30,7 @@ export class Clients {
   readonly ledger: LedgerClient
   readonly inspector: LogInspector
   readonly explorer: Explorer
-  /** Periods in which all clocks were wrong. A delayed message that waited during one may come at any time. */
+  /** Periods in which all clocks were wrong. A delayed message pending during one may be delivered at any time. */
   readonly wrongClocks: Period[] = []
   /** Each long outage, with the grace period after it. */
   readonly gracePeriods: Period[] = []
@@ -65,7 +65,7 @@ export class Clients {
     for (const client of [this.inspector, this.ledger, ...this.#consumers]) this.#cluster.spawn(client.run())
   }
 
-  /** Leaves messages parked in each FIFO group, whose consumer then stays away for a time. */
+  /** Leaves messages parked in the `ordered` group, whose consumer then pauses for `pauseMs`. */
   async parkMessages(pauseMs: number): Promise<void> {
     const ordered = this.#consumers.filter(({ plan }) => plan.name === 'ordered')
     await Promise.all(ordered.map((consumer) => consumer.parkAndLeave(pauseMs)))
@@ -93,7 +93,7 @@ export class Clients {
     }
   }
 
-  /** Accounts for every acknowledged message, in all groups together and in each. */
+  /** Accounts for every acknowledged message, and counts the expired ones in total and per group. */
   judge(): ConservationFindings & { readonly expiredByGroup: ReadonlyMap<string, number> } {
     const { hours, bytes } = this.#cluster.settings.retention
     this.inspector.inspect()
@@ -122,7 +122,7 @@ export class Clients {
     return lastMs
   }
 
-  /** A message that became deliverable after it was stored expires as if it had been sent then. */
+  /** Adds the message's segment. A message that became deliverable later expires as if it had been sent at that time. */
   #located(message: OwedMessage): OwedMessage & { readonly segmentStart: number } {
     const { key, sentMs, availableMs = sentMs } = message
     const stored = this.inspector.segmentOf(key)
@@ -133,8 +133,8 @@ export class Clients {
   }
 
   /**
-   * The segment of a message that became deliverable later is only known within bounds. The size limit is judged by the
-   * oldest that it can be, and the time limit by the newest.
+   * For a message that became deliverable later, only a range of possible segments is known. The size limit is checked
+   * against the oldest of them, and the time limit against the newest.
    */
   #removalOf({
     key,
@@ -157,12 +157,12 @@ export class Clients {
       topic === RECREATED_TOPIC.name ? this.recreatedMs : 0,
       faults.has('lostBytes') ? upgradeMs : 0,
     )
-    // What a group fails is only accounted for when its dead letters have been read too, which is at the end.
+    // A group's failed messages are accounted for only when its dead letters have been read, in the last drain.
     const reader = this.#consumers.find((other) => other.plan.deadLettersOf === group)
     // Each group has its own share of the move budget, and only a flood of its dead letters exceeds it.
     const isFlooded = topic === POISON_TOPIC.name && faults.has('deadLetterFlood')
-    // Messages of a lite topic are not parked: they wait in their queue and expire with it.
-    // So do those of a FIFO group that changes its protocol, which returns to its oldest unacknowledged message.
+    // Messages of a lite topic are not parked: they stay in their queue and expire with it. The same applies to a FIFO
+    // group that switches protocols, because it rewinds to its oldest unacknowledged message.
     const expiresWithQueue =
       topic === LITE_TOPIC.name || (plan.protocol === 'switching' && plan.fifo === true)
     return {

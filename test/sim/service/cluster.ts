@@ -1,4 +1,4 @@
-/** The simulated group of the service ring: its members, links and time, and the way clients reach the leader. */
+/** The simulated broker group of the service ring: its members, links and time, and client calls to the leader. */
 import { assert } from '../../../src/base/assert.ts'
 import { nodeId, type NodeId } from '../../../src/base/brand.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
@@ -18,7 +18,6 @@ import { type Service, ServiceMember, type MemberEnvironment } from './member.ts
 import type { ServiceSettings } from './settings.ts'
 import { Watchdog } from './watchdog.ts'
 
-/** A client gives a call up after this time. */
 const CALL_TIMEOUT_MS = 15_000
 const RETRY_MS = 300
 
@@ -33,7 +32,7 @@ export class Cluster implements MemberEnvironment {
   /** The clock of the operator's tools. */
   readonly clock = new MemberClock(this.scheduler, 1)
   readonly watchdog = new Watchdog(this)
-  /** Calls that were answered without an error. */
+  /** The number of successful calls. */
   answered = 0
   lostBelow = 0
   checkTransaction: MemberEnvironment['checkTransaction'] = () => false
@@ -68,7 +67,7 @@ export class Cluster implements MemberEnvironment {
     return this.scheduler.now / 1000
   }
 
-  /** Classic clients cannot name queues whose numbers are near 2^31. */
+  /** Classic clients cannot address queues whose numbers are near 2^31. */
   get hasClassicClients(): boolean {
     return !this.settings.faults.has('agedQueues')
   }
@@ -89,7 +88,7 @@ export class Cluster implements MemberEnvironment {
     return new Promise((resolve) => this.scheduler.at(this.scheduler.now + ms * 1000, resolve))
   }
 
-  /** Waits for a condition. The run fails with `property` as its message if that takes longer than `limitMs`. */
+  /** Waits for a condition. After `limitMs`, the run fails with `property` as its message. */
   async until(property: string, limitMs: number, holds: () => boolean): Promise<void> {
     const endMs = this.nowMs + limitMs
     while (!holds()) {
@@ -98,7 +97,7 @@ export class Cluster implements MemberEnvironment {
     }
   }
 
-  /** Runs a task beside the others. Its rejection fails the run. */
+  /** Runs a task concurrently. Its rejection fails the run. */
   spawn(task: Promise<void>): void {
     task.catch((error: unknown) => this.scheduler.fail(error))
   }
@@ -112,7 +111,7 @@ export class Cluster implements MemberEnvironment {
     return answer
   }
 
-  /** Calls leaders until one answers. */
+  /** Retries a call to the leader until it succeeds. */
   async retryOnLeader<T>(run: (service: Service) => Promise<T>): Promise<T> {
     for (;;) {
       const answer = await this.call(run)
@@ -137,7 +136,6 @@ export class Cluster implements MemberEnvironment {
     }
   }
 
-  /** A request key that was never used. */
   newRequestKey(): Uint8Array {
     const key = Buffer.alloc(16)
     key.writeUInt32BE(++this.#requestCount)
@@ -159,7 +157,7 @@ export class Cluster implements MemberEnvironment {
     this.#disturbedMs = this.nowMs
   }
 
-  /** Whether no fault was active and leadership did not change since a time. */
+  /** Whether there has been no fault and no leadership change since `timeMs`. */
   isFaultFreeSince(timeMs: number): boolean {
     return this.#faultsActive === 0 && this.#disturbedMs < timeMs
   }
@@ -174,7 +172,7 @@ export class Cluster implements MemberEnvironment {
   loggerOf(id: NodeId): Logger {
     const log = (facts: Readonly<Record<string, unknown>>, phrase: string): void => {
       this.tally.add(`reached: ${phrase}`)
-      // The facts stay out of the hash: digests depend on request keys that the broker draws at random.
+      // The fields are excluded from the hash: digests depend on request keys that the broker generates randomly.
       const line = (): string =>
         `${(this.nowMs / 1000).toFixed(3)} s member ${id}: ${phrase} ${JSON.stringify(facts)}`
       this.#trace.note([this.scheduler.now, id, phrase.length], line)

@@ -1,6 +1,6 @@
 /**
- * One consumer of the service ring. It works in sessions with pauses between them, so that messages wait unread, parked and
- * in flight while the floor rises, and it records what it processed, its empty polls and its drains.
+ * A consumer of the service ring. It pauses between sessions, so that messages are unread, parked or in flight while the
+ * floor rises. It records its processed deliveries, empty polls and drains.
  */
 import type { Delivery, Period } from '../../../jepsen-like/checkers/conservation.ts'
 import type { Prng } from '../../../src/base/prng.ts'
@@ -11,7 +11,7 @@ import { GrpcSession } from './grpc-session.ts'
 import type { LogInspector } from './log-inspector.ts'
 import type { Received, Session } from './session.ts'
 
-/** Log time can run this much slower than true time while it is steered. */
+/** Log time can run slower than true time by this factor while it is being slewed. */
 const SLEW_FACTOR = 1.15
 /** Time for the leader to notice an expired claim or a due timer, and to move a retry to the other protocol. */
 const SETTLE_MS = 2500
@@ -19,7 +19,6 @@ const DRAIN_POLL_EVERY_MS = 1000
 const BACKLOG_MS = 15_000
 const MESSAGES_MAX = 32
 
-/** What a consumer works with. */
 export interface ConsumerOptions {
   readonly cluster: Cluster
   readonly inspector: LogInspector
@@ -30,7 +29,7 @@ export interface ConsumerOptions {
 
 export class Consumer {
   readonly plan: GroupPlan
-  /** Deliveries that it processed. One that it failed must come again or become a dead letter. */
+  /** The processed deliveries. A failed delivery must be redelivered or dead-lettered. */
   readonly deliveries: Delivery[] = []
   readonly drains: Period[] = []
   readonly emptyPolls: Period[] = []
@@ -52,7 +51,7 @@ export class Consumer {
     const { cluster, prng } = this.#options
     for (;;) {
       await this.#switchProtocol()
-      // A drain lasts longer than the invisible time, so one with long claims drains only at the end.
+      // A drain lasts longer than the invisible time, so a consumer with long claims drains only at the end.
       const drains = this.#isFinishing || (this.plan.failChance === undefined && prng.chance(0.6))
       if (await this.#session.open()) await (drains ? this.#drain() : this.#readAhead())
       const endMs = cluster.nowMs + prng.below(this.plan.pauseMsMax)
@@ -61,7 +60,7 @@ export class Consumer {
     }
   }
 
-  /** Lets a backlog build up, consumes only the first message of each message group, and stays away for a time. */
+  /** Waits for a backlog, consumes only the first message of each message group, and then pauses for `pauseMs`. */
   async parkAndLeave(pauseMs: number): Promise<void> {
     const { cluster } = this.#options
     this.#pausedUntilMs = cluster.nowMs + BACKLOG_MS + pauseMs
@@ -69,12 +68,12 @@ export class Consumer {
     await this.#readAhead(1)
   }
 
-  /** From now on it drains without pauses and fails no delivery. */
+  /** From now on, the consumer drains without pauses and fails no delivery. */
   finish(): void {
     this.#isFinishing = true
   }
 
-  /** Receives until nothing comes and only then acknowledges, which leaves the rest of each message group parked. */
+  /** Receives until a poll is empty and only then acknowledges, which leaves the rest of each message group parked. */
   async #readAhead(messagesMax = MESSAGES_MAX): Promise<void> {
     const held: Received[] = []
     for (let polls = 0; polls < 20; polls++) {
@@ -85,7 +84,7 @@ export class Consumer {
     await this.#process(held)
   }
 
-  /** Receives and acknowledges until every earlier claim has expired and nothing more comes. A fault cancels the drain. */
+  /** Receives and acknowledges until all earlier claims have expired and a poll is empty. A fault cancels the drain. */
   async #drain(): Promise<void> {
     const { cluster } = this.#options
     const startMs = cluster.nowMs
@@ -106,7 +105,7 @@ export class Consumer {
     const startMs = cluster.nowMs
     const messages = await this.#session.receive(messagesMax)
     if (messages?.length !== 0 || !cluster.isFaultFreeSince(startMs)) return messages
-    // The broker keeps nothing for a classic consumer until that has sent its failures back.
+    // The broker retains a classic consumer's failed messages only after they have been sent back.
     if (this.#session instanceof ClassicSession) this.#unsettledPollMs = startMs
     else this.emptyPolls.push(this.#periodSince(startMs))
     return messages
@@ -117,7 +116,7 @@ export class Consumer {
     return { startMs, endMs: cluster.nowMs, logEnd: inspector.inspect().end }
   }
 
-  /** Processes and acknowledges deliveries, except those that it fails. Returns whether all were acknowledged. */
+  /** Processes and acknowledges deliveries, failing some at random. Returns whether all were acknowledged. */
   async #process(messages: readonly Received[]): Promise<boolean> {
     const { prng, check } = this.#options
     const { name, failChance = 0, deadLettersOf } = this.plan

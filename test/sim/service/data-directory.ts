@@ -1,4 +1,4 @@
-/** The simulated data directory of one member, and the product's code that opens, saves and restores it. */
+/** The simulated data directory of one member, which the production code opens, backs up and restores. */
 import { assert } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import type { BrokerError } from '../../../src/base/errors.ts'
@@ -26,7 +26,6 @@ import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { LOG_SHAPE } from './settings.ts'
 
-/** What opening a directory needs. */
 export interface OpenOptions {
   readonly clock: Clock
   readonly logger: Logger
@@ -44,19 +43,18 @@ export interface OpenedDirectory extends LoadedMachine {
   readonly kv: Kv
 }
 
-/** A saved member. */
 export interface Backup {
   readonly manifest: SnapshotManifest
   readonly frames: readonly SnapshotFrame[]
 }
 
-/** A disk and tables. Each process gets its own objects, so the last steps of a dead one reach nothing. */
+/** A disk and tables. Each process gets its own objects, so that pending writes of a dead process have no effect. */
 export class DataDirectory {
   readonly disk: SimDisk
   kv: SimKv
-  /** A fault has damaged or deleted the tables at some time. Without it, a rebuild would be hiding a bug. */
+  /** Whether a fault has ever damaged or deleted the tables. Otherwise a rebuild indicates a bug. */
   wasDamaged = false
-  /** The present tables have been corrupted. */
+  /** Whether the current tables are corrupt. */
   isCorrupt = false
 
   constructor(disk = new SimDisk(), kv = new SimKv()) {
@@ -64,7 +62,7 @@ export class DataDirectory {
     this.kv = kv
   }
 
-  /** What `dledger snapshot restore` makes of a backup. */
+  /** Restores a backup, as `dledger snapshot restore` does. */
   static async restore(
     frames: readonly SnapshotFrame[],
     clock: Clock,
@@ -76,7 +74,7 @@ export class DataDirectory {
     return directory
   }
 
-  /** What `dledger snapshot save` makes of a stopped member. Rejects unless `snapshot verify` accepts it. */
+  /** Backs up a stopped member, as `dledger snapshot save` does. Rejects unless `snapshot verify` accepts the result. */
   async save(clock: Clock, logger: Logger): Promise<Backup> {
     const { disk, kv } = this
     await installState(disk, kv, logger)
@@ -117,7 +115,7 @@ export class DataDirectory {
     return openOrFetchState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
   }
 
-  /** What the next process finds. With a generator, power was lost and it decides what survives of unsynced writes. */
+  /** The directory that the next process opens. `powerLoss`, if given, selects which unsynced writes survive. */
   afterStop(powerLoss: Prng | null): DataDirectory {
     const disk = this.disk.copy()
     if (powerLoss === null) this.kv.settle()
@@ -135,7 +133,7 @@ export class DataDirectory {
     this.#deleteTables()
   }
 
-  /** Flips one bit of one row, or drops the row, behind the member's back and without time passing. */
+  /** Flips one bit of a row, or deletes the row. The member is not notified, and no simulated time passes. */
   async corruptTables(prng: Prng): Promise<void> {
     const { kv } = this
     kv.settle()
@@ -162,7 +160,7 @@ export class DataDirectory {
   }
 }
 
-/** LevelDB returns each row as a `Buffer`, whose `slice` shares memory where that of a `Uint8Array` copies. */
+/** Returns rows as `Buffer`s, as LevelDB does: `Buffer.slice` shares memory, whereas `Uint8Array.slice` copies. */
 function withBuffers(kv: Kv): Kv {
   return {
     get: async (key) => {

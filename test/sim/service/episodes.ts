@@ -1,4 +1,4 @@
-/** The faults of the service ring: one episode at a time, each followed by a calm period in which consumers can drain. */
+/** The faults of the service ring. Episodes run one at a time, with fault-free periods in which consumers can drain. */
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { tailOf } from '../../../src/dledger/snapshot/snapshot-frames.ts'
@@ -11,7 +11,7 @@ import { HOUR_MS, RETENTION_MS, type ServiceFault } from './settings.ts'
 
 /** A group must acknowledge a send within this time after a fault has ended, and also while its disks are slow. */
 const RECOVERY_LIMIT_MS = 90_000
-/** Members compare their clocks every few seconds, so a correction takes this long to be known everywhere. */
+/** Members compare their clocks every few seconds, so a correction takes this long to propagate. */
 const CLOCKS_SETTLE_MS = 15_000
 const OUTAGE_MS = RETENTION_MS + 20_000
 
@@ -46,7 +46,7 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   classicGroups: null,
 }
 
-/** Runs the episodes of a seed until its storm is over. After each one the group must serve again. */
+/** Runs the episodes of a seed until `faultMs`. After each one, the group must become available again. */
 export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<void> {
   const { seed, faults, faultMs } = cluster.settings
   const context = { cluster, clients, prng: new Prng(seed + 1) }
@@ -59,7 +59,7 @@ export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<v
   }
 }
 
-/** What every run ends with: a backup of each member, a restore, and a start of all. */
+/** The last step of every run: backs up each member, restores the group and starts it. */
 export function restoreAll(cluster: Cluster, clients: Clients): Promise<void> {
   return restore({ cluster, clients, prng: new Prng(cluster.settings.seed + 3) })
 }
@@ -69,7 +69,7 @@ function servesAgain({ cluster, clients }: EpisodeContext, property: string): Pr
   return cluster.until(property, RECOVERY_LIMIT_MS, () => clients.producers.lastSentMs > sinceMs)
 }
 
-/** Any member, often the leader. */
+/** Picks a random member, with a bias toward the leader. */
 function pickMember({ cluster, prng }: EpisodeContext): ServiceMember {
   const { leaders, members } = cluster
   return prng.pick(leaders.length > 0 && prng.chance(0.5) ? leaders : members)
@@ -88,7 +88,7 @@ async function restart(
   await cluster.until('a member starts', RECOVERY_LIMIT_MS, () => members.every(({ isUp }) => isUp))
 }
 
-/** One member is down, sometimes until the floor has passed its log. */
+/** Crashes one member, sometimes for long enough that the floor passes the end of its log. */
 async function crash(context: EpisodeContext): Promise<void> {
   const { cluster, prng } = context
   const member = pickMember(context)
@@ -105,7 +105,7 @@ function powerCut(context: EpisodeContext): Promise<void> {
   )
 }
 
-/** All members restart with parked FIFO messages in their tables, and nobody asks for those until the floor has passed. */
+/** Restarts all members with parked FIFO messages in their tables, which are not received until the floor has passed them. */
 async function restartWhileParked(context: EpisodeContext): Promise<void> {
   await context.clients.parkMessages(90_000)
   await context.cluster.sleep(5000)
@@ -113,7 +113,7 @@ async function restartWhileParked(context: EpisodeContext): Promise<void> {
   await context.cluster.sleep(40_000)
 }
 
-/** The whole group is down for longer than a retention by time, after which nothing expires by age for as long again. */
+/** Stops the whole group for longer than the retention time. Age-based expiry is then suspended for one retention time. */
 function outage(context: EpisodeContext): Promise<void> {
   const { cluster, clients } = context
   const startMs = cluster.nowMs
@@ -170,7 +170,7 @@ function clockStep(context: EpisodeContext): Promise<void> {
   })
 }
 
-/** All clocks are an hour off for a while. */
+/** Temporarily shifts all clocks by an hour. */
 function clockStepOfAll({ cluster, clients, prng }: EpisodeContext): Promise<void> {
   const offsetMs = prng.pick([-HOUR_MS, HOUR_MS, HOUR_MS])
   const wrongMs = prng.below(20_000, 5000)
@@ -206,7 +206,7 @@ function tableLoss(context: EpisodeContext): Promise<void> {
   )
 }
 
-/** All members crash, each is saved, and a new group is restored from the backup with the most recent log. */
+/** Crashes and backs up all members, and restores a new group from the backup with the most recent log. */
 function restore(context: EpisodeContext): Promise<void> {
   const { cluster, clients } = context
   return cluster.during('restore after a crash', () =>

@@ -1,6 +1,6 @@
 /**
- * Users who do anything: random operations of all clients and of administrators on a few shared names, whether they
- * make sense or not. Nobody is owed their messages, so only the audits and the watchdog judge what comes of them.
+ * A fuzzer that runs random client and administrative operations, valid or not, on a few shared names. Its messages are
+ * excluded from the conservation check, so only the audits and the watchdog check the results.
  */
 import type { Prng } from '../../../src/base/prng.ts'
 import { ADMIN_OPERATIONS } from './admin-operations.ts'
@@ -9,15 +9,15 @@ import { CLIENT_OPERATIONS, endTransaction } from './client-operations.ts'
 import type { Cluster } from './cluster.ts'
 import { type Operation, Scratch } from './scratch.ts'
 
-/** Several users, so that operations race. */
+/** Concurrent users, so that operations race. */
 const USERS = 4
 const PAUSE_MS_MAX = 300
 
 export class Explorer {
-  /** While false, nothing new is done, and every check of a transaction is answered. */
+  /** While false, no new operation starts, and every transaction check is answered. */
   isExploring = true
   readonly #scratch: Scratch
-  /** Each operation as often as its weight, which each seed scales, so that each has its own rare and common ones. */
+  /** Each operation, repeated by its weight. Each seed scales the weights, so that seeds differ in their operation mix. */
   readonly #choices: readonly (readonly [name: string, operation: Operation])[]
 
   constructor(cluster: Cluster, prng: Prng) {
@@ -44,7 +44,7 @@ export class Explorer {
     return true
   }
 
-  /** Leaves a lite subscription and an empty group behind, because the shared names are never left alone for long. */
+  /** Creates a lite subscription and an empty group that stay idle, because the shared names rarely do. */
   async #abandon(): Promise<void> {
     const names = { clientId: 'gone', group: 'gone', topic: LITE_TOPIC.name, names: ['gone'] }
     const request = { requestKey: this.#scratch.key(), ...names, version: 1, start: null }

@@ -1,4 +1,4 @@
-/** A gRPC consumer: it receives and acknowledges, and lets a failed delivery time out. */
+/** A gRPC consumer. It receives and acknowledges; a failed delivery times out. */
 import { Aborter } from '../../../src/base/signal.ts'
 import type { Receipt } from '../../../src/broker/machine/commands.ts'
 import { type GroupPlan, LANES, LITE_TOPIC } from './catalog.ts'
@@ -18,7 +18,7 @@ export class GrpcSession implements Session {
     this.#cluster = cluster
   }
 
-  /** A consumer of lite topics states its subscriptions each time, because they end while it is away. */
+  /** A consumer of lite topics subscribes again in each session, because subscriptions expire during its pauses. */
   async open(): Promise<boolean> {
     const cluster = this.#cluster
     const { name, topic } = this.#plan
@@ -66,6 +66,6 @@ export class GrpcSession implements Session {
     return answer?.value.every(Boolean) === true
   }
 
-  /** Its claims are left to the next protocol. */
+  /** Outstanding claims remain for the next session's protocol to handle. */
   async close(): Promise<void> {}
 }

@@ -1,6 +1,6 @@
 /**
- * The state that a run starts from, as the frames of a backup: the catalog, an empty log and, with the fault `aged`, every
- * counter just below 2^31 or 2^32. The product's restore turns the frames into a data directory.
+ * The initial state of a run, as the frames of a backup: the catalog, an empty log and, with the fault `aged`, every
+ * counter just below 2^31 or 2^32. The production restore code turns the frames into a data directory.
  */
 import { assert } from '../../../src/base/assert.ts'
 import { ledgerIndex, logIndex, logPosition, millis, queueOffset } from '../../../src/base/brand.ts'
@@ -29,15 +29,14 @@ import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 /** Topic, group and queue ids are 32 bits wide, and the last 2^24 are reserved, so they only approach 2^32. */
 const ID_START_MAX = 2 ** 32 - 2 ** 25
 
-/** Where the log of a seed starts. */
+/** The position at which a seed's log starts. */
 export function initialPosition({ faults, boundary }: ServiceSettings): number {
   const { segmentBytes } = LOG_SHAPE
   return faults.has('aged') ? boundary - 3 * segmentBytes : segmentBytes
 }
 
-/** The frames of the initial state. */
 export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame[] {
-  /** The start of a counter that is to cross the boundary after `distance` steps. */
+  /** The initial value of a counter that crosses the boundary after `distance` steps. */
   const before = (distance: number): number =>
     settings.faults.has('aged') ? settings.boundary - distance : 0
   const position = logPosition(initialPosition(settings))
@@ -45,7 +44,7 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
   const ledgers = new LedgerMachine(state.rows)
   const machine = new BrokerMachine(state, new Meta(), ledgers)
   const firstId = Math.min(before(4), ID_START_MAX) + 1
-  // Classic clients cannot name queues with such numbers, so these are a fault of their own.
+  // Classic clients cannot address queues with such numbers, so this is a separate fault.
   const nextQueue = settings.faults.has('agedQueues') ? Math.min(settings.boundary - 4, ID_START_MAX) : 1
   Object.assign(state, { nextTopicId: firstId, nextGroupId: firstId, nextQueue })
   Object.assign(state, { appliedIndex: before(1000), floor: position, rising: position })

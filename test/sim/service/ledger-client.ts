@@ -1,4 +1,4 @@
-/** Appends to the ledger of the service ring, and checks on any member that what was acknowledged reads back unchanged. */
+/** Appends to the ledger of the service ring, and checks on random members that acknowledged entries read back unchanged. */
 import { assert } from '../../../src/base/assert.ts'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import type { Prng } from '../../../src/base/prng.ts'
@@ -37,7 +37,7 @@ export class LedgerClient {
     }
   }
 
-  /** Checks that a member that has applied everything holds every acknowledged entry that the ledger must keep. */
+  /** Checks that a caught-up member has every acknowledged entry that the ledger must retain. */
   async verify(service: Service): Promise<void> {
     const firstRetained = this.#lastIndex + this.#unknownCount - LEDGER_ENTRIES_MAX + 1
     for (const index of this.#entries.keys()) {

@@ -1,4 +1,4 @@
-/** Watches the segment files of all members from outside: where each message was stored, and when each segment was deleted. */
+/** Inspects the segment files of all members, to record where each message was stored and when each segment was deleted. */
 import type { Removal } from '../../../jepsen-like/checkers/conservation.ts'
 import { LOG_FOLDER, segmentStartOf } from '../../../src/dledger/log/files/segment.ts'
 import type { Cluster } from './cluster.ts'
@@ -10,9 +10,9 @@ const INSPECT_EVERY_MS = 1000
 /** The extent of the log at one inspection. */
 interface Extent {
   readonly atMs: number
-  /** Some member has deleted everything below. */
+  /** The highest log start of any member. */
   readonly start: number
-  /** No member has ever had more. */
+  /** The highest log end that any member has had. */
   readonly end: number
 }
 
@@ -36,7 +36,6 @@ export class LogInspector {
     }
   }
 
-  /** Inspects the files now. */
   inspect(): Extent {
     let { start = 0, end = 0 } = this.#extents.at(-1) ?? {}
     for (const { id, directory } of this.#cluster.members) {
@@ -64,15 +63,15 @@ export class LogInspector {
     return this.#segments.get(key)
   }
 
-  /** The start of a segment that was not newer than the one being written at a time. */
+  /** A lower bound on the start of the segment that was being written at `timeMs`. */
   segmentAt(timeMs: number): number {
     const { segmentBytes } = LOG_SHAPE
-    // One segment less, because the end may be that of a tail that was never committed.
+    // Subtracts one segment, because the end may belong to a tail that was never committed.
     const end = this.#extents.findLast(({ atMs }) => atMs <= timeMs)?.end ?? 0
     return end - (end % segmentBytes) - segmentBytes
   }
 
-  /** When a segment was first seen to be deleted. Undefined if every member still has it. */
+  /** When a segment's deletion was first observed; `undefined` if every member still has it. */
   removalOf(segment: number): Omit<Removal, 'key'> | undefined {
     const extent = this.#extents.find(({ start }) => start > segment)
     return extent && { atMs: extent.atMs, logBytes: extent.end - segment }

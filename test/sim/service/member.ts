@@ -1,5 +1,5 @@
 /**
- * One member of the service ring across its restarts: the product's storage, log service and `Broker`, with all of the
+ * A member of the service ring across restarts: the production storage, log service and `Broker`, with all of the
  * leader's background jobs, on a simulated disk, tables, links and clock.
  */
 import { assert } from '../../../src/base/assert.ts'
@@ -32,15 +32,15 @@ import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { RAFT_TIMES, type ServiceSettings } from './settings.ts'
 import type { Watchdog } from './watchdog.ts'
 
-/** Operations that take time on a healthy disk. A write only goes to the page cache. */
+/** The operations that have latency on a healthy disk, besides reads. A write only reaches the page cache. */
 const SYNCS: ReadonlySet<DiskOperation['kind']> = new Set(['sync', 'syncFolder'])
 /** With `smallSteps`, a deletion, reset or trim that removes more than this takes several commands. */
 const SMALL_STEP_COST = 8
-/** An automatically created group that holds nothing is reclaimed after this time. */
+/** An empty, automatically created group is reclaimed after this time. */
 const GROUP_IDLE_MS = 2000
 const NEVER = new Promise<void>(() => undefined)
 
-/** What clients can call on a running member. */
+/** The components of a running member that clients and checks use. */
 export interface Service {
   readonly broker: Broker
   readonly admin: CatalogAdmin
@@ -53,7 +53,7 @@ export interface Service {
   readonly jobs: readonly JobHealth[]
 }
 
-/** What a member uses of the cluster around it. */
+/** A member's interface to the simulated cluster. */
 export interface MemberEnvironment {
   readonly settings: ServiceSettings
   readonly ids: readonly NodeId[]
@@ -67,13 +67,13 @@ export interface MemberEnvironment {
   loggerOf(id: NodeId): Logger
   /** Adds a line to the trace. */
   note(line: string): void
-  /** Leadership changed. */
+  /** Reports a leadership change. */
   disturbed(): void
-  /** Hands a check of a transaction to its producer. Returns whether one was reached. */
+  /** Forwards a transaction check to a producer. Returns whether one was reached. */
   checkTransaction(topic: string, id: string, stored: Uint8Array): boolean
 }
 
-/** One run of the member's process. */
+/** One incarnation of the member's process. */
 interface Process {
   readonly clock: MemberClock
   readonly rebuilds: Rebuilds
@@ -117,13 +117,13 @@ export class ServiceMember {
     return this.#process?.serve ?? null
   }
 
-  /** Sets the error of the wall clock, which survives restarts. */
+  /** Sets the wall clock's offset, which survives restarts. */
   setWallOffset(ms: number): void {
     this.#wallOffsetMs = ms
     if (this.#process !== null) this.#process.clock.wallOffsetMs = ms
   }
 
-  /** Starts the process unless it runs. */
+  /** Starts the process unless it is running. */
   start(rebuilds = new Rebuilds()): void {
     if (this.#process !== null) return
     const process: Process = {
@@ -146,7 +146,7 @@ export class ServiceMember {
     this.#open(process).catch((error: unknown) => this.#failed(process, error))
   }
 
-  /** Ends the process. With `losesPower`, part of what was not synced is lost too. */
+  /** Ends the process. With `losesPower`, some unsynced writes are lost too. */
   stop(losesPower: boolean): void {
     if (this.#process === null) return
     this.#process.clock.end()
@@ -316,7 +316,7 @@ export class ServiceMember {
     )
   }
 
-  /** As `startMember` does after a state was taken or damage was found. */
+  /** Restarts the member, as `startMember` does after a state transfer or detected corruption. */
   #reopen({ rebuilds }: Process): void {
     this.stop(false)
     this.start(rebuilds)

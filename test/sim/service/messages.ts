@@ -26,10 +26,10 @@ import { HOUR_MS } from './settings.ts'
 const KEY_PATTERN = /<(m\d{6})>/g
 const SEND_REQUESTS = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
 const CHECK_AFTER_MS = 1000
-/** Longer than any step of a clock. */
+/** Longer than any clock step. */
 const DELAY_LIMIT_MS = 24 * HOUR_MS
 
-/** Text that is easily damaged on its way through UTF-8, beside some that is not. */
+/** Strings that UTF-8 conversion can easily corrupt, and some ordinary ones. */
 export const ODD_TEXTS = [
   'plain',
   'größe',
@@ -42,7 +42,6 @@ export const ODD_TEXTS = [
   '\uFFFD',
 ]
 
-/** The protocol of a client. */
 export type Protocol = 'grpc' | 'classic'
 
 /** A message as its producer describes it. */
@@ -51,7 +50,7 @@ export interface NewMessage {
   readonly id: string
   readonly messageType: number
   readonly bodyBytes: number
-  /** By type: the due time or the priority. */
+  /** The due time or the priority, depending on the message type. */
   readonly value: number
   /** The message group or the lite topic. */
   readonly lane: string
@@ -60,11 +59,11 @@ export interface NewMessage {
   readonly timeToLiveMs?: number | undefined
 }
 
-/** One send request. Sending it again is a repeat. */
+/** One send request. Sending it again must be deduplicated. */
 export interface NewSend {
   readonly protocol: Protocol
   readonly topic: string
-  /** Only a classic send names a queue and is recognized by its request key. */
+  /** Only a classic send specifies a queue and is deduplicated by its request key. */
   readonly queueId: number
   readonly requestKey: Uint8Array
   readonly messages: readonly NewMessage[]
@@ -140,7 +139,7 @@ function userProperties({ key, text, timeToLiveMs }: NewMessage): Properties {
   return { half: halfOf(key), text: wellFormed(text), ...timeToLive }
 }
 
-/** What a client's UTF-8 encoder makes of a text. */
+/** The text after a round trip through UTF-8, which replaces lone surrogates. */
 export function wellFormed(text: string): string {
   return Buffer.from(text).toString()
 }

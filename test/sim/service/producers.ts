@@ -1,4 +1,4 @@
-/** The producers of the service ring, one for each topic, and the record of the messages that the group owes its consumers. */
+/** The producers of the service ring, one per topic, and the record of the messages that must be delivered. */
 import type { OwedMessage } from '../../../jepsen-like/checkers/conservation.ts'
 import { assert } from '../../../src/base/assert.ts'
 import type { Prng } from '../../../src/base/prng.ts'
@@ -27,7 +27,7 @@ import {
   sendTo,
 } from './messages.ts'
 
-/** The longest delay, and the longest time for which a transaction stays open. It is longer than the log is kept. */
+/** The maximum delay, and the maximum time that a transaction stays open. It exceeds the log's retention. */
 export const DELAY_MS_MAX = 70_000
 const DELAYS_MS = [1000, 1000, 3000, 10_000, 25_000, 40_000, DELAY_MS_MAX]
 const CLASSIC_CHANCE = 0.3
@@ -36,7 +36,7 @@ const FLOOD = { everyMs: 500, sizes: [3000] }
 /** Well within the deduplication window. */
 const REPEAT_WITHIN_MS = 30_000
 
-/** What a producer decided about a half message. */
+/** A producer's decision on a half message. */
 interface Transaction {
   readonly protocol: Protocol
   readonly topic: string
@@ -44,7 +44,7 @@ interface Transaction {
   readonly commits: boolean
   /** Checks before this time get no answer. */
   readonly decidedMs: number
-  /** When it was first asked to end. */
+  /** The time of the first request to end the transaction. */
   endedMs?: number
 }
 
@@ -57,7 +57,7 @@ export class Producers {
   readonly offsets = new Map<string, number>()
   /** While false, nothing new is sent. */
   isSending = true
-  /** When the newest send that was acknowledged had been invoked. */
+  /** The invocation time of the latest acknowledged send. */
   lastSentMs = 0
   readonly #cluster: Cluster
   readonly #prng: Prng
@@ -84,7 +84,7 @@ export class Producers {
     return isReached
   }
 
-  /** Whether a consumer may see the message: false once it is recalled, and for a half message until it is to commit. */
+  /** Whether a consumer may see the message: false after a recall, and for a half message until its commit is requested. */
   isVisible(key: string): boolean {
     if (this.#recalled.has(key)) return false
     const transaction = this.#transactions.get(key)
@@ -122,7 +122,7 @@ export class Producers {
     })
   }
 
-  /** Recalls the first message of a send, if it is delayed. Whatever the answer, it is not owed any more. */
+  /** Recalls the first message of a send, if it is delayed. Whatever the outcome, its delivery is no longer required. */
   async #recall({ protocol, topic, messages }: NewSend, results: readonly SendResult[]): Promise<void> {
     const [key, timer] = [messages[0]?.key, results[0]?.timer]
     if (key === undefined || timer === undefined) return
@@ -186,7 +186,7 @@ export class Producers {
     this.owed.set(key, { key, topic, sentMs, ...times })
   }
 
-  /** Ends a transaction if its outcome is decided. If the call fails, the broker's next check leads here again. */
+  /** Ends a transaction if its outcome is decided. If the call fails, the broker's next check retries it. */
   async #end(key: string, transactionId: string): Promise<void> {
     const cluster = this.#cluster
     const transaction = this.#transactions.get(key)

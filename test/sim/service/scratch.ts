@@ -1,6 +1,6 @@
 /**
- * The arguments of the explorer's operations: a few names that all operations share, so that they meet in every
- * combination, and the handles that earlier operations returned, stale ones included.
+ * The arguments of the explorer's operations: a few shared names, so that operations interact in every combination, and
+ * the handles that earlier operations returned, including stale ones.
  */
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Prng } from '../../../src/base/prng.ts'
@@ -10,14 +10,14 @@ import type { Cluster } from './cluster.ts'
 import type { Service } from './member.ts'
 import { messageKey, ODD_TEXTS, wellFormed } from './messages.ts'
 
-/** The key of all messages of the explorer. No consumer is owed them. */
+/** The key of all of the explorer's messages, which the conservation check ignores. */
 export const SCRATCH_KEY = messageKey(0)
 
 const TOPICS = ['t0', 't1', 't2', 't3']
 const GROUPS = ['g0', 'g1', 'g2']
 const HANDLES_MAX = 8
 
-/** One call of a user. It may be refused with a `BrokerError`. */
+/** One operation of the explorer. It may be rejected with a `BrokerError`. */
 export type Operation = (service: Service, scratch: Scratch) => Promise<unknown>
 
 /** The most recent values of one kind. */
@@ -60,7 +60,7 @@ export class Scratch {
     this.#clientIds = [wellFormed(this.text()), wellFormed(this.text()), this.text()]
   }
 
-  /** A number that is higher than all before. */
+  /** A strictly increasing number. */
   serial(): number {
     return ++this.#serial
   }
@@ -77,24 +77,24 @@ export class Scratch {
     return this.prng.pick(this.#clientIds)
   }
 
-  /** Now and then one that is idle for long enough to be reclaimed. */
+  /** A group name; occasionally one that is used so rarely that it is reclaimed. */
   group(): string {
     return this.prng.chance(0.97) ? this.prng.pick(GROUPS) : 'rare'
   }
 
-  /** With `classicGroups`, gRPC consumers keep to one group. Otherwise they seldom leave a group to classic consumers. */
+  /** With `classicGroups`, gRPC consumers use only one group. Otherwise they rarely leave a group free for classic consumers. */
   grpcGroup(): string {
     return this.cluster.settings.faults.has('classicGroups') ? 'g0' : this.group()
   }
 
-  /** Now and then a topic that the broker keeps for a group. */
+  /** A topic name; occasionally a group's dead-letter or retry topic. */
   topic(): string {
     const { prng } = this
     if (prng.chance(0.85)) return prng.pick(TOPICS)
     return prng.pick([DEAD_LETTER_PREFIX, RETRY_PREFIX]) + this.group()
   }
 
-  /** Also a retry topic of gRPC consumers, which only administrators can name. */
+  /** As `topic`, but occasionally a retry topic of gRPC consumers, which only administrators can address. */
   anyTopic(): string {
     const { prng } = this
     return prng.chance(0.97) ? this.topic() : `${RETRY_PREFIX}${this.group()}+${prng.pick(TOPICS)}`

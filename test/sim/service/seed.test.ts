@@ -5,7 +5,7 @@ import { runServiceSeed } from './seed.ts'
 import { drawServiceSettings, SERVICE_FAULTS, type ServiceFault, type ServiceSettings } from './settings.ts'
 import { KIND_NAMES } from './watchdog.ts'
 
-/** A seed with a short storm, and these faults only. */
+/** A seed with a short fault phase, and only these faults. */
 function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettings {
   const upgradeMs = faults.includes('upgrade') ? 10_000 : 0
   return { ...drawServiceSettings(seed), faults: new Set(faults), faultMs: 80_000, upgradeMs }

@@ -16,15 +16,15 @@ import { isAboutUnreadable, statusOf } from './status.ts'
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
 const CONVERGE_LIMIT_MS = 60_000
-/** Without clients, the log grows by no more than so many entries in this time. */
+/** Without clients, the log may grow by at most `entriesMax` entries in `ms`. */
 const IDLE = { ms: 10_000, entriesMax: 100 }
 
-/** What a seed did. `committed` and `terms` count from the start of the run. */
+/** The result of a seed. `committed` and `terms` count from the start of the run. */
 export interface ServiceVerdict extends Omit<NodeVerdict, 'settings'> {
   readonly settings: ServiceSettings
 }
 
-/** Runs a seed to its verdict. Never rejects: whatever is thrown is the failure. */
+/** Runs a seed. Never rejects: any error becomes the verdict's `failure`. */
 export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): Promise<ServiceVerdict> {
   const trace = new Trace(keepLines)
   const cluster = new Cluster(settings, trace)
@@ -123,7 +123,7 @@ async function checkMembers(cluster: Cluster, clients: Clients): Promise<void> {
   }
 }
 
-/** No message expires uncounted. The counters can be higher: they include unacknowledged sends and filtered messages. */
+/** Every expired message is counted. The counters may be higher: they include unacknowledged sends and filtered messages. */
 function checkLossCounters({ leaders }: Cluster, expiredByGroup: ReadonlyMap<string, number>): void {
   const admin = leaders[0]?.service?.admin
   assert(admin !== undefined, 'a member leads after the drain')
@@ -156,7 +156,7 @@ async function checkIdle(cluster: Cluster): Promise<void> {
   })
 }
 
-/** Retention has kept working: the files hold no more than the policy and the messages that it must keep account for. */
+/** Checks that retention has deleted expired segments, allowing for the messages that it must retain. */
 function checkRetention({ settings, nowMs }: Cluster, { inspector }: Clients): void {
   const { hours, bytes, awayBytes } = settings.retention
   const { start, end } = inspector.inspect()

@@ -1,4 +1,4 @@
-/** What a consumer of the service ring needs from a protocol. */
+/** The protocol-independent interface of a consumer's session in the service ring. */
 import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import type { GroupPlan } from './catalog.ts'
@@ -9,17 +9,17 @@ export const POLL_MS = 400
 /** One delivery. */
 export interface Received {
   readonly key: string
-  /** Its offset in the queue that it was sent to; undefined for a retry or a dead letter that has another. */
+  /** The offset in the original queue; `undefined` for a retry or a dead letter that has a different offset. */
   readonly offset: number | undefined
 }
 
 /** One client of a consumer group. */
 export interface Session {
-  /** Announces the client after a pause. Returns whether it can receive. */
+  /** Registers the client after a pause. Returns whether it can receive. */
   open(): Promise<boolean>
-  /** Undefined if the call failed. */
+  /** Resolves to `undefined` if the call failed. */
   receive(messagesMax: number): Promise<readonly Received[] | undefined>
-  /** Ends everything that was received since the last call. Returns whether the broker accepted that. */
+  /** Acknowledges or fails every message received since the last call. Returns whether the broker accepted that. */
   settle(processed: readonly Received[], failed: readonly Received[]): Promise<boolean>
   /** Leaves the group. */
   close(): Promise<void>

@@ -1,4 +1,4 @@
-/** What one seed of the service ring draws: the retention policy, the speed of disks and links, and the faults. */
+/** The random settings of a service-ring seed: the retention policy, disk and link speeds, and the faults. */
 import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 
@@ -29,7 +29,6 @@ export const SERVICE_FAULTS = [
   'classicGroups',
 ] as const
 
-/** The name of a fault. */
 export type ServiceFault = (typeof SERVICE_FAULTS)[number]
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
@@ -38,13 +37,11 @@ export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, write
 /** The default election timeout, 450 to 900 ms, in a third as many ticks. */
 export const RAFT_TIMES = { tickMs: 75, heartbeatTicks: 2, electionTicksMin: 6, electionTicksMax: 12 }
 
-/** Milliseconds in an hour. */
 export const HOUR_MS = 3_600_000
 
 /** The retention time of the seeds that have no size limit. */
 export const RETENTION_MS = 60_000
 
-/** The settings of one seed. */
 export interface ServiceSettings {
   readonly seed: number
   readonly nodeCount: number
@@ -63,7 +60,7 @@ export interface ServiceSettings {
   readonly upgradeMs: number
 }
 
-/** Under a retention of one minute, these would expire the very messages that they are meant to endanger. */
+/** Under a retention of one minute, the messages that these faults target would expire during the fault. */
 const NEED_SIZE_LIMIT: ReadonlySet<ServiceFault> = new Set([
   'deadLetterFlood',
   'clockStepOfAll',
@@ -78,7 +75,7 @@ const CHANCES: Partial<Record<ServiceFault, number>> = {
   classicGroups: 0.2,
 }
 
-/** Draws the settings of a seed. Faults in `without` are off, whatever the seed says. */
+/** Draws the settings of a seed. Faults in `without` are always disabled. */
 export function drawServiceSettings(seed: number, without: readonly string[] = []): ServiceSettings {
   const prng = new Prng(seed * 7541 + 41)
   const isBySize = prng.chance(0.65)

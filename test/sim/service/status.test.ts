@@ -1,4 +1,4 @@
-/** Conditions that seeds seldom or never produce reach the verdict through the product's report. */
+/** Conditions that seeds rarely or never produce must also affect the `status` verdict. */
 import { expect, test } from 'vitest'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'

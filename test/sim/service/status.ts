@@ -1,4 +1,4 @@
-/** What `dledger-cli status` would say of the simulated group, by the product's code for the reports and the verdict. */
+/** Computes the `dledger-cli status` verdict on the simulated group with the production code. */
 import { describeMember, type MemberFacts } from '../../../src/admin/status/describe-member.ts'
 import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
 import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
@@ -11,7 +11,6 @@ import { RAFT_TIMES } from './settings.ts'
 
 const STATUSES = codecOf<MemberStatus>('dledger.v1.MemberStatus')
 
-/** The verdict on the group at this moment. */
 export function statusOf(cluster: Cluster): GroupVerdict {
   const members = cluster.members.map(({ id, service }) => {
     const status =
@@ -28,7 +27,7 @@ export function isAboutUnreadable(reason: string): boolean {
   return reason.includes('unreadable messages found')
 }
 
-/** The parts of a member that are not simulated have nothing to report. */
+/** The inputs of a member's status report. Components that are not simulated report no problems. */
 function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service): MemberFacts {
   const { broker, clock, disk, log, rebuilds, jobs } = service
   const voters = ids.map((one) => ({
@@ -67,7 +66,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
   }
 }
 
-/** Stands in for a part, with only the fields that a report reads. */
+/** Stubs a component with only the fields that a report reads. */
 function stub(fields: object): never {
   return fields as never
 }

@@ -1,6 +1,6 @@
 /**
- * Watches the members from inside: which commands they commit, whether their digests agree, whether a background job
- * fails, and whether anything spins.
+ * Instruments the members to count committed commands, and to detect digest mismatches, failing background jobs and
+ * busy loops.
  */
 import { assert, InvariantError } from '../../../src/base/assert.ts'
 import { viewOf } from '../../../src/base/bytes.ts'
@@ -22,11 +22,11 @@ export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries({ ...COMMAND_KINDS, ...LEDGER_KINDS }).map(([name, kind]) => [kind, name]),
 )
 
-/** Looks at a clock or a queue in one simulated second, by all members together. */
+/** The limit on clock and queue accesses in one simulated second, by all members together. */
 const STEPS_PER_SECOND_MAX = 500_000
-/** A job's failure is put down to a fault or an election that is this close to it. */
+/** A job failure is attributed to a fault or an election within this time of it. */
 const FAULT_WINDOW_MS = 3000
-/** A job keeps failing after so many failures in a row that span this time. */
+/** A job is failing persistently after `count` consecutive failures that span `ms`. */
 const FAILING = { count: 3, ms: 10_000 }
 
 export class Watchdog {
@@ -35,7 +35,7 @@ export class Watchdog {
   readonly #digests = new Map<number, string>()
   /** The highest index that any member had applied when a machine was loaded. */
   readonly #replayEnds = new WeakMap<BrokerMachine, number>()
-  /** The times of each job's failures since its last success, recorded apart from the job's own health. */
+  /** The times of each job's failures since its last success, recorded independently of `JobHealth`. */
   readonly #failures = new WeakMap<JobHealth, number[]>()
   #appliedIndex = 0
   #second = 0
@@ -50,7 +50,7 @@ export class Watchdog {
     this.#replayEnds.set(machine, this.#appliedIndex)
     after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
     after(machine, 'drain', () => this.checkDigest(machine))
-    // A loop of promises lets no simulated time pass, so it can only be stopped from within.
+    // Simulated time does not advance during a promise loop, so only a hook inside the loop can stop it.
     after(machine, 'queue', () => this.#step())
     after(machine, 'pointerInMemory', () => this.#step())
     after(clock, 'mono', () => this.#step())
@@ -61,7 +61,7 @@ export class Watchdog {
     }
   }
 
-  /** Whether a job has failed repeatedly, for another reason than that its member stopped leading. */
+  /** Whether a job has failed repeatedly, for a reason other than lost leadership. */
   keepsFailing(job: JobHealth): boolean {
     const times = this.#failures.get(job) ?? []
     return times.length >= FAILING.count && (times.at(-1) ?? 0) - (times[0] ?? 0) >= FAILING.ms
@@ -72,7 +72,7 @@ export class Watchdog {
     return machine.appliedIndex < (this.#replayEnds.get(machine) ?? 0)
   }
 
-  /** Checks that a machine has the digest that every other had at its index. */
+  /** Checks that a machine's digest equals that of every other machine at the same index. */
   checkDigest(machine: BrokerMachine): void {
     const { index, digest } = machine.digests().applied
     const known = this.#digests.get(index) ?? digest
@@ -106,7 +106,7 @@ export class Watchdog {
     throw error
   }
 
-  /** Every error counts, also one that `JobHealth` takes for an interruption and does not report. */
+  /** Every error counts, including those that `JobHealth` treats as interruptions and does not report. */
   async #jobFailed({ id, directory }: ServiceMember, job: JobHealth, error: unknown): Promise<void> {
     const cluster = this.#cluster
     if (!(error instanceof BrokerError && error.code === 'NOT_LEADER'))
