@@ -136,7 +136,7 @@ export class BrokerOracle {
         first.offset === message.offset &&
         first.timer?.id === message.timer?.id &&
         first.transaction === message.transaction
-      assert(same, 'a repeat is answered with the place of the first', { id })
+      assert(same, 'a repeated send returns the original offset', { id })
     })
   }
 

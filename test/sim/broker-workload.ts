@@ -89,7 +89,7 @@ export class BrokerWorkload implements Workload<Reply, BrokerMachine> {
 
   finish(machine: BrokerMachine): void {
     const faults = machine.faults()
-    assert(faults.length === 0, 'the machine’s own rules hold', { faults })
+    assert(faults.length === 0, 'the machine’s invariants hold', { faults })
     for (const client of this.#clients) {
       for (const id of client.acknowledged) {
         assert(this.#oracle.storedAt(id) !== undefined, 'what was acknowledged is there', { id })

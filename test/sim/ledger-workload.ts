@@ -74,7 +74,7 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
 
   finish(machine: BrokerMachine): void {
     const faults = machine.faults()
-    assert(faults.length === 0, 'the machine’s own rules hold', { faults })
+    assert(faults.length === 0, 'the machine’s invariants hold', { faults })
     const acknowledged = this.#clients.flatMap((client) => client.acknowledged)
     const refused = this.#clients.flatMap((client) => client.refused)
     this.#oracle.finish(this.#partOf(machine), acknowledged, refused)

@@ -70,7 +70,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
   }
 
   get machine(): Machine {
-    assert(this.#machine !== null, 'the member runs', { id: this.id })
+    assert(this.#machine !== null, 'the member is running', { id: this.id })
     return this.#machine
   }
 

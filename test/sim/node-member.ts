@@ -93,13 +93,13 @@ export class NodeMember implements Watched {
 
   get server(): DLedgerServer<AppendReply> {
     const server = this.#incarnation?.server
-    assert(server != null, 'the member runs', { id: this.id })
+    assert(server != null, 'the member is running', { id: this.id })
     return server
   }
 
   get machine(): AppendMachine {
     const machine = this.#incarnation?.machine
-    assert(machine != null, 'the member runs', { id: this.id })
+    assert(machine != null, 'the member is running', { id: this.id })
     return machine
   }
 
@@ -185,7 +185,7 @@ export class NodeMember implements Watched {
 
   head(): RaftHead {
     const raft = this.#incarnation?.raft
-    assert(raft != null, 'the member runs', { id: this.id })
+    assert(raft != null, 'the member is running', { id: this.id })
     return raft.head()
   }
 
@@ -213,7 +213,7 @@ export class NodeMember implements Watched {
   /** The position of an entry's record. */
   positionOf(index: number): number {
     const log = this.#incarnation?.log
-    assert(log != null, 'the member runs', { id: this.id })
+    assert(log != null, 'the member is running', { id: this.id })
     return this.#appliedAt.get(index) ?? log.positionOf(logIndex(index))
   }
 
@@ -233,7 +233,7 @@ export class NodeMember implements Watched {
   /** Reads and verifies all committed entries, which repairs the corrupt ones. */
   async scrub(): Promise<void> {
     const log = this.#incarnation?.log
-    assert(log != null, 'the member runs', { id: this.id })
+    assert(log != null, 'the member is running', { id: this.id })
     let next: LogIndex | undefined = logIndex(1)
     while (next !== undefined) next = (await log.integrity.check(next, 100_000))?.next
   }

@@ -40,7 +40,7 @@ export async function auditMember(
   if (service === null || directory.isCorrupt) return
   const { broker } = service
   const faults = faultsOf(broker.machine)
-  assert(faults.length === 0, 'the machine’s own rules hold', { id, faults })
+  assert(faults.length === 0, 'the machine’s invariants hold', { id, faults })
   assert(broker.unreadable.count === 0 || cluster.lostBelow > 0, 'no reader skips an unreadable message', {
     id,
   })
@@ -151,5 +151,5 @@ function checkStatus(cluster: Cluster): void {
       service.jobs.some((job) => job.problem !== undefined || cluster.watchdog.keepsFailing(job)) ||
       cluster.ids.some((peer) => cluster.links.isCut(id, peer)),
   )
-  assert(verdict !== 'healthy' || unhealthy.length === 0, 'status is not healthy while a member is unwell')
+  assert(verdict !== 'healthy' || unhealthy.length === 0, 'status is not healthy while a member has a fault')
 }

@@ -55,7 +55,7 @@ export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<v
     await cluster.sleep(context.prng.below(25_000, 5000))
     if (cluster.nowMs >= faultMs) return
     if (episodes.length > 0) await context.prng.pick(episodes)(context)
-    await servesAgain(context, 'the group serves after a fault')
+    await servesAgain(context, 'the group is available after a fault')
   }
 }
 
@@ -154,7 +154,7 @@ function slowDisks(context: EpisodeContext): Promise<void> {
     const { leaders } = cluster
     for (const member of leaders) member.stop(false)
     for (const member of leaders) member.start()
-    await servesAgain(context, `the group serves while a sync takes ${syncMs} ms`)
+    await servesAgain(context, `the group is available while a sync takes ${syncMs} ms`)
     for (const member of cluster.members) member.syncFloorUs = 0
     await cluster.sleep(syncMs)
   })

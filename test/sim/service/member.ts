@@ -109,7 +109,7 @@ export class ServiceMember {
   }
 
   get server(): Broker['log'] {
-    assert(this.service !== null, 'the member runs', { id: this.id })
+    assert(this.service !== null, 'the member is running', { id: this.id })
     return this.service.broker.log
   }
 

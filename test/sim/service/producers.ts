@@ -118,7 +118,7 @@ export class Producers {
       const first = results[at]
       const isSame =
         repeat.repeated && repeat.offset === first?.offset && repeat.timer?.id === first.timer?.id
-      assert(isSame, 'a repeated send is answered with the place of the first', { first, repeat })
+      assert(isSame, 'a repeated send returns the original offset', { first, repeat })
     })
   }
 
@@ -191,7 +191,7 @@ export class Producers {
     const cluster = this.#cluster
     const transaction = this.#transactions.get(key)
     const id = parseTransactionId(transactionId)
-    assert(transaction !== undefined && id !== undefined, 'a transaction is one of its producer', { key })
+    assert(transaction !== undefined && id !== undefined, 'the producer knows the transaction', { key })
     if (cluster.nowMs < transaction.decidedMs) return
     const { protocol, topic, sentMs, commits } = transaction
     transaction.endedMs ??= cluster.nowMs

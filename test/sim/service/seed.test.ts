@@ -11,7 +11,7 @@ function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettin
   return { ...drawServiceSettings(seed), faults: new Set(faults), faultMs: 80_000, upgradeMs }
 }
 
-test('two seeds hold, and commit every kind of command between them', async () => {
+test('two seeds pass, and together commit every kind of command', async () => {
   const verdicts = [
     await runServiceSeed(shortened(7, ['aged', 'smallSteps'])),
     await runServiceSeed(shortened(1, ['upgrade', 'outage'])),
@@ -31,7 +31,7 @@ test('the same seed gives the same trace', async () => {
   expect((await runServiceSeed(settings, 10)).hash).toBe(verdict.hash)
 }, 300_000)
 
-test('a defect that the product contains fails the run', async () => {
+test('a defect that fails only a request still fails the run', async () => {
   const running = runServiceSeed(shortened(7, []))
   asBrokerError(new TypeError('a planted defect'))
   expect((await running).failure).toContain('a planted defect')

@@ -104,7 +104,7 @@ function checkMessages(cluster: Cluster, clients: Clients): void {
   const { verdict, lost, expiredByGroup, ...counts } = clients.judge()
   const stories = lost.slice(0, 3).map(({ story }) => story)
   assert(lost.length === 0, 'acknowledged messages are conserved', { lost: lost.length, stories })
-  assert(verdict === true, 'the run shows enough to judge conservation', counts)
+  assert(verdict === true, 'the conservation check is conclusive', counts)
   tally.add('reached: message delivered', counts.delivered)
   tally.add('reached: message dead-lettered', counts.deadLettered)
   tally.add('reached: message expired', counts.expired)

@@ -101,7 +101,7 @@ export class Watchdog {
     this.#second = second
     if (this.#steps !== STEPS_PER_SECOND_MAX) return
     this.#steps = 0
-    const error = new InvariantError('nothing spins', { steps: STEPS_PER_SECOND_MAX })
+    const error = new InvariantError('there is no busy loop', { steps: STEPS_PER_SECOND_MAX })
     scheduler.fail(error)
     throw error
   }
