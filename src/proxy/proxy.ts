@@ -48,6 +48,8 @@ const PREFIX = '/apache.rocketmq.v2.MessagingService'
 /** The timeout of background calls to the leader, for which no client waits. */
 const BACKGROUND_MS = 30_000
 const BACKGROUND_CALLS_MAX = 10_000
+/** How long a stopping member waits for the responses to its ended polls, and for the release of their claims. */
+const RELEASE_MS_MAX = 2_000
 const NOTHING = new Uint8Array(0)
 /** The caller of calls that the member itself originates. */
 const NOBODY: Caller = { clientId: '', language: '', clientVersion: '', userAgent: '' }
@@ -94,6 +96,8 @@ export class Proxy {
   /** The deadlines of the background calls in progress. */
   readonly #untold = new Set<Deadline>()
   readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
+  readonly #releases = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
+  readonly #receiveLegs = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
   #isClosed = false
 
   constructor(options: ProxyOptions) {
@@ -174,12 +178,25 @@ export class Proxy {
     this.#parked.end()
   }
 
-  /** Cancels the background calls and waits until they have ended. */
+  /** Releases the claims that reached no client, cancels the other background calls and waits until they have ended. */
   async close(): Promise<void> {
     this.#handedOver.flush()
+    await this.#releaseClaims()
     this.#isClosed = true
     for (const deadline of this.#untold) deadline.abandon()
     await this.#tasks.idle()
+  }
+
+  /** The leader may have claimed messages for a poll that `endPolls` ended. They would stay invisible until they expire. */
+  async #releaseClaims(): Promise<void> {
+    const { clock } = this.#options.context
+    const deadline = new Deadline(clock, clock.mono() + RELEASE_MS_MAX)
+    // An ended receive is counted until its late response has started the release.
+    const released = Promise.all([this.#receives.idle(), this.#receiveLegs.idle()]).then(() =>
+      this.#releases.idle(),
+    )
+    await deadline.wait(released).catch(() => undefined)
+    deadline.close()
   }
 
   #methods(): readonly Method[] {
@@ -225,6 +242,7 @@ export class Proxy {
       router: this.#router,
       clock: this.#options.context.clock,
       admission: this.#receives,
+      legs: this.#receiveLegs,
       requestKeys: this.#requestKeys,
       parked: this.#parked,
       // Never retried: by then another consumer may hold the message under the same attempt number.
@@ -388,7 +406,7 @@ export class Proxy {
     const { clock } = this.#options.context
     const deadline = new Deadline(clock, clock.mono() + BACKGROUND_MS)
     this.#untold.add(deadline)
-    const admission = this.#background
+    const admission = head.method === 'release' ? this.#releases : this.#background
     const call = { head, request, deadline, admission, reserveMs: 0, repeatable, abortable: false }
     const told = this.#route(call).finally(() => {
       deadline.close()

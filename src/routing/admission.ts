@@ -8,6 +8,7 @@ export class Admission {
   readonly #bytesMax: number
   #count = 0
   #bytes = 0
+  #waiters: (() => void)[] = []
 
   constructor(countMax: number, bytesMax: number) {
     this.#countMax = countMax
@@ -36,5 +37,11 @@ export class Admission {
     this.#count -= 1
     this.#bytes -= bytes
     assert(this.#count >= 0 && this.#bytes >= 0, 'only requests that were let in leave')
+    if (this.#count === 0 && this.#waiters.length > 0) for (const wake of this.#waiters.splice(0)) wake()
+  }
+
+  /** Resolves when no request is in progress. */
+  idle(): Promise<void> {
+    return this.#count === 0 ? Promise.resolve() : new Promise((resolve) => void this.#waiters.push(resolve))
   }
 }

@@ -3,6 +3,9 @@ import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { LeaderPlace } from '../../src/routing/cluster.ts'
 import { Proxy, type ProxyOptions } from '../../src/proxy/proxy.ts'
+import { deliverMessage } from '../../src/proxy/receive/deliver-message.ts'
+import { OK } from '../../src/proxy/status.ts'
+import { deliveryTimestampItem, statusReply } from '../../src/proxy/status-reply.ts'
 import type { Status } from '../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
@@ -10,7 +13,7 @@ import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger, settle } from '../support/manual-clock.ts'
 import { taken } from '../support/taken.ts'
 import { FakeStream } from './support/fake-stream.ts'
-import { receiveBytes } from './support/receive-world.ts'
+import { receiveBytes, receivedAt } from './support/receive-world.ts'
 import {
   callContext,
   draftMessage,
@@ -23,6 +26,11 @@ import {
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const ENDPOINTS = { scheme: 1, addresses: [{ host: '10.0.0.2', port: 8081 }] }
+const DELIVERY = [
+  statusReply(OK),
+  deliverMessage({ ...receivedAt(0), receiptHandle: 'handle', storeHost: '', deadLetterTopic: null }),
+  deliveryTimestampItem(0),
+]
 
 class Node {
   readonly world = world()
@@ -258,6 +266,29 @@ test('a node that stops does not wait for a leader to be told something', async 
   expect(node.world.operations.seen).toEqual([])
 })
 
+test.each([
+  ['arrives late', (resolve) => resolve(DELIVERY)],
+  ['is lost', (_, reject) => reject(new BrokerError('CLOSED', 'closed', { outcome: 'unknown' }))],
+])('a stopping member releases the claims of an ended poll whose response %s', async (_, end) => {
+  const node = new Node('elsewhere')
+  const pending = []
+  node.cluster.onCall = () => new Promise((...settlers) => pending.push(settlers))
+  const answered = node.method('ReceiveMessage').handle(callContext(30_000), receiveBytes())
+  await node.pass(200)
+  node.proxy.endPolls()
+  await answered
+  let isClosed = false
+  const closed = node.proxy.close().then(() => (isClosed = true))
+  await node.pass(50)
+  end(...pending[0])
+  await node.pass(50)
+  expect(node.cluster.calls.map(({ head }) => head.method)).toEqual(['receiveMessage', 'release'])
+  expect([isClosed, node.cluster.calls[1].signal.aborted]).toEqual([false, false])
+  pending[1][0]([])
+  await closed
+  expect(node.world.clock.timers).toBe(0)
+})
+
 test('a node that has stopped has nothing more to tell, whatever still ends', async () => {
   const node = new Node('elsewhere')
   let lose: () => void = () => undefined
@@ -272,7 +303,7 @@ test('a node that has stopped has nothing more to tell, whatever still ends', as
   node.proxy.endPolls()
   await node.pass(200)
   await answered
-  await node.proxy.close()
+  await Promise.all([node.proxy.close(), node.pass(2_000)])
   lose()
   await settle()
   expect([node.cluster.calls.length, node.world.clock.timers]).toEqual([1, 0])

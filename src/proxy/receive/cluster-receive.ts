@@ -1,5 +1,5 @@
 /** ReceiveMessage in a cluster: translates the request into the watches and claims of the fan-in. */
-import { Admission } from '../../routing/admission.ts'
+import type { Admission } from '../../routing/admission.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { ClusterConsumers } from '../../routing/groups/cluster-consumers.ts'
@@ -12,11 +12,15 @@ import { isEmpty } from './receive-message.ts'
 type Call = RoutedCall<GroupCallHead>
 type Items = readonly Uint8Array[]
 
-/** Returns the response items; `undefined` if no message arrived by `untilMono`. */
+/**
+ * Returns the response items; `undefined` if no message arrived by `untilMono`. The call is admitted once, and
+ * `admission` counts the calls that it makes.
+ */
 export async function clusterReceive(
   consumers: ClusterConsumers,
   call: Call,
   untilMono: number,
+  admission: Admission,
 ): Promise<Items | undefined> {
   const { messageQueue, group: consumerGroup, autoRenew } = receiveRequests.decode(call.request)
   const topic = messageQueue?.topic?.name ?? ''
@@ -26,8 +30,6 @@ export async function clusterReceive(
   // Only push consumers request renewal, and they poll the assignments of all groups concurrently.
   if (autoRenew && readableGroups(route).includes(named)) return consumers.groups.routerOf(named).call(call)
 
-  // The receive is admitted once, regardless of how many calls it makes.
-  const admission = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
   const at = (leg: Call, group: string, waitMs: number, deadline: Deadline): Promise<Items> =>
     consumers.groups
       .routerOf(group)

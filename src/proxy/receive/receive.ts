@@ -40,6 +40,8 @@ export interface ReceiveOptions {
   readonly cluster?: () => ClusterConsumers | undefined
   readonly clock: Clock
   readonly admission: Admission
+  /** Counts the calls that the receives of a cluster make. */
+  readonly legs: Admission
   readonly requestKeys: RequestKeys
   readonly parked: ParkedPolls
   /** Releases claims in the background. */
@@ -134,7 +136,7 @@ function attempt(
   cluster: ClusterConsumers | undefined,
   pollUntilMono: number,
 ): Promise<readonly Uint8Array[] | undefined> {
-  const { router, admission } = options
+  const { router, admission, legs } = options
   const call: RoutedCall = {
     head,
     request,
@@ -148,7 +150,7 @@ function attempt(
       else releaseUnseenClaims(options, head, request)
     },
   }
-  return cluster === undefined ? router.call(call) : clusterReceive(cluster, call, pollUntilMono)
+  return cluster === undefined ? router.call(call) : clusterReceive(cluster, call, pollUntilMono, legs)
 }
 
 /** Messages that were certainly never sent are released. The others stay claimed for their invisible time. */

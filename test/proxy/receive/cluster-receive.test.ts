@@ -55,7 +55,7 @@ class Scene {
 
   async receive(pollMs: number): Promise<Items | undefined> {
     const call = this.call('receiveMessage', RECEIVE, pollMs + 350)
-    const items = clusterReceive(this.consumers, call, this.clock.mono() + pollMs)
+    const items = clusterReceive(this.consumers, call, this.clock.mono() + pollMs, new Admission(10, 10_000))
     await settle()
     this.clock.advance(pollMs)
     return items
