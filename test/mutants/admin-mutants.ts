@@ -29,8 +29,8 @@ export const ADMIN_MUTANTS = [
   ...mutantsOf('admin/cluster/topic-creation.ts', null, [
     [
       'opens a closed topic in a further group',
-      'isClosed || retentionMs !== 0',
-      'isClosed && retentionMs !== 0',
+      'Object.keys(rules).length === 0',
+      'rules.retentionMs === undefined',
     ],
   ]),
   ...mutantsOf('admin/cluster/forwards.ts', null, [

@@ -1,4 +1,5 @@
 /** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
+import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { selectByName } from '../../base/text/name-selector.ts'
 import type {
@@ -185,6 +186,5 @@ function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
 
 /** The start is no setting to compare: a broker group that the consumer group meets later can start it earlier. */
 function groupDifferences(copies: Copies<GroupSummary>): string[] {
-  const what = `consumer group "${copies[0].value.name}"`
-  return differences(what, copies, (group) => ({ ...group, start: '', createdMs: 0, lag: 0, inFlight: 0 }))
+  return differences(`consumer group "${copies[0].value.name}"`, copies, groupSettingsIn)
 }

@@ -2,22 +2,17 @@
  * Creates a topic in several broker groups. A new ordered topic is placed on all of them. An existing one keeps its
  * placement, because moving keys needs the fence of `topic extend`.
  */
+import { changes, settingsIn } from '../../base/attributes/attribute.ts'
+import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
-import {
-  MESSAGE_TYPE_FIFO,
-  MESSAGE_TYPE_LITE,
-  MESSAGE_TYPE_NORMAL,
-  messageTypeName,
-  PERMISSION_READ_WRITE,
-  TOPIC_TYPE_MIXED,
-} from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type {
   CreateTopicRequest,
   CreateTopicResponse,
   TopicDescription,
   TopicPlacement,
-  TopicSummary,
 } from '../../rpc/generated/admin-types.ts'
+import { isOrdered } from '../growth/survey.ts'
 import {
   completed,
   gather,
@@ -31,8 +26,6 @@ import type { GroupClients } from './group-client.ts'
 import { mergeServing } from './merge.ts'
 import { findTopic, latestPlacement } from './topics.ts'
 
-const ORDERED_TYPES: readonly number[] = [MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED]
-
 /** Throws TOPIC_EXISTS for other settings, and INCOMPLETE. */
 export async function createTopic(
   cluster: GroupClients,
@@ -43,14 +36,18 @@ export async function createTopic(
   const found = await findTopic(cluster, name)
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
   checkType(name, type, found.parts)
-  const placement = ORDERED_TYPES.includes(type) ? placementFor(name, targets, found) : undefined
+  const placement = isOrdered({ messageType: type }) ? placementFor(name, targets, found) : undefined
   const create = (group: string): Promise<CreateTopicResponse> =>
     cluster.on(group).admin('CreateTopic', { ...request, brokerGroups: [], placement })
 
-  const rules = changedRules(found.parts[0]?.value)
+  // A further copy gets the rules of an existing one, unless the request sets them.
+  const existing = settingsIn(TOPIC_RULES, found.parts[0]?.value.summary ?? null)
+  const wanted = { ...existing, ...changes(TOPIC_RULES, {}, request) }
+  const rules = changes(TOPIC_RULES, request, wanted)
   const addCopy = async (group: string): Promise<CreateTopicResponse> => {
     const created = await create(group)
-    return rules === undefined ? created : cluster.on(group).admin('UpdateTopic', { name, ...rules })
+    if (Object.keys(rules).length === 0) return created
+    return cluster.on(group).admin('UpdateTopic', { name, ...rules })
   }
 
   // The groups that have the topic go first: if they refuse the settings, no other group gets them.
@@ -91,16 +88,6 @@ export function placementFor(
   // Without a placement, ordered messages have gone to the first holder by name.
   const brokerGroups = parts[0] === undefined ? targets : [parts[0].group]
   return { epoch: 1, brokerGroups, nextBrokerGroups: [] }
-}
-
-/** The settings that a creation cannot give, if an existing copy has changed them. A further copy gets them too. */
-function changedRules(
-  existing: TopicDescription | undefined,
-): Pick<TopicSummary, 'permission' | 'retentionMs'> | undefined {
-  if (existing?.summary == null) return undefined
-  const { permission, retentionMs } = existing.summary
-  const isClosed = permission !== 0 && permission !== PERMISSION_READ_WRITE
-  return isClosed || retentionMs !== 0 ? { permission, retentionMs } : undefined
 }
 
 function checkType(name: string, type: number, holders: readonly Part<TopicDescription>[]): void {

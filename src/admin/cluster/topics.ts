@@ -1,4 +1,6 @@
 /** Topics across broker groups, apart from their creation. */
+import { settingsIn } from '../../base/attributes/attribute.ts'
+import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { selectByName } from '../../base/text/name-selector.ts'
 import type {
@@ -161,8 +163,6 @@ function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
 function topicDifferences(copies: Copies<TopicSummary>): string[] {
   return differences(`topic "${copies[0].value.name}"`, copies, (topic) => [
     topic.messageType,
-    topic.permission,
-    topic.retentionMs,
-    topic.liteExpirationMs,
+    settingsIn(TOPIC_RULES, topic),
   ])
 }

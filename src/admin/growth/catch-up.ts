@@ -2,6 +2,8 @@
  * Brings restored and recovered groups up to the state of the cluster. Nothing is copied from them. A group's record of
  * itself is corrected last, so it refuses sends until all else is done and a repeat finds it again.
  */
+import { isSame } from '../../base/attributes/attribute.ts'
+import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
@@ -157,10 +159,5 @@ function placementIn({ placementEpoch, placement, moving, nextPlacement }: Topic
 }
 
 function settingsDiffer(copy: TopicInventory, template: TopicInventory): boolean {
-  return (
-    copy.queueCount < template.queueCount ||
-    copy.permission !== template.permission ||
-    copy.retentionMs !== template.retentionMs ||
-    copy.liteExpirationMs !== template.liteExpirationMs
-  )
+  return copy.queueCount < template.queueCount || !isSame(TOPIC_RULES, copy, template)
 }

@@ -1,5 +1,7 @@
 /** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
 import { createHash, randomBytes } from 'node:crypto'
+import { changes as changedSettings, withDefaults } from '../../base/attributes/attribute.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
 import type { GroupState, KnownGroup } from '../../base/cluster/broker-groups.ts'
@@ -211,12 +213,12 @@ export class LeaderSteps implements GroupSteps {
   async addTopic(request: NewTopic): Promise<void> {
     const view = await this.#read()
     const { catalog, changes } = this.#options
-    const { name, messageType, queueCount, liteExpirationMs, permission, retentionMs } = request.topic
+    const { name, messageType, queueCount, liteExpirationMs } = request.topic
     if (view.topic(name) === undefined) {
       // A consumer group that starts at the latest message must subscribe before the first send.
       await Promise.all([
         catalog.createTopic(name, messageType, queueCount, liteExpirationMs),
-        catalog.updateTopic({ name, queueCount: 0, permission: PERMISSION_READ }),
+        catalog.updateTopic({ name, permission: PERMISSION_READ }),
       ])
     }
     if (request.placement !== undefined && view.topic(name)?.placement === undefined) {
@@ -227,9 +229,7 @@ export class LeaderSteps implements GroupSteps {
     await catalog.updateTopic({
       name,
       queueCount: queueCount > (topic?.queues.length ?? 0) ? queueCount : 0,
-      permission,
-      retentionMs,
-      ...(liteExpirationMs !== topic?.liteExpirationMs && { liteExpirationMs }),
+      ...changedSettings(TOPIC_RULES, topic ?? {}, request.topic),
     })
   }
 
@@ -291,14 +291,10 @@ export class LeaderSteps implements GroupSteps {
 }
 
 function topicInventory(view: MachineView, topic: TopicView): TopicInventory {
-  const { name, messageType, queues, permission, retentionMs, liteExpirationMs, placement } = topic
+  const { name, placement } = topic
   return {
     name,
-    messageType,
-    queueCount: queues.length,
-    permission,
-    retentionMs,
-    liteExpirationMs,
+    ...withDefaults(TOPIC_ATTRIBUTES, topic),
     placement: placement?.groups ?? [],
     placementEpoch: placement?.epoch ?? 0,
     used: [...allQueuesOf(view, topic)].some((queue) => (view.queue(queue)?.nextOffset ?? 0) > 0),

@@ -1,11 +1,13 @@
 /** Translates between RocketMQ's `SubscriptionGroupConfig` and the policy of a consumer group, for mqadmin and for `import`. */
 import { z } from 'zod'
+import { collect, entriesOf } from '../../base/attributes/attribute.ts'
+import { GROUP_OPTIONS } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { LITE_SUBSCRIPTION_QUOTA, PRIORITY_FACTOR_MAX } from '../../base/limits.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { policyFault } from '../../broker/machine/catalog/catalog-commands.ts'
 import { parseShape } from './parse-shape.ts'
 
+const OPTION_NAMES = Object.values(GROUP_OPTIONS).map(({ name }) => name)
 const positive = z.int().min(1)
 
 /** The defaults are RocketMQ's. */
@@ -29,7 +31,7 @@ const GROUP_CONFIG = z.object({
   attributes: z.record(z.string(), z.string()).nullish(),
 })
 
-export interface GroupSettings {
+export interface ParsedGroupConfig {
   /** Valid, and in the form in which the catalog reports it. */
   readonly policy: PolicyUpdate
   /** One sentence for each setting that has no equivalent. */
@@ -39,17 +41,20 @@ export interface GroupSettings {
 }
 
 /** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
-export function parseGroupConfig(value: unknown): GroupSettings {
+export function parseGroupConfig(value: unknown): ParsedGroupConfig {
   const config = parseShape(GROUP_CONFIG, value, 'the consumer group configuration')
   const attributes = Object.entries(config.attributes ?? {}).map(
     ([key, text]) => [key.replace(/^\+/, ''), text] as const,
   )
-  const {
-    'priority.factor': factor,
-    'lite.sub.client.quota': quota,
-    'lite.sub.model': model,
-    ...others
-  } = Object.fromEntries(attributes)
+  const { 'lite.sub.model': model, ...named } = Object.fromEntries(attributes)
+  const options = collect(GROUP_OPTIONS, (_, key) => {
+    const { name } = GROUP_OPTIONS[key]
+    const text = named[name]
+    // In RocketMQ, a quota of -1 selects the default.
+    if (text === undefined || (key === 'liteSubscriptionQuota' && text === '-1')) return undefined
+    return wholeNumber(name, text)
+  })
+  const others = Object.entries(named).filter(([name]) => !OPTION_NAMES.includes(name))
   const { type, customizedRetryPolicy: list, exponentialRetryPolicy: curve } = config.groupRetryPolicy ?? {}
   const isExponential = type === 'EXPONENTIAL'
   const policy = groupPolicy({
@@ -60,9 +65,7 @@ export function parseGroupConfig(value: unknown): GroupSettings {
     backoffMaxMs: isExponential ? (curve?.max ?? 7_200_000) : 0,
     backoffMultiplier: isExponential ? (curve?.multiplier ?? 2) : 0,
     liteExclusive: model === 'Exclusive',
-    ...(factor !== undefined && { priorityFactor: wholeNumber('priority.factor', factor) }),
-    ...(quota !== undefined &&
-      quota !== '-1' && { liteSubscriptionQuota: wholeNumber('lite.sub.client.quota', quota) }),
+    ...options,
   })
   const fault = policyFault(policy)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
@@ -72,14 +75,16 @@ export function parseGroupConfig(value: unknown): GroupSettings {
     config.retryQueueNums <= 0 && 'retryQueueNums=0 is not supported: failed messages are always kept',
     !config.notifyConsumerIdsChangedEnable && 'notifyConsumerIdsChangedEnable=false is not supported',
     config.groupSysFlag !== 0 && 'groupSysFlag is not supported',
-    ...Object.entries(others).map(([key, text]) => `the attribute ${key}=${text} is not supported`),
+    ...others.map(([key, text]) => `the attribute ${key}=${text} is not supported`),
   ].filter((sentence) => sentence !== false)
   return { policy: policyUpdateOf(policy), unsupported, forbidsBroadcast: !config.consumeBroadcastEnable }
 }
 
 /** The `SubscriptionGroupConfig` of a consumer group. */
 export function groupConfigOf(name: string, policy: PolicyUpdate) {
-  const { priorityFactor = PRIORITY_FACTOR_MAX, liteSubscriptionQuota = LITE_SUBSCRIPTION_QUOTA } = policy
+  const options = entriesOf(GROUP_OPTIONS).flatMap(([key, { name = key, default: usual }]) =>
+    (policy[key] ?? usual) === usual ? [] : [[name, String(policy[key])] as const],
+  )
   return {
     groupName: name,
     consumeEnable: true,
@@ -90,10 +95,7 @@ export function groupConfigOf(name: string, policy: PolicyUpdate) {
     retryQueueNums: 1,
     groupRetryPolicy: retryPolicyOf(policy),
     attributes: {
-      ...(priorityFactor !== PRIORITY_FACTOR_MAX && { 'priority.factor': String(priorityFactor) }),
-      ...(liteSubscriptionQuota !== LITE_SUBSCRIPTION_QUOTA && {
-        'lite.sub.client.quota': String(liteSubscriptionQuota),
-      }),
+      ...Object.fromEntries(options),
       ...(policy.liteExclusive === true && { 'lite.sub.model': 'Exclusive' }),
     },
   }

@@ -1,5 +1,6 @@
 /** Translates between RocketMQ's `TopicConfig` and the settings of a topic, for mqadmin and for `import`. */
 import { z } from 'zod'
+import { TOPIC_TYPES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
   MESSAGE_TYPE_LITE,
@@ -8,14 +9,12 @@ import {
   PERMISSION_READ,
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,
-  TOPIC_TYPE_MIXED,
 } from '../../broker/machine/catalog/topics.ts'
 import { parseShape } from './parse-shape.ts'
 
 const MINUTE_MS = 60_000
 const READ_BIT = 4
 const WRITE_BIT = 2
-const TOPIC_TYPES = [1, 2, 3, 4, 5, 6, TOPIC_TYPE_MIXED]
 /** Attribute values that describe what every topic does. */
 const IMPLIED_ATTRIBUTES = ['queue.type=SimpleCQ', 'cleanup.policy=DELETE', 'reserve.time=-1']
 
@@ -27,7 +26,7 @@ const TOPIC_CONFIG = z.object({
   attributes: z.record(z.string(), z.string()).nullish(),
 })
 
-export interface TopicSettings {
+export interface ParsedTopicConfig {
   /** The larger of the read and write counts, at least 1. It can exceed the limit of a topic. */
   readonly queueCount: number
   readonly permission: number
@@ -39,7 +38,7 @@ export interface TopicSettings {
 }
 
 /** Throws BAD_REQUEST. */
-export function parseTopicConfig(value: unknown): TopicSettings {
+export function parseTopicConfig(value: unknown): ParsedTopicConfig {
   const config = parseShape(TOPIC_CONFIG, value, 'the topic configuration')
   const { readQueueNums: read, writeQueueNums: write } = config
   const { 'message.type': type, 'lite.topic.expiration': expiration, ...others } = config.attributes ?? {}
@@ -63,13 +62,7 @@ export function parseTopicConfig(value: unknown): TopicSettings {
 }
 
 /** The `TopicConfig` of a topic. */
-export function topicConfigOf(topic: {
-  readonly name: string
-  readonly queueCount: number
-  readonly permission: number
-  readonly messageType: number
-  readonly liteExpirationMs: number
-}) {
+export function topicConfigOf(topic: TopicSettings & { readonly name: string }) {
   const { messageType, liteExpirationMs } = topic
   const expires = messageType === MESSAGE_TYPE_LITE && liteExpirationMs > 0
   return {
@@ -100,10 +93,9 @@ function permissionOf(isReadable: boolean, isWritable: boolean): number {
 }
 
 function topicTypeOf(name: string): number {
-  const type = TOPIC_TYPES.find((one) => messageTypeName(one) === name)
+  const type = new Map(Object.entries(TOPIC_TYPES)).get(name)
   if (type !== undefined) return type
-  const names = TOPIC_TYPES.map(messageTypeName).join(', ')
-  throw new BrokerError('BAD_REQUEST', `message.type must be one of ${names}`)
+  throw new BrokerError('BAD_REQUEST', `message.type must be one of ${Object.keys(TOPIC_TYPES).join(', ')}`)
 }
 
 function expirationMsOf(minutes: string): number {

@@ -2,10 +2,11 @@
  * Administration of topics and consumer groups. Reads are served from this member's own state; changes are executed by
  * the leader, whichever member received them.
  */
+import { faultOf, withDefaults } from '../../base/attributes/attribute.ts'
+import { defaultQueueCount, TOPIC_ATTRIBUTES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { QUEUES_PER_TOPIC_DEFAULT, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { type NameSelector, selectByName } from '../../base/text/name-selector.ts'
 import { checkGroup, checkMillis, checkNewTopic } from '../../base/text/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
@@ -13,7 +14,7 @@ import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
-import { isTopicType, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
+import { LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { expectReply, topicMissing } from './name-resolver.ts'
@@ -30,24 +31,14 @@ export interface GroupRequest extends PolicyUpdate {
   readonly startTimeMs: number
 }
 
-export interface TopicUpdate {
+export interface TopicUpdate extends Partial<Omit<TopicSettings, 'messageType'>> {
   readonly name: string
-  readonly queueCount: number
-  /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
-  readonly permission: number
-  readonly retentionMs?: number
-  readonly liteExpirationMs?: number
 }
 
-export interface TopicSummary {
+export interface TopicSummary extends TopicSettings {
   readonly name: string
-  readonly messageType: number
-  readonly queueCount: number
   readonly messageCount: number
   readonly createdMs: number
-  readonly permission: number
-  readonly retentionMs: number
-  readonly liteExpirationMs: number
 }
 
 export interface TopicDescription {
@@ -121,17 +112,13 @@ export class CatalogAdmin {
   ): Promise<LogIndex> {
     checkNewTopic(name)
     const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
-    if (!isTopicType(type)) throw new BrokerError('BAD_REQUEST', `there is no topic type ${type}`)
     if (type === MESSAGE_TYPE_LITE && this.#view.level < LITE_LEVEL) {
       const text = 'topics of type LITE can be created once all members run a version that supports them'
       throw new BrokerError('NOT_IMPLEMENTED', text)
     }
-    // The queues of a topic of type LITE hold nothing: each lite topic has its own.
-    const otherwise = type === MESSAGE_TYPE_LITE ? 1 : QUEUES_PER_TOPIC_DEFAULT
-    const queues = queueCount === 0 ? otherwise : queueCount
-    if (queues > QUEUES_PER_TOPIC_MAX) {
-      throw new BrokerError('BAD_REQUEST', `a topic has at most ${QUEUES_PER_TOPIC_MAX} queues`)
-    }
+    const queues = queueCount === 0 ? defaultQueueCount(type) : queueCount
+    const fault = faultOf(TOPIC_ATTRIBUTES, { messageType: type, queueCount: queues })
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
     const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
     return this.#create(
       { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
@@ -143,13 +130,8 @@ export class CatalogAdmin {
    * Updates the given fields; a 0 count or permission, or an absent field, is unchanged. Returns the index of the
    * entry. Throws BAD_REQUEST for a retention longer than the log's, because messages are deleted with their segments.
    */
-  async updateTopic({
-    name,
-    queueCount,
-    permission,
-    retentionMs,
-    liteExpirationMs,
-  }: TopicUpdate): Promise<LogIndex> {
+  async updateTopic(update: TopicUpdate): Promise<LogIndex> {
+    const { name, queueCount = 0, permission = 0, retentionMs, liteExpirationMs } = update
     if (retentionMs !== undefined && retentionMs > this.#logHours * HOUR_MS) {
       const text = `the log keeps messages for ${this.#logHours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
@@ -250,10 +232,8 @@ export class CatalogAdmin {
       const queue = this.#view.queue(number)
       if (queue !== undefined) messageCount += queue.nextOffset - queue.minOffset
     }
-    const { name, messageType, queues, createdAt, permission, retentionMs, liteExpirationMs } = topic
-    const queueCount = queues.length
-    const rules = { permission, retentionMs, liteExpirationMs }
-    return { name, messageType, queueCount, messageCount, createdMs: createdAt, ...rules }
+    const { name, createdAt: createdMs } = topic
+    return { name, messageCount, createdMs, ...withDefaults(TOPIC_ATTRIBUTES, topic) }
   }
 
   #groupQueues(group: GroupView): GroupQueueStatus[] {

@@ -4,51 +4,38 @@
  *
  * Pure.
  */
+import { changes, faultOf, settingsIn } from '../../base/attributes/attribute.ts'
+import {
+  type BackoffSettings,
+  GROUP_ATTRIBUTES,
+  GROUP_OPTIONS,
+  type GroupSettings,
+} from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
 import { checkMillis } from '../../base/text/request-rules.ts'
 import {
-  attributesFault,
   attributesOf,
   backoffFault,
   DEFAULT_BACKOFF,
   type GroupPolicy,
   type RetryBackoff,
-  withoutDefaults,
 } from '../machine/index.ts'
 
-export interface PolicyUpdate {
-  readonly attemptsMax: number
-  readonly fifo: boolean
-  /** The delay of each retry. The last one applies to all further retries. */
-  readonly backoffDelaysMs: readonly number[]
-  /** Alternatively, an exponential back-off, which needs all three fields. */
-  readonly backoffInitialMs: number
-  readonly backoffMaxMs: number
-  readonly backoffMultiplier: number
-  readonly liteExclusive?: boolean
-  /** Here 0 is a value. */
-  readonly priorityFactor?: number
-  readonly liteSubscriptionQuota?: number
-}
+export type PolicyUpdate = Partial<GroupSettings> &
+  Pick<GroupSettings, 'attemptsMax' | 'fifo'> &
+  BackoffSettings
 
 /** The policy, with defaults for unset fields. Throws BAD_REQUEST. */
 export function groupPolicy(update: PolicyUpdate): GroupPolicy {
   const backoff = backoffOf(update)
-  const { liteSubscriptionQuota, ...withoutQuota } = update
-  const attributes = withoutDefaults(liteSubscriptionQuota === 0 ? withoutQuota : update)
-  const fault = backoffFault(backoff) ?? attributesFault(attributes)
+  const { attemptsMax, fifo, liteExclusive, ...rest } = settingsIn(GROUP_ATTRIBUTES, update)
+  const options = changes(GROUP_OPTIONS, {}, rest)
+  const fault = backoffFault(backoff) ?? faultOf(GROUP_OPTIONS, options)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
-  return {
-    attemptsMax: update.attemptsMax === 0 ? DELIVERY_ATTEMPTS_DEFAULT : update.attemptsMax,
-    fifo: update.fifo,
-    backoff,
-    ...(update.liteExclusive === true && { exclusive: true }),
-    ...attributes,
-  }
+  return { attemptsMax, fifo, backoff, ...(liteExclusive && { exclusive: true }), ...options }
 }
 
-function backoffOf(update: PolicyUpdate): RetryBackoff {
+function backoffOf(update: BackoffSettings): RetryBackoff {
   const { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier } = update
   const exponential = backoffInitialMs !== 0 || backoffMaxMs !== 0 || backoffMultiplier !== 0
   if (exponential && backoffDelaysMs.length > 0) {
@@ -66,14 +53,9 @@ function backoffOf(update: PolicyUpdate): RetryBackoff {
   return { kind: 'list', delaysMs: backoffDelaysMs.map((delay) => checkMillis('a delay', delay)) }
 }
 
-/** The inverse of `groupPolicy`. */
-export function policyUpdateOf({
-  attemptsMax,
-  fifo,
-  backoff,
-  exclusive = false,
-  ...rest
-}: GroupPolicy): PolicyUpdate {
+/** The inverse of `groupPolicy`. Rule: its JSON is the same in all versions, because broker groups compare its digest. */
+export function policyUpdateOf(policy: GroupPolicy): PolicyUpdate {
+  const { attemptsMax, fifo, backoff, exclusive = false } = policy
   const exponential = backoff.kind === 'exponential' ? backoff : undefined
   return {
     attemptsMax,
@@ -83,6 +65,6 @@ export function policyUpdateOf({
     backoffMaxMs: exponential?.maxMs ?? 0,
     backoffMultiplier: (exponential?.multiplierThousandths ?? 0) / 1000,
     ...(exclusive && { liteExclusive: true }),
-    ...attributesOf(rest),
+    ...attributesOf(policy),
   }
 }

@@ -16,11 +16,12 @@ export {
 export { sentCount } from './dedupe/sent-count.ts'
 export { forwardedType } from './forward/forwards.ts'
 export { freesSpace } from './retention/frees-space.ts'
-export { attributesFault, attributesOf, overQuotaText, withoutDefaults } from './catalog/group-attributes.ts'
 export {
+  attributesOf,
   backoffFault,
   DEFAULT_BACKOFF,
   type GroupPolicy,
+  overQuotaText,
   plainPolicy,
   type RetryBackoff,
 } from './catalog/group-policy.ts'
@@ -47,7 +48,6 @@ export {
   acceptedTypes,
   firstTopicOf,
   isDeadLetterTopic,
-  isTopicType,
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_LITE,

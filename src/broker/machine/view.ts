@@ -2,6 +2,7 @@
  * The broker shell's view of the machine. Read-only and synchronous. The objects belong to the machine and must not
  * be changed or kept across an `await`.
  */
+import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
@@ -32,21 +33,14 @@ import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
 
-export interface TopicView {
+export interface TopicView extends TopicSettings {
   readonly id: TopicId
   readonly name: string
-  readonly messageType: number
   /** In the order of their queue ids 0..n-1. */
   readonly queues: readonly QueueNumber[]
   /** The id of the queue that takes the next normal message. */
   readonly nextQueue: number
   readonly createdAt: Millis
-  /** As in apache.rocketmq.v2: 1 NONE, 2 READ, 3 WRITE, 4 READ_WRITE. */
-  readonly permission: number
-  /** 0: messages are retained as long as the log keeps them. */
-  readonly retentionMs: Millis
-  /** The idle time after which its lite topics are deleted (RocketMQ: lite.topic.expiration); 0: the defaults. */
-  readonly liteExpirationMs: Millis
   /** The broker groups that take its ordered messages; `undefined` unless one was stored. */
   readonly placement: Placement | undefined
 }

@@ -1,5 +1,7 @@
 /** Compares exported RocketMQ metadata with the catalog, and lists the calls that make the catalog match. */
 import { isDeepStrictEqual } from 'node:util'
+import { choiceName, faultOf, isSame } from '../../base/attributes/attribute.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
 import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -8,15 +10,14 @@ import { checkGroup, checkNewTopic } from '../../base/text/request-rules.ts'
 import { isSystemGroup, isSystemTopic } from '../../base/text/system-names.ts'
 import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
-  expirationFault,
   holdsOldMessages,
+  MESSAGE_TYPE_LITE,
   messageTypeName,
   PERMISSION_READ_WRITE,
   TOPIC_TYPE_MIXED,
 } from '../../broker/machine/catalog/topics.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AdminCalls, GroupSummary, TopicSummary } from '../../rpc/generated/admin-types.ts'
-import { PERMISSIONS } from '../output/topic-text.ts'
 import type { Metadata } from './metadata-file.ts'
 
 type CallName = 'CreateTopic' | 'UpdateTopic' | 'CreateGroup' | 'UpdateGroup'
@@ -93,7 +94,7 @@ function planTopic(
   checkNewTopic(name)
   const settings = parseTopicConfig(config)
   const { permission, messageType = TOPIC_TYPE_MIXED, liteExpirationMs = 0 } = settings
-  const fault = expirationFault(messageType, liteExpirationMs)
+  const fault = faultOf(TOPIC_RULES, { liteExpirationMs }, messageType === MESSAGE_TYPE_LITE)
   if (fault !== undefined) return inert('fail', fault)
   const shares = isTotal ? Math.max(brokerGroups.length, 1) : 1
   const queueCount = Math.min(Math.ceil(settings.queueCount / shares), QUEUES_PER_TOPIC_MAX)
@@ -103,7 +104,7 @@ function planTopic(
     notes.push(`${counts}, so queue selectors map keys to other queues`)
   }
   const each = brokerGroups.length > 1 ? ' per broker group' : ''
-  const detail = `${messageTypeName(messageType)}, queues${each}: ${queueCount}, ${PERMISSIONS[permission - 1]}`
+  const detail = `${messageTypeName(messageType)}, queues${each}: ${queueCount}, ${choiceName(TOPIC_RULES.permission, permission)}`
   const create: ImportCall = {
     name: 'CreateTopic',
     request: { name, messageType, queueCount, liteExpirationMs },
@@ -124,10 +125,7 @@ function planTopic(
     return inert('fail', `it exists with ${existing.queueCount} queues, and cannot shrink to ${queueCount}`)
   }
   const isEverywhere = brokerGroups.every((group) => existing.heldBy?.brokerGroups.includes(group))
-  const isEqual =
-    existing.queueCount === queueCount &&
-    existing.permission === permission &&
-    existing.liteExpirationMs === liteExpirationMs
+  const isEqual = isSame(TOPIC_ATTRIBUTES, existing, { ...existing, ...update.request })
   // A summary hides a broker group that an interrupted run has missed, so a cluster gets the calls again.
   const calls = brokerGroups.length > 1 ? [update, create, ...restrict] : isEqual ? [] : [update]
   return { action: isEqual && isEverywhere ? 'unchanged' : 'update', detail, notes, calls }

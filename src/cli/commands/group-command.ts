@@ -1,23 +1,23 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, Option } from 'commander'
-import { ATTEMPTS_MAX } from '../../base/limits.ts'
+import {
+  type BackoffSettings,
+  GROUP_ATTRIBUTES,
+  GROUP_DELIVERY,
+  GROUP_OPTIONS,
+  groupSettingsIn,
+} from '../../base/attributes/group.ts'
 import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
-import { type BackoffUpdate, backoffOf, NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
+import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
+import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { TIME_FORMS, timeMs } from '../options/time-option.ts'
-import {
-  type AttributeOptions,
-  attributeText,
-  attributeUpdate,
-  withAttributeOptions,
-} from './group-attributes.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
-import { whole } from '../options/whole-option.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- group create billing
@@ -39,51 +39,30 @@ export interface GroupStart {
   readonly startTimeMs: number
 }
 
-interface CreateOptions extends CommonOptions, AttributeOptions {
+interface CreateOptions extends CommonOptions {
   readonly from: GroupStart
-  readonly attempts: number
-  readonly fifo: boolean
-  readonly liteExclusive: boolean
-  readonly backoff: BackoffUpdate
+  readonly backoff: BackoffSettings
 }
 
 /** Adds the command with its verbs. */
 export function addGroupCommand(program: Command): void {
   const group = program.command('group').description('manage consumer groups')
   group.addHelpText('before', EXAMPLES)
-  withAttributeOptions(withCommonOptions(group.command('create <NAME>')))
+  const creation = withAttributes(withCommonOptions(group.command('create <NAME>')), 'create', GROUP_OPTIONS)
     .description('create a consumer group')
     .addOption(
       new Option('--from <PLACE>', 'start position: earliest, latest or a time (ISO 8601, epoch or now)')
         .argParser(parseStart)
         .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )
-    .addOption(
-      new Option('--attempts <N>', 'delivery attempts before a message becomes a dead letter')
-        .argParser(whole(1, ATTEMPTS_MAX))
-        .default(0, '17'),
-    )
-    .option('--fifo', 'deliver the messages of each message group in order', false)
-    .option('--lite-exclusive', 'deliver a lite topic only to its most recent subscriber', false)
-    .addOption(
-      new Option('--backoff <DELAYS>', 'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)')
-        .argParser(parseBackoff)
-        .default(NO_BACKOFF, "RocketMQ's: 1s to 2h"),
-    )
+  withAttributes(creation, 'create', GROUP_DELIVERY)
+    .addOption(backoffOption().default(NO_BACKOFF, "RocketMQ's: 1s to 2h"))
     .addHelpText('before', EXAMPLES)
     .action(create)
-  withAttributeOptions(withCommonOptions(group.command('update <NAME>')))
+  const change = withAttributes(withCommonOptions(group.command('update <NAME>')), 'update', GROUP_OPTIONS)
+  withAttributes(change, 'update', GROUP_DELIVERY)
     .description('change the delivery settings of a consumer group')
-    .option(
-      '--attempts <N>',
-      'delivery attempts before a message becomes a dead letter',
-      whole(1, ATTEMPTS_MAX),
-    )
-    .option(
-      '--backoff <DELAYS>',
-      'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)',
-      parseBackoff,
-    )
+    .addOption(backoffOption())
     .action(update)
   withCommonOptions(group.command('list')).description('list consumer groups').action(list)
   withCommonOptions(group.command('describe <NAME>'))
@@ -95,6 +74,11 @@ export function addGroupCommand(program: Command): void {
     .action(remove)
 }
 
+function backoffOption(): Option {
+  const help = 'retry delays: a list (1s,5s,30s) or exponential (1s..10m x2)'
+  return new Option('--backoff <DELAYS>', help).argParser(parseBackoff)
+}
+
 /** Reads the value of `--from`. Throws commander's `InvalidArgumentError`. */
 export function parseStart(text: string): GroupStart {
   const start = text.toLowerCase()
@@ -103,23 +87,13 @@ export function parseStart(text: string): GroupStart {
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {
-  const { from, attempts, fifo, liteExclusive, backoff } = options
-  const request = {
-    name,
-    ...from,
-    attemptsMax: attempts,
-    fifo,
-    liteExclusive,
-    ...backoff,
-    ...attributeUpdate(options, null),
-  }
+  const request = { name, ...options.from, ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
   await withAdmin(options, (client) => client.call('CreateGroup', request))
   say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
 }
 
-interface UpdateOptions extends CommonOptions, AttributeOptions {
-  readonly attempts?: number
-  readonly backoff?: BackoffUpdate
+interface UpdateOptions extends CommonOptions {
+  readonly backoff?: BackoffSettings
 }
 
 async function update(name: string, options: UpdateOptions): Promise<void> {
@@ -127,16 +101,8 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
     withGroupHint(client, name, async () => {
       // What is not given stays: the call itself sets the whole policy.
       const { summary } = await client.call('DescribeGroup', { name })
-      const attemptsMax = options.attempts ?? summary?.attemptsMax ?? 0
-      const backoff = options.backoff ?? backoffOf(summary)
-      return client.call('UpdateGroup', {
-        name,
-        attemptsMax,
-        fifo: summary?.fifo ?? false,
-        liteExclusive: summary?.liteExclusive ?? false,
-        ...backoff,
-        ...attributeUpdate(options, summary),
-      })
+      const given = { ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
+      return client.call('UpdateGroup', { name, ...groupSettingsIn(summary), ...given })
     }),
   )
   say(options.json === true ? JSON.stringify({ updated: name }) : `Updated consumer group ${name}.`)
@@ -188,7 +154,8 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
 function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
   const order = summary?.fifo === true ? 'Delivery is in order. ' : ''
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
-  const rules = `${order}Maximum attempts: ${summary?.attemptsMax ?? 0}.${attributeText(summary)}${protocol}`
+  const attempts = `Maximum attempts: ${summary?.attemptsMax ?? 0}.`
+  const rules = `${order}${[attempts, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages in the backlog, ${summary?.inFlight ?? 0} in flight. ${rules}`
   const lost = lossLines(losses)
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')

@@ -1,16 +1,9 @@
 /** `--backoff`: how long a message stays away after a delivery that failed, as a person writes it. */
+import type { BackoffSettings } from '../../base/attributes/group.ts'
 import { durationMs } from './duration-option.ts'
 
-/** As `CreateGroupRequest` has it: a list, or the three numbers, or nothing. */
-export interface BackoffUpdate {
-  readonly backoffDelaysMs: readonly number[]
-  readonly backoffInitialMs: number
-  readonly backoffMaxMs: number
-  readonly backoffMultiplier: number
-}
-
 /** RocketMQ's table. */
-export const NO_BACKOFF: BackoffUpdate = {
+export const NO_BACKOFF: BackoffSettings = {
   backoffDelaysMs: [],
   backoffInitialMs: 0,
   backoffMaxMs: 0,
@@ -20,7 +13,7 @@ export const NO_BACKOFF: BackoffUpdate = {
 const HELP = 'give delays such as 1s,5s,30s, or a first and a longest one such as "1s..10m x2".'
 
 /** Reads `1s,5s,1m` or `1s..10m x2`. Throws commander's `InvalidArgumentError`. */
-export function parseBackoff(text: string): BackoffUpdate {
+export function parseBackoff(text: string): BackoffSettings {
   const exponential = /^(\S+?)\.\.(\S+) ?x(\d+(?:\.\d+)?)$/.exec(text.trim())
   if (exponential === null) {
     return { ...NO_BACKOFF, backoffDelaysMs: text.split(',').map((delay) => durationMs(delay, HELP)) }
@@ -32,10 +25,4 @@ export function parseBackoff(text: string): BackoffUpdate {
     backoffMaxMs: durationMs(longest, HELP),
     backoffMultiplier: Number(factor),
   }
-}
-
-/** The back-off that a group has. */
-export function backoffOf(group: BackoffUpdate | null): BackoffUpdate {
-  const { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier } = group ?? NO_BACKOFF
-  return { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier }
 }

@@ -1,4 +1,5 @@
 /** What `topic create` and `topic describe` print. */
+import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import {
   LITE_EMPTY_MS,
   LITE_IDLE_MS,
@@ -6,7 +7,8 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../base/limits.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
-import type { QueueStatus, TopicDescription, TopicSummary } from '../../rpc/generated/admin-types.ts'
+import type { QueueStatus, TopicDescription } from '../../rpc/generated/admin-types.ts'
+import { attributeSentences } from '../options/attribute-options.ts'
 import { countText, durationText, listText } from './format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
@@ -18,9 +20,6 @@ const LITE_TOPICS_SHOWN_MAX = 50
 const LITE_MAX = LITE_TOPICS_PER_TOPIC_MAX.toLocaleString('en')
 const LITE_RULES = `A client can subscribe to at most ${LITE_SUBSCRIPTION_QUOTA.toLocaleString('en')} of them, unless its group sets another quota. An empty lite topic without subscribers is deleted after`
 const USUAL_TIMES = `${durationText(LITE_EMPTY_MS)}, or ${durationText(LITE_IDLE_MS)} if a group read it`
-
-/** In the order of apache.rocketmq.v2.Permission. */
-export const PERMISSIONS = ['none', 'read', 'write', 'read-write'] as const
 
 /**
  * What `topic create` says, also of a topic that was there with the same settings, with what the queues stand for
@@ -41,16 +40,16 @@ export function topicText(name: string, description: TopicDescription): string {
   const { summary, groups } = description
   const type = summary?.messageType ?? 0
   const head = `Topic ${name} (${messageTypeName(type)}): ${countText(summary?.messageCount ?? 0, 'message')} in`
-  const rules = ruleText(summary)
   const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
+  const facts = [...attributeSentences(TOPIC_RULES, summary), readers].join(' ')
   if (type === MESSAGE_TYPE_LITE) {
     const count = countText(description.liteTopicCount, 'lite topic')
     const expirationMs = summary?.liteExpirationMs ?? 0
     const time = expirationMs === 0 ? USUAL_TIMES : durationText(expirationMs)
-    return `${head} ${count}, of ${LITE_MAX} at most. ${rules}${readers}\n${LITE_RULES} ${time}.${liteText(description)}`
+    return `${head} ${count}, of ${LITE_MAX} at most. ${facts}\n${LITE_RULES} ${time}.${liteText(description)}`
   }
   const queues = countText(description.queues.length, 'queue')
-  return `${head} ${queues}. ${rules}${readers}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`
+  return `${head} ${queues}. ${facts}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`
 }
 
 function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {
@@ -90,11 +89,4 @@ function liteText({ liteTopics, liteTopicCount }: TopicDescription): string {
   const more =
     liteTopicCount > shown.length ? `\n${liteTopicCount - shown.length} more with fewer messages.` : ''
   return `\n\n${rows}${more}`
-}
-
-function ruleText(summary: TopicSummary | null): string {
-  const permission = PERMISSIONS[(summary?.permission ?? 4) - 1] ?? 'read-write'
-  const open = permission === 'read-write' ? '' : `Permission: ${permission}. `
-  const kept = summary?.retentionMs ?? 0
-  return kept === 0 ? open : `${open}Messages are retained for ${durationText(kept)}. `
 }

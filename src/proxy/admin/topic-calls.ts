@@ -1,12 +1,8 @@
 /** The calls of apache.rocketmq.v2.Admin about topics: their attributes, and routes in RocketMQ's classic form. */
+import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LITE_EXPIRATION_UNIT_MS } from '../../base/limits.ts'
-import {
-  messageTypeName,
-  PERMISSION_READ,
-  PERMISSION_READ_WRITE,
-  PERMISSION_WRITE,
-} from '../../broker/machine/index.ts'
+import { messageTypeName } from '../../broker/machine/index.ts'
 import type { MachineView, TopicView } from '../../broker/machine/view.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
 import type {
@@ -16,13 +12,6 @@ import type {
 import type { Resource } from '../../rpc/generated/apache-definition.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
-
-/** RocketMQ's permission bits: 4 read, 2 write. */
-const PERM_BITS: Readonly<Record<number, number>> = {
-  [PERMISSION_READ]: 4,
-  [PERMISSION_WRITE]: 2,
-  [PERMISSION_READ_WRITE]: 6,
-}
 
 /** The topic of a request. Throws TOPIC_NOT_FOUND. */
 export function topicOf(view: MachineView, topic: Resource | null | undefined): TopicView {
@@ -57,7 +46,7 @@ export function topicRoute(
   { cluster, brokerName, address }: { cluster: string; brokerName: string; address: string },
 ): Draft<GetTopicRouteResponse> {
   const count = topic.queues.length
-  const perm = PERM_BITS[topic.permission] ?? 0
+  const perm = permissionBits(topic.permission)
   const route = {
     orderTopicConf: null,
     queueDatas: [{ brokerName, readQueueNums: count, writeQueueNums: count, perm, topicSysFlag: 0 }],

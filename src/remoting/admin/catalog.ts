@@ -2,17 +2,18 @@
 import { z } from 'zod'
 import { placementFor } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
+import { isOrdered } from '../../admin/growth/survey.ts'
 import { groupConfigOf, parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
 import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { parseTopicConfig, topicConfigOf } from '../../admin/rocketmq/topic-config.ts'
 import { onGroup, onSome, onTopic } from '../../auth/permission.ts'
+import { withDefaults } from '../../base/attributes/attribute.ts'
+import { groupSettingsIn } from '../../base/attributes/group.ts'
+import { TOPIC_ATTRIBUTES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isSystemTopic } from '../../base/text/system-names.ts'
 import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
-  MESSAGE_TYPE_FIFO,
-  MESSAGE_TYPE_LITE,
-  MESSAGE_TYPE_NORMAL,
   messageTypeName,
   PERMISSION_READ_WRITE,
   RETRY_PREFIX,
@@ -25,7 +26,6 @@ import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply, SUCCESS, unless } from './context.ts'
 
-const ORDERED_TYPES: readonly number[] = [MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED]
 const NAMED_GROUP = z.looseObject({ groupName: z.string() })
 
 const topicOf = (command: Command): string => textField(command, 'topic')
@@ -67,8 +67,7 @@ function topicHandlers(context: AdminContext): Handler[] {
         if (!isUnusedRetryTopic(broker.machine, name)) {
           return jsonReply(topicConfigOf(admin.broker.catalog.describeTopic(name).summary))
         }
-        const rules = { permission: PERMISSION_READ_WRITE, messageType: MESSAGE_TYPE_NORMAL }
-        return jsonReply(topicConfigOf({ name, queueCount: 1, liteExpirationMs: 0, ...rules }))
+        return jsonReply(topicConfigOf({ name, ...withDefaults(TOPIC_ATTRIBUTES, { queueCount: 1 }) }))
       },
     ),
     adminHandler(RequestCode.GET_ALL_TOPIC_CONFIG, lists, async (call) => {
@@ -144,7 +143,7 @@ async function upsertTopic(context: AdminContext, call: Call, command: Command):
   call.require(onTopic(name, existingType === undefined ? 'Create' : 'Update'))
   if (existingType === undefined) {
     const type = messageType ?? TOPIC_TYPE_MIXED
-    const cluster = ORDERED_TYPES.includes(type) ? context.cluster(call.signal) : undefined
+    const cluster = isOrdered({ messageType: type }) ? context.cluster(call.signal) : undefined
     const placement = cluster && placementFor(name, [brokerName], await findTopic(cluster, name))
     const request = { name, messageType: type, queueCount, liteExpirationMs: liteExpirationMs ?? 0 }
     await admin.broker.createTopic({ ...request, brokerGroups: [], ...(placement && { placement }) })
@@ -170,7 +169,7 @@ async function upsertGroup(context: AdminContext, call: Call, command: Command):
     attributes: Object.assign({}, kept, body['attributes']),
   })
   refuse(unsupported)
-  const request = { name, liteExclusive: false, liteSubscriptionQuota: 0, ...policy, brokerGroups: [] }
+  const request = { name, ...groupSettingsIn(policy), brokerGroups: [] }
   if (existing === undefined)
     await context.admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
   else await context.admin.broker.updateGroup(request)

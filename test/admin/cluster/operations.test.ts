@@ -82,17 +82,31 @@ test('a new ordered topic gets the same placement in every group, and none while
   expect(down.calls).toEqual([])
 })
 
-test.each([
-  { permission: 2, retentionMs: 0 },
-  { permission: 4, retentionMs: 60_000 },
-])('a further copy of a topic gets the settings %o of the existing one', async (rules) => {
-  const holder = { DescribeTopic: { summary: { name: 't', messageType: 1, ...rules } }, CreateTopic: {} }
-  const { cluster, calls } = world(holder, { ...NO_TOPIC, CreateTopic: {}, UpdateTopic: {} })
-  await createTopic(cluster, asked('CreateTopic', { name: 't' }))
-  expect(calls).toMatchObject([
-    { to: 'a CreateTopic' },
-    { to: 'b CreateTopic' },
-    { to: 'b UpdateTopic', request: rules },
+test.each([{ permission: 2 }, { retentionMs: 60_000 }])(
+  'a further copy of a topic gets the settings %o of the existing one',
+  async (rules) => {
+    const holder = { DescribeTopic: { summary: { name: 't', messageType: 1, ...rules } }, CreateTopic: {} }
+    const { cluster, calls } = world(holder, { ...NO_TOPIC, CreateTopic: {}, UpdateTopic: {} })
+    await createTopic(cluster, asked('CreateTopic', { name: 't' }))
+    expect(calls).toMatchObject([
+      { to: 'a CreateTopic' },
+      { to: 'b CreateTopic' },
+      { to: 'b UpdateTopic', request: rules },
+    ])
+  },
+)
+
+test('a further copy of a LITE topic gets the expiration of the existing one, unless the request sets one', async () => {
+  const summary = { name: 't', messageType: 5, liteExpirationMs: 120_000 }
+  const callsFor = async (liteExpirationMs: number): Promise<World['calls']> => {
+    const target = { ...NO_TOPIC, CreateTopic: {}, UpdateTopic: {} }
+    const { cluster, calls } = world({ DescribeTopic: { summary } }, target)
+    await createTopic(cluster, asked('CreateTopic', { ...summary, liteExpirationMs, brokerGroups: ['b'] }))
+    return calls
+  }
+  expect((await callsFor(0)).at(-1)).toMatchObject({ request: { liteExpirationMs: 120_000 } })
+  expect(await callsFor(60_000)).toMatchObject([
+    { to: 'b CreateTopic', request: { liteExpirationMs: 60_000 } },
   ])
 })
 
@@ -170,6 +184,20 @@ test('a list adds up the groups, and warns only about what the caller may see', 
     coverage: { warnings: [] },
   })
 })
+
+test.each([
+  [{ protocol: 'remoting' }, 0],
+  [{ attemptsMax: 3 }, 1],
+  [{ priorityFactor: 0 }, 1],
+  [{ backoffDelaysMs: [1] }, 1],
+])(
+  'a consumer group with %o in one broker group causes %i warnings about its settings',
+  async (own, count) => {
+    const holding = (fields: object): Script => ({ ListGroups: { groups: [{ name: 'g', ...fields }] } })
+    const { coverage } = await listGroups(world(holding(own), holding({})).cluster, asked('ListGroups'))
+    expect(coverage?.warnings).toHaveLength(count)
+  },
+)
 
 test('a name that exists with other settings spreads to no further group', async () => {
   const { cluster, calls } = world(

@@ -2,8 +2,14 @@
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { Command, CreateGroup, CreateTopic, StartPolicy, UpdateGroup, UpdateTopic } from '../commands.ts'
-import { hasAttributes, readAttributes } from './group-attributes.ts'
-import { isPlainPolicy, plainPolicy, readOrder, writeOrder } from './group-policy.ts'
+import {
+  hasAttributes,
+  isPlainPolicy,
+  plainPolicy,
+  readAttributes,
+  readOrder,
+  writeOrder,
+} from './group-policy.ts'
 
 /** The start policies, each encoded as its index. */
 export const START_KINDS = ['default', 'earliest', 'latest', 'time'] as const

@@ -1,7 +1,9 @@
 /** Applies the commands that create and delete topics and groups, and a group's first contact with a topic. */
+import { changes, faultOf } from '../../../base/attributes/attribute.ts'
+import { GROUP_DELIVERY, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { millis, type QueueOffset } from '../../../base/brand.ts'
 import {
-  ATTEMPTS_MAX,
   DELIVERY_ATTEMPTS_DEFAULT,
   GROUP_NAME_LENGTH_MAX,
   GROUPS_MAX,
@@ -26,7 +28,6 @@ import type {
 import type { Queue } from '../queue/consume-queue.ts'
 import { Consumer } from '../consume/consumer.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
-import { attributesFault, withoutDefaults } from './group-attributes.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
@@ -38,9 +39,7 @@ import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
 import { type MachineState, refused } from '../state.ts'
 import {
   DEAD_LETTER_PREFIX,
-  expirationFault,
   firstTopicOf,
-  isTopicType,
   MESSAGE_TYPE_LITE,
   messageTypeName,
   RETRY_PREFIX,
@@ -56,7 +55,7 @@ const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 /** Creates a topic, or returns the existing one if its settings are equal. */
 export function createTopic(state: MachineState, command: CreateTopic): Reply {
   const { name, messageType, queueCount, liteExpirationMs = millis(0) } = command
-  const fault = expirationFault(messageType, liteExpirationMs)
+  const fault = faultOf(TOPIC_RULES, command, messageType === MESSAGE_TYPE_LITE)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const existing = state.topics.named(name)
   if (existing !== undefined) {
@@ -73,10 +72,8 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     : TOPIC_NAME_LENGTH_MAX
   if (!isName({ ...TOPIC_NAME, lengthMax }, name))
     return refused('ILLEGAL_TOPIC', 'the topic name is illegal')
-  if (!isTopicType(messageType)) return refused('BAD_REQUEST', `there is no topic type ${messageType}`)
-  if (queueCount < 1 || queueCount > QUEUES_PER_TOPIC_MAX) {
-    return refused('BAD_REQUEST', `a topic has 1 to ${QUEUES_PER_TOPIC_MAX} queues`)
-  }
+  const shapeFault = faultOf(TOPIC_ATTRIBUTES, { messageType, queueCount })
+  if (shapeFault !== undefined) return refused('BAD_REQUEST', shapeFault)
   if (state.topics.byId.size >= TOPICS_MAX) return refused('LIMIT_REACHED', 'there are too many topics')
   if (!isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
@@ -137,20 +134,15 @@ function addGroup(
 }
 
 /** Why a policy is invalid; `undefined` if it is valid. */
-export function policyFault({ attemptsMax, backoff, ...rest }: GroupPolicy): string | undefined {
-  if (attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) return `a group has 1 to ${ATTEMPTS_MAX} attempts`
-  return backoffFault(backoff) ?? attributesFault(rest)
+export function policyFault(policy: GroupPolicy): string | undefined {
+  return faultOf(GROUP_DELIVERY, policy) ?? backoffFault(policy.backoff) ?? faultOf(GROUP_OPTIONS, policy)
 }
 
 /** Extracts the policy from a command. */
-export function policyOf({
-  attemptsMax,
-  fifo,
-  backoff,
-  exclusive = false,
-  ...rest
-}: GroupPolicy): GroupPolicy {
-  return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }), ...withoutDefaults(rest) }
+export function policyOf(command: GroupPolicy): GroupPolicy {
+  const { attemptsMax, fifo, backoff, exclusive = false } = command
+  const options = changes(GROUP_OPTIONS, {}, command)
+  return { attemptsMax, fifo, backoff, ...(exclusive && { exclusive }), ...options }
 }
 
 function isSameStart(one: StartPolicy, other: StartPolicy): boolean {

@@ -1,4 +1,6 @@
 /** Applies the commands that change existing topics and groups: queue count, permission, retention and retry policy. */
+import { entriesOf, faultOf } from '../../../base/attributes/attribute.ts'
+import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
@@ -9,33 +11,23 @@ import type { GroupPolicy } from './group-policy.ts'
 import { listClaim } from '../consume/claim-ownership.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { type MachineState, refused } from '../state.ts'
-import { expirationFault, isPermission, isRetryTopic, type Topic } from './topics.ts'
-
-const RETENTION_MS_MAX = 10 * 365 * 24 * 3600_000
+import { isRetryTopic, MESSAGE_TYPE_LITE, type Topic } from './topics.ts'
 
 /** Changes the given fields of a topic. The queue count never decreases, because messages would be lost. */
 export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
-  const { name, queueCount, permission, retentionMs, liteExpirationMs } = command
+  const { name, queueCount } = command
   const topic = state.topics.named(name)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${name} does not exist`)
   if (queueCount !== null && (queueCount < topic.queues.length || queueCount > QUEUES_PER_TOPIC_MAX)) {
     const range = `${topic.queues.length} to ${QUEUES_PER_TOPIC_MAX}`
     return refused('BAD_REQUEST', `topic ${name} can have ${range} queues: they only grow`)
   }
-  if (permission !== null && !isPermission(permission)) {
-    return refused('BAD_REQUEST', `there is no permission ${permission}`)
-  }
-  if (retentionMs !== null && retentionMs > RETENTION_MS_MAX) {
-    return refused('BAD_REQUEST', 'messages stay for ten years at most')
-  }
-  const fault = expirationFault(topic.messageType, liteExpirationMs)
+  const fault = faultOf(TOPIC_RULES, command, topic.messageType === MESSAGE_TYPE_LITE)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (queueCount !== null && !isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'there are too many queues')
   if (queueCount !== null) grow(state, topic, queueCount)
-  topic.permission = permission ?? topic.permission
-  topic.retentionMs = retentionMs ?? topic.retentionMs
-  topic.liteExpirationMs = liteExpirationMs ?? topic.liteExpirationMs
+  for (const [key] of entriesOf(TOPIC_RULES)) topic[key] = command[key] ?? topic[key]
   state.rows.touch(topic)
   state.markCatalogChanged()
   return { type: 'topic', topicId: topic.id }

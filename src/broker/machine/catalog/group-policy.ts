@@ -3,12 +3,14 @@
  * message (RocketMQ: SubscriptionGroupConfig).
  *
  * Bytes: u8 flags (1 fifo, 2 exclusive), u8 back-off (0 default, 1 list, 2 exponential), then for a list: u32 count,
- * u64 ms each; for an exponential one: u64 first ms, u64 longest ms, u32 thousandths of the multiplier.
+ * u64 ms each; for an exponential one: u64 first ms, u64 longest ms, u32 thousandths of the multiplier. Then, from
+ * format level 4 and only if one differs from its default, the attributes: u8 priority factor, u32 lite quota.
  */
+import { changes, isSame, type Settings, withDefaults } from '../../../base/attributes/attribute.ts'
+import { GROUP_OPTIONS } from '../../../base/attributes/group.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
-import { attributesOf, type GroupAttributes, hasAttributes, writeAttributes } from './group-attributes.ts'
 
 /** The delay before redelivery after a failed attempt. `default`: RocketMQ's table. */
 export type RetryBackoff =
@@ -21,6 +23,9 @@ export type RetryBackoff =
       /** 2000 doubles each time. */
       readonly multiplierThousandths: number
     }
+
+/** An absent attribute has its default value. */
+type GroupAttributes = Partial<Settings<typeof GROUP_OPTIONS>>
 
 export interface GroupPolicy extends GroupAttributes {
   /** Deliveries before a message becomes a dead letter (RocketMQ: retryMaxTimes + 1). */
@@ -46,6 +51,21 @@ export function plainPolicy(attemptsMax: number): GroupPolicy {
   return { attemptsMax, fifo: false, backoff: DEFAULT_BACKOFF }
 }
 
+/** The effective attributes, including defaults. */
+export function attributesOf(attributes?: GroupAttributes): Required<GroupAttributes> {
+  return withDefaults(GROUP_OPTIONS, attributes)
+}
+
+/** Whether any differs from its default. */
+export function hasAttributes(attributes: GroupAttributes): boolean {
+  return !isSame(GROUP_OPTIONS, {}, attributes)
+}
+
+/** The error message for a client that exceeds its quota. */
+export function overQuotaText(quota: number): string {
+  return `a client reads at most ${quota} lite topics`
+}
+
 /** Whether version 1 of the format can represent the policy. */
 export function isPlainPolicy(policy: GroupPolicy): boolean {
   const { fifo, backoff, exclusive = false } = policy
@@ -57,7 +77,7 @@ export function isSamePolicy(one: GroupPolicy, other: GroupPolicy): boolean {
     one.attemptsMax === other.attemptsMax &&
     one.fifo === other.fifo &&
     (one.exclusive ?? false) === (other.exclusive ?? false) &&
-    JSON.stringify(attributesOf(one)) === JSON.stringify(attributesOf(other)) &&
+    isSame(GROUP_OPTIONS, one, other) &&
     JSON.stringify(one.backoff) === JSON.stringify(other.backoff)
   )
 }
@@ -93,7 +113,8 @@ export function writeOrder(into: Writer, policy: GroupPolicy): void {
   } else if (backoff.kind === 'exponential') {
     into.uint64(backoff.initialMs).uint64(backoff.maxMs).uint32(backoff.multiplierThousandths)
   }
-  if (hasAttributes(policy)) writeAttributes(into, policy)
+  const { priorityFactor, liteSubscriptionQuota } = attributesOf(policy)
+  if (hasAttributes(policy)) into.uint8(priorityFactor).uint32(liteSubscriptionQuota)
 }
 
 /** Reads what `writeOrder` wrote except the attributes, whose presence depends on the version. Throws `BytesError`. */
@@ -104,6 +125,11 @@ export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
   if (kind === undefined) throw new BytesError('a back-off is not known')
   const policy = { attemptsMax, fifo: (flags & FIFO) !== 0, backoff: readBackoff(from, kind) }
   return (flags & EXCLUSIVE) === 0 ? policy : { ...policy, exclusive: true }
+}
+
+/** Reads the attributes that `writeOrder` wrote. Throws `BytesError`. */
+export function readAttributes(from: Reader): GroupAttributes {
+  return changes(GROUP_OPTIONS, {}, { priorityFactor: from.uint8(), liteSubscriptionQuota: from.uint32() })
 }
 
 function readBackoff(from: Reader, kind: RetryBackoff['kind']): RetryBackoff {

@@ -3,7 +3,7 @@
  *
  * Group row: u8 version, u8 start, u16 has start times, u32 attempts max, u64 start time, u64 created at, name,
  * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`), in version 3 also
- * attributes (`group-attributes.ts`). Start times come last: a u64 for each topic, 0 for one without.
+ * attributes. Start times come last: a u64 for each topic, 0 for one without.
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -11,8 +11,7 @@ import type { AutomaticGroup } from './automatic-row.ts'
 import { START_KINDS } from './catalog-codec.ts'
 import type { GroupId, QueueNumber, StartPolicy, TopicId } from '../commands.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
-import { hasAttributes } from './group-attributes.ts'
-import { type GroupPolicy, isPlainPolicy, writeOrder } from './group-policy.ts'
+import { type GroupPolicy, hasAttributes, isPlainPolicy, writeOrder } from './group-policy.ts'
 import { LaneSet } from '../fifo/lane.ts'
 import type { PullOffset } from '../consume/pull-offset.ts'
 import { Row } from '../rows/rows.ts'

@@ -5,10 +5,11 @@
  * u32 count of queues, u32 queue number each; in version 2 then u8 permission, u64 retention ms; in version 3
  * also u64 lite expiration ms.
  */
+import { choiceName } from '../../../base/attributes/attribute.ts'
+import { TOPIC_ATTRIBUTES } from '../../../base/attributes/topic.ts'
 import type { Millis } from '../../../base/brand.ts'
 import type { Placement } from '../../../base/cluster/broker-groups.ts'
 import type { Writer } from '../../../base/bytes.ts'
-import { LITE_EXPIRATION_MS_MAX, LITE_EXPIRATION_UNIT_MS } from '../../../base/limits.ts'
 import type { PlacementRow } from '../cluster/placements.ts'
 import type { QueueNumber, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -41,11 +42,9 @@ const MIXED_TYPES: readonly number[] = [
   MESSAGE_TYPE_TRANSACTION,
 ]
 
-const TYPE_NAMES = ['', 'NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'LITE', 'PRIORITY']
-
 /** The display name of a message or topic type. */
 export function messageTypeName(type: number): string {
-  return type === TOPIC_TYPE_MIXED ? 'MIXED' : TYPE_NAMES[type] || `type ${type}`
+  return choiceName(TOPIC_ATTRIBUTES.messageType, type) ?? `type ${type}`
 }
 
 /** The permissions of a topic (apache.rocketmq.v2: Permission). */
@@ -53,23 +52,6 @@ export const PERMISSION_NONE = 1
 export const PERMISSION_READ = 2
 export const PERMISSION_WRITE = 3
 export const PERMISSION_READ_WRITE = 4
-
-export function isPermission(permission: number): boolean {
-  return permission >= PERMISSION_NONE && permission <= PERMISSION_READ_WRITE
-}
-
-/** Whether a topic can be of this type. */
-export function isTopicType(type: number): boolean {
-  return (type >= MESSAGE_TYPE_NORMAL && type <= MESSAGE_TYPE_PRIORITY) || type === TOPIC_TYPE_MIXED
-}
-
-/** Why a lite topic expiration is invalid; `undefined` if it is valid or unset. */
-export function expirationFault(topicType: number, ms = 0): string | undefined {
-  if (ms === 0) return undefined
-  if (topicType !== MESSAGE_TYPE_LITE) return 'lite.topic.expiration is for topics of type LITE'
-  if (ms <= LITE_EXPIRATION_MS_MAX && ms % LITE_EXPIRATION_UNIT_MS === 0) return undefined
-  return 'lite.topic.expiration is whole minutes, from one minute to 30 days'
-}
 
 /** The message types that a topic of this type accepts. */
 export function acceptedTypes(topicType: number): readonly number[] {
@@ -127,9 +109,9 @@ export class Topic extends Row implements TopicView {
   queueList: readonly Queue[]
   permission: number = PERMISSION_READ_WRITE
   /** 0: messages are retained as long as the log keeps them. */
-  retentionMs = 0 as Millis
+  retentionMs = 0
   /** Rule: 0 unless it is of type LITE. */
-  liteExpirationMs = 0 as Millis
+  liteExpirationMs = 0
   /** Which queue the next message goes to. Rule: below the number of queues. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
@@ -142,6 +124,10 @@ export class Topic extends Row implements TopicView {
     this.createdAt = createdAt
     this.queueList = queues
     this.queues = queues.map((queue) => queue.queue)
+  }
+
+  get queueCount(): number {
+    return this.queues.length
   }
 
   get placement(): Placement | undefined {

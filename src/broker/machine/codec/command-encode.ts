@@ -6,7 +6,7 @@
  *   2 deleteTopic      name
  *   3 createGroup      name, u8 start (0 default, 1 earliest, 2 latest, 3 time), u64 time, u32 attempts max;
  *                      in version 2 then order and back-off (`group-policy.ts`);
- *                      in version 4 then attributes (`group-attributes.ts`)
+ *                      in version 4 then attributes (`group-policy.ts`)
  *   4 deleteGroup      name
  *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets; in version 2 then u64 started at
  *   6 send             u32 topic id, u32 count, stored messages (`stored-message.ts`)

@@ -18,8 +18,7 @@ import {
   CLAIM_SUSPENDED,
   Consumer,
 } from '../consume/consumer.ts'
-import { readAttributes } from '../catalog/group-attributes.ts'
-import { plainPolicy, readOrder } from '../catalog/group-policy.ts'
+import { plainPolicy, readAttributes, readOrder } from '../catalog/group-policy.ts'
 import { Group } from '../catalog/groups.ts'
 import { joinBatch, listClaim, openBatch } from '../consume/claim-ownership.ts'
 import { Moved } from '../retention/moved.ts'
@@ -88,9 +87,9 @@ export function readTopic(sink: RowSink, row: FoundRow): void {
   const topic = new Topic(id, name, messageType, createdAt, list)
   if (version !== ROW_VERSION) {
     topic.permission = value.uint8()
-    topic.retentionMs = value.uint64() as Millis
+    topic.retentionMs = value.uint64()
   }
-  if (version >= TOPIC_EXPIRATION_VERSION) topic.liteExpirationMs = value.uint64() as Millis
+  if (version >= TOPIC_EXPIRATION_VERSION) topic.liteExpirationMs = value.uint64()
   check(key, value, nextQueue < list.length, 'a topic has no such next queue')
   topic.nextQueue = nextQueue
   state.topics.add(topic)

@@ -1,16 +1,10 @@
 /** Creating, editing and deleting a consumer group. */
 import type { JSX } from 'preact'
+import { entriesOf } from '../../../base/attributes/attribute.ts'
+import { type BackoffSettings, GROUP_ATTRIBUTES, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
+import { GROUP_NAME_LENGTH_MAX } from '../../../base/limits.ts'
+import type { GroupSummary } from '../../../rpc/generated/admin-types.ts'
 import {
-  ATTEMPTS_MAX,
-  DELIVERY_ATTEMPTS_DEFAULT,
-  GROUP_NAME_LENGTH_MAX,
-  LITE_SUBSCRIPTION_QUOTA,
-  LITE_SUBSCRIPTION_QUOTA_MAX,
-  PRIORITY_FACTOR_MAX,
-} from '../../../base/limits.ts'
-import type { GroupSummary, UpdateGroupRequest } from '../../../rpc/generated/admin-types.ts'
-import {
-  Checkbox,
   common,
   confirm,
   FormDialog,
@@ -21,28 +15,15 @@ import {
   TextField,
   toast,
 } from '../../kit/index.ts'
-import { durationIn, durationText, timeIn, wholeIn } from '../catalog/input.ts'
-import { type Bind, BrokerGroupsField, useForm } from '../catalog/parts.tsx'
+import { useAttributes } from '../catalog/attributes.tsx'
+import { durationIn, durationText, timeIn } from '../catalog/input.ts'
+import { BrokerGroupsField, useForm } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
 import { t } from './strings.ts'
 
 interface Form
-  extends Record<
-    | 'name'
-    | 'start'
-    | 'time'
-    | 'attempts'
-    | 'delays'
-    | 'initial'
-    | 'longest'
-    | 'multiplier'
-    | 'priorityFactor'
-    | 'liteQuota',
-    string
-  > {
+  extends Record<'name' | 'start' | 'time' | 'delays' | 'initial' | 'longest' | 'multiplier', string> {
   readonly backoff: 'list' | 'exponential'
-  readonly fifo: boolean
-  readonly liteExclusive: boolean
   readonly brokerGroups: readonly string[]
 }
 
@@ -55,15 +36,17 @@ export function GroupDialog(props: {
 }): JSX.Element {
   const { group, hasRead } = props
   const [form, bind] = useForm(formOf(group))
+  const { field, values } = useAttributes(GROUP_ATTRIBUTES, group)
   const submit = async (): Promise<void> => {
     const name = form.name.trim()
+    const policy = { ...backoffOf(form), ...values() }
     if (group !== undefined) {
-      await rpc('dledger.v1.Admin/UpdateGroup', { name, ...policyOf(form) })
+      await rpc('dledger.v1.Admin/UpdateGroup', { name, ...policy })
       return toast(shared.saved(name))
     }
     const { start, brokerGroups } = form
     const startTimeMs = start === 'time' ? timeIn(t.time, form.time) : 0
-    await rpc('dledger.v1.Admin/CreateGroup', { name, start, startTimeMs, brokerGroups, ...policyOf(form) })
+    await rpc('dledger.v1.Admin/CreateGroup', { name, start, startTimeMs, brokerGroups, ...policy })
     toast(shared.createdName(name))
     navigate(href(['groups', name]))
   }
@@ -97,33 +80,26 @@ export function GroupDialog(props: {
           )}
         </>
       )}
-      <RetryFields backoff={form.backoff} bind={bind} />
       <div class="form-grid">
-        <TextField
-          label={t.priorityFactor}
-          {...bind('priorityFactor')}
-          type="number"
-          min={0}
-          max={PRIORITY_FACTOR_MAX}
-          required
-          hint={t.priorityFactorHint}
-        />
-        <TextField
-          label={t.liteQuota}
-          {...bind('liteQuota')}
-          type="number"
-          min={1}
-          max={LITE_SUBSCRIPTION_QUOTA_MAX}
-          required
+        {field('attemptsMax')}
+        <SelectField
+          label={t.backoff}
+          {...bind('backoff')}
+          options={(['list', 'exponential'] as const).map((value) => ({ value, label: t[value] }))}
         />
       </div>
-      <Checkbox
-        label={t.fifo}
-        {...bind('fifo')}
-        disabled={hasRead}
-        hint={hasRead ? t.fifoFixed : undefined}
-      />
-      <Checkbox label={t.liteExclusive} {...bind('liteExclusive')} />
+      {form.backoff === 'list' ? (
+        <TextField label={t.delays} {...bind('delays')} hint={t.delaysHint} />
+      ) : (
+        <div class="form-grid">
+          <TextField label={t.initial} {...bind('initial')} required />
+          <TextField label={t.longest} {...bind('longest')} required />
+          <TextField label={t.multiplier} {...bind('multiplier')} type="number" min={1} step="any" required />
+        </div>
+      )}
+      <div class="form-grid">{entriesOf(GROUP_OPTIONS).map(([key]) => field(key))}</div>
+      {field('fifo', hasRead ? { disabled: true, hint: t.fifoFixed } : {})}
+      {field('liteExclusive')}
       <BrokerGroupsField all={props.brokerGroups ?? []} {...bind('brokerGroups')} />
     </FormDialog>
   )
@@ -154,83 +130,28 @@ export function startOptions(): readonly { readonly value: string; readonly labe
   ]
 }
 
-function RetryFields({
-  backoff,
-  bind,
-}: {
-  readonly backoff: Form['backoff']
-  readonly bind: Bind<Form>
-}): JSX.Element {
-  return (
-    <>
-      <div class="form-grid">
-        <TextField
-          label={t.attempts}
-          {...bind('attempts')}
-          type="number"
-          min={1}
-          max={ATTEMPTS_MAX}
-          required
-          hint={t.attemptsHint}
-        />
-        <SelectField
-          label={t.backoff}
-          {...bind('backoff')}
-          options={(['list', 'exponential'] as const).map((value) => ({ value, label: t[value] }))}
-        />
-      </div>
-      {backoff === 'list' ? (
-        <TextField label={t.delays} {...bind('delays')} hint={t.delaysHint} />
-      ) : (
-        <div class="form-grid">
-          <TextField label={t.initial} {...bind('initial')} required />
-          <TextField label={t.longest} {...bind('longest')} required />
-          <TextField label={t.multiplier} {...bind('multiplier')} type="number" min={1} step="any" required />
-        </div>
-      )}
-    </>
-  )
-}
-
 function formOf(group: GroupSummary | undefined): Form {
   return {
     name: group?.name ?? '',
     start: 'default',
     time: '',
-    attempts: String(group?.attemptsMax ?? DELIVERY_ATTEMPTS_DEFAULT),
     backoff: group?.backoffMultiplier ? 'exponential' : 'list',
     delays: group?.backoffDelaysMs.map((ms) => durationText(ms) || '0s').join(', ') ?? '',
     initial: durationText(group?.backoffInitialMs || 1_000),
     longest: durationText(group?.backoffMaxMs || 600_000),
     multiplier: String(group?.backoffMultiplier || 2),
-    priorityFactor: String(group?.priorityFactor ?? PRIORITY_FACTOR_MAX),
-    liteQuota: String(group?.liteSubscriptionQuota || LITE_SUBSCRIPTION_QUOTA),
-    fifo: group?.fifo ?? false,
-    liteExclusive: group?.liteExclusive ?? false,
     brokerGroups: [],
   }
 }
 
-function policyOf(form: Form): Partial<UpdateGroupRequest> {
-  const backoff =
-    form.backoff === 'list'
-      ? {
-          backoffDelaysMs: form.delays
-            .split(',')
-            .filter((text) => text.trim() !== '')
-            .map((text) => durationIn(t.delays, text)),
-        }
-      : {
-          backoffInitialMs: durationIn(t.initial, form.initial),
-          backoffMaxMs: durationIn(t.longest, form.longest),
-          backoffMultiplier: Number(form.multiplier),
-        }
+function backoffOf(form: Form): Partial<BackoffSettings> {
+  if (form.backoff === 'list') {
+    const delays = form.delays.split(',').filter((text) => text.trim() !== '')
+    return { backoffDelaysMs: delays.map((text) => durationIn(t.delays, text)) }
+  }
   return {
-    attemptsMax: wholeIn(t.attempts, form.attempts),
-    fifo: form.fifo,
-    liteExclusive: form.liteExclusive,
-    priorityFactor: wholeIn(t.priorityFactor, form.priorityFactor),
-    liteSubscriptionQuota: wholeIn(t.liteQuota, form.liteQuota),
-    ...backoff,
+    backoffInitialMs: durationIn(t.initial, form.initial),
+    backoffMaxMs: durationIn(t.longest, form.longest),
+    backoffMultiplier: Number(form.multiplier),
   }
 }

@@ -2,7 +2,7 @@
 import { MailX, Pencil, RotateCcw, Trash2, X } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { LITE_SUBSCRIPTION_QUOTA, PRIORITY_FACTOR_MAX } from '../../../base/limits.ts'
+import { GROUP_DELIVERY, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
 import type { ViewResponse } from '../../../http/api.ts'
 import type { groupView } from '../../../http/views/catalog/details.ts'
 import type { GroupSummary } from '../../../rpc/generated/admin-types.ts'
@@ -39,6 +39,7 @@ import {
   lagColumns,
   NameLink,
 } from '../catalog/parts.tsx'
+import { attributeFacts } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
@@ -233,6 +234,7 @@ function topicColumn<Row extends { readonly topic: string }>(): Column<Row> {
 }
 
 function Settings({ group }: { readonly group: GroupSummary }): JSX.Element {
+  const { attemptsMax, liteExclusive } = GROUP_DELIVERY
   const backoff =
     group.backoffMultiplier === 0
       ? group.backoffDelaysMs.map((ms) => formatDuration(ms)).join(', ')
@@ -243,11 +245,9 @@ function Settings({ group }: { readonly group: GroupSummary }): JSX.Element {
         items={[
           [t.start, startOptions().find(({ value }) => value === group.start)?.label],
           [t.delivery, group.fifo ? 'FIFO' : t.concurrent],
-          [t.attempts, formatNumber(group.attemptsMax)],
+          ...attributeFacts({ attemptsMax }, group),
           [t.backoff, backoff],
-          [t.priorityFactor, `${group.priorityFactor ?? PRIORITY_FACTOR_MAX}%`],
-          [t.liteQuota, formatNumber(group.liteSubscriptionQuota || LITE_SUBSCRIPTION_QUOTA)],
-          [t.liteExclusive, group.liteExclusive ? common.yes : common.no],
+          ...attributeFacts({ ...GROUP_OPTIONS, liteExclusive }, group),
           [shared.created, <Time key="created" ms={group.createdMs} />],
         ]}
       />

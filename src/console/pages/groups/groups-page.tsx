@@ -2,6 +2,7 @@
 import { Plus, Users } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { GROUP_DELIVERY } from '../../../base/attributes/group.ts'
 import type { groupsView } from '../../../http/views/catalog/lists.ts'
 import type { GroupSummary } from '../../../rpc/generated/admin-types.ts'
 import {
@@ -23,6 +24,7 @@ import {
   Toolbar,
 } from '../../kit/index.ts'
 import { barColumn, countColumn, Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { labelOf } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { GroupDialog } from './group-dialogs.tsx'
@@ -104,7 +106,7 @@ function columns(rows: readonly GroupSummary[]): Column<GroupSummary>[] {
     { key: 'delivery', title: t.delivery, render: (group) => <GroupBadges group={group} /> },
     barColumn('lag', shared.lag, rows, (group) => group.lag, true),
     countColumn('inFlight', t.unacknowledged, (group) => group.inFlight, true),
-    countColumn('attempts', t.attempts, (group) => group.attemptsMax),
+    countColumn('attempts', labelOf(GROUP_DELIVERY.attemptsMax), (group) => group.attemptsMax),
     {
       key: 'created',
       title: shared.created,

@@ -1,10 +1,8 @@
 /** Creating, editing and deleting a topic. */
 import type { JSX } from 'preact'
-import {
-  QUEUES_PER_TOPIC_DEFAULT,
-  QUEUES_PER_TOPIC_MAX,
-  TOPIC_NAME_LENGTH_MAX,
-} from '../../../base/limits.ts'
+import { entriesOf } from '../../../base/attributes/attribute.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_TYPES, type TopicSettings } from '../../../base/attributes/topic.ts'
+import { TOPIC_NAME_LENGTH_MAX } from '../../../base/limits.ts'
 import type { CreateTopicResponse, TopicSummary } from '../../../rpc/generated/admin-types.ts'
 import {
   common,
@@ -17,17 +15,15 @@ import {
   TextField,
   toast,
 } from '../../kit/index.ts'
-import { durationIn, durationText, wholeIn } from '../catalog/input.ts'
+import { labelOf, useAttributes } from '../catalog/attributes.tsx'
 import { BrokerGroupsField, useForm } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
 import { t } from './strings.ts'
-import { permissionLabels, type TopicType, TYPE_NUMBERS, TYPES, typeOf } from './topic-kinds.tsx'
+import { type TopicType, TYPES, typeOf } from './topic-kinds.tsx'
 
 interface NewTopic {
   readonly name: string
   readonly type: TopicType
-  readonly queues: string
-  readonly expiration: string
   readonly brokerGroups: readonly string[]
 }
 
@@ -36,21 +32,15 @@ export function CreateTopicDialog(props: {
   readonly brokerGroups: readonly string[]
   readonly onClose: () => void
 }): JSX.Element {
-  const [form, bind] = useForm<NewTopic>({
-    name: '',
-    type: 'NORMAL',
-    queues: String(QUEUES_PER_TOPIC_DEFAULT),
-    expiration: '',
-    brokerGroups: [],
-  })
-  const isLite = form.type === 'LITE'
+  const [form, bind] = useForm<NewTopic>({ name: '', type: 'NORMAL', brokerGroups: [] })
+  const { field, values } = useAttributes(TOPIC_ATTRIBUTES)
+  const keys = fieldsOf('create', form.type === 'LITE')
   const submit = async (): Promise<void> => {
     const name = form.name.trim()
     const created = await rpc('dledger.v1.Admin/CreateTopic', {
       name,
-      messageType: TYPE_NUMBERS[form.type],
-      queueCount: isLite ? 1 : wholeIn(shared.queues, form.queues),
-      liteExpirationMs: isLite ? durationIn(t.liteExpiration, form.expiration) : 0,
+      messageType: TOPIC_TYPES[form.type],
+      ...values(keys),
       brokerGroups: form.brokerGroups,
     })
     report(shared.createdName(name), created)
@@ -66,24 +56,12 @@ export function CreateTopicDialog(props: {
         hint={shared.nameHint(TOPIC_NAME_LENGTH_MAX)}
       />
       <SelectField
-        label={t.type}
+        label={labelOf(TOPIC_ATTRIBUTES.messageType)}
         {...bind('type')}
         options={TYPES.map((value) => ({ value, label: value }))}
         hint={t[form.type]}
       />
-      {isLite ? (
-        <TextField label={t.liteExpiration} {...bind('expiration')} hint={t.liteExpirationHint} />
-      ) : (
-        <TextField
-          label={shared.queues}
-          {...bind('queues')}
-          type="number"
-          min={1}
-          max={QUEUES_PER_TOPIC_MAX}
-          required
-          hint={t.queuesHint}
-        />
-      )}
+      {keys.map((key) => field(key))}
       <BrokerGroupsField all={props.brokerGroups} {...bind('brokerGroups')} />
     </FormDialog>
   )
@@ -97,51 +75,22 @@ export function EditTopicDialog({
   readonly topic: TopicSummary
   readonly onClose: () => void
 }): JSX.Element {
-  const [before] = useForm({
-    queues: String(topic.queueCount),
-    permission: String(topic.permission),
-    retention: durationText(topic.retentionMs),
-    expiration: durationText(topic.liteExpirationMs),
-  })
-  const [form, bind] = useForm(before)
+  const { edited, field, values } = useAttributes(TOPIC_ATTRIBUTES, topic)
   const submit = async (): Promise<void> => {
-    const updated = await rpc('dledger.v1.Admin/UpdateTopic', {
-      name: topic.name,
-      ...(form.queues !== before.queues && { queueCount: wholeIn(shared.queues, form.queues) }),
-      ...(form.permission !== before.permission && { permission: Number(form.permission) }),
-      ...(form.retention !== before.retention && { retentionMs: durationIn(t.retention, form.retention) }),
-      ...(form.expiration !== before.expiration && {
-        liteExpirationMs: durationIn(t.liteExpiration, form.expiration),
-      }),
-    })
+    const updated = await rpc('dledger.v1.Admin/UpdateTopic', { name: topic.name, ...values(edited) })
     report(shared.saved(topic.name), updated)
   }
-  const permissions = permissionLabels()
-    .map((label, at) => ({ value: String(at + 1), label }))
-    .reverse()
   return (
     <FormDialog
       title={t.edit(topic.name)}
       submitLabel={common.save}
-      canSubmit={JSON.stringify(form) !== JSON.stringify(before)}
+      canSubmit={edited.length > 0}
       onSubmit={submit}
       onClose={onClose}
     >
-      {typeOf(topic) === 'LITE' ? (
-        <TextField label={t.liteExpiration} {...bind('expiration')} hint={t.liteExpirationHint} />
-      ) : (
-        <TextField
-          label={shared.queues}
-          {...bind('queues')}
-          type="number"
-          min={topic.queueCount}
-          max={QUEUES_PER_TOPIC_MAX}
-          required
-          hint={t.queuesHint}
-        />
+      {fieldsOf('update', typeOf(topic) === 'LITE').map((key) =>
+        field(key, key === 'queueCount' ? { min: topic.queueCount } : {}),
       )}
-      <SelectField label={t.permission} {...bind('permission')} options={permissions} />
-      <TextField label={t.retention} {...bind('retention')} hint={t.retentionHint} />
     </FormDialog>
   )
 }
@@ -160,6 +109,14 @@ export function deleteTopic(name: string): Promise<boolean> {
     typeToConfirm: name,
     action,
   })
+}
+
+/** The attributes that a form offers after the type. The queue count of a LITE topic does not matter. */
+function fieldsOf(verb: 'create' | 'update', isLite: boolean): (keyof TopicSettings)[] {
+  return entriesOf(TOPIC_ATTRIBUTES)
+    .filter(([key, { help }]) => key !== 'messageType' && verb in help)
+    .filter(([key, { isLiteOnly }]) => (isLite ? key !== 'queueCount' : !isLiteOnly))
+    .map(([key]) => key)
 }
 
 function report(text: string, { unreachable, coverage }: CreateTopicResponse): void {

@@ -1,35 +1,17 @@
 /** The names of a topic's type and permission. */
 import type { JSX } from 'preact'
-import type { MessageType, Permission } from '../../../rpc/generated/apache-enums.ts'
+import { TOPIC_RULES, TOPIC_TYPES } from '../../../base/attributes/topic.ts'
 import type { TopicSummary } from '../../../rpc/generated/admin-types.ts'
 import { Badge } from '../../kit/index.ts'
-import { t } from './strings.ts'
+import { valueText } from '../catalog/attributes.tsx'
 
-/** The values of `messageType`. The page imports no server code, so the compiler compares the numbers. */
-export const TYPE_NUMBERS = {
-  NORMAL: 1,
-  FIFO: 2,
-  DELAY: 3,
-  TRANSACTION: 4,
-  PRIORITY: 6,
-  LITE: 5,
-  MIXED: 127,
-} as const satisfies Omit<typeof MessageType, 'MESSAGE_TYPE_UNSPECIFIED'> & { MIXED: number }
+export type TopicType = keyof typeof TOPIC_TYPES
 
-export type TopicType = keyof typeof TYPE_NUMBERS
-
-export const TYPES = Object.keys(TYPE_NUMBERS) as readonly TopicType[]
-
-export const READ_WRITE: (typeof Permission)['READ_WRITE'] = 4
+export const TYPES = Object.keys(TOPIC_TYPES) as readonly TopicType[]
 
 /** `undefined` for a type of a newer version. */
 export function typeOf({ messageType }: TopicSummary): TopicType | undefined {
-  return TYPES.find((type) => TYPE_NUMBERS[type] === messageType)
-}
-
-/** The labels of the permissions 1 to 4. */
-export function permissionLabels(): readonly string[] {
-  return [t.none, t.read, t.write, t.readWrite]
+  return TYPES.find((type) => TOPIC_TYPES[type] === messageType)
 }
 
 /** The type, and the permission if it is restricted. */
@@ -38,8 +20,8 @@ export function TopicBadges({ topic }: { readonly topic: TopicSummary }): JSX.El
   return (
     <span class="row">
       <Badge tone={type === 'NORMAL' ? 'neutral' : 'info'}>{type ?? topic.messageType}</Badge>
-      {topic.permission !== READ_WRITE && (
-        <Badge tone="warn">{permissionLabels()[topic.permission - 1]}</Badge>
+      {topic.permission !== TOPIC_RULES.permission.default && (
+        <Badge tone="warn">{valueText(TOPIC_RULES.permission, topic.permission)}</Badge>
       )}
     </span>
   )

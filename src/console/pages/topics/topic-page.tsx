@@ -2,6 +2,7 @@
 import { Pencil, Search, Send, Trash2 } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { ViewResponse } from '../../../http/api.ts'
 import type { topicGroupsView, topicView } from '../../../http/views/catalog/details.ts'
 import type { LiteTopicStatus, QueueStatus } from '../../../rpc/generated/admin-types.ts'
@@ -11,7 +12,6 @@ import {
   type Column,
   common,
   Facts,
-  formatDuration,
   formatNumber,
   href,
   Loaded,
@@ -36,6 +36,7 @@ import {
   lagColumns,
   NameLink,
 } from '../catalog/parts.tsx'
+import { attributeFacts, labelOf, valueText } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
@@ -43,7 +44,7 @@ import { Forwards } from './forwards.tsx'
 import { SendDialog } from './send-dialog.tsx'
 import { t } from './strings.ts'
 import { deleteTopic, EditTopicDialog } from './topic-dialogs.tsx'
-import { permissionLabels, TopicBadges, typeOf } from './topic-kinds.tsx'
+import { TopicBadges, typeOf } from './topic-kinds.tsx'
 
 type Topic = ViewResponse<typeof topicView>
 type Consumer = ViewResponse<typeof topicGroupsView>['rows'][number]
@@ -99,7 +100,10 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
         <Stat label={t.messages} value={formatNumber(messageCount)} />
         <Stat label={queuesLabel} value={formatNumber(isLite ? topic.liteTopicCount : topic.queues.total)} />
         <Stat label={t.groups} value={formatNumber(topic.groupCount)} />
-        <Stat label={t.retention} value={retentionMs === 0 ? t.logRetention : formatDuration(retentionMs)} />
+        <Stat
+          label={labelOf(TOPIC_RULES.retentionMs)}
+          value={valueText(TOPIC_RULES.retentionMs, retentionMs)}
+        />
       </Stats>
       <Tabs
         label={t.sections}
@@ -223,19 +227,14 @@ function Consumers({ name }: { readonly name: string }): JSX.Element {
 }
 
 function Settings({ topic: { summary, placement } }: { readonly topic: Topic }): JSX.Element {
-  const { retentionMs, liteExpirationMs, heldBy } = summary
+  const { heldBy } = summary
   const type = typeOf(summary)
   return (
     <Card>
       <Facts
         items={[
-          [t.type, type && `${type} · ${t[type]}`],
-          [t.permission, permissionLabels()[summary.permission - 1]],
-          [t.retention, retentionMs === 0 ? t.logRetention : formatDuration(retentionMs)],
-          type === 'LITE' && [
-            t.liteExpiration,
-            liteExpirationMs === 0 ? t.byDefault : formatDuration(liteExpirationMs),
-          ],
+          [labelOf(TOPIC_ATTRIBUTES.messageType), type && `${type} · ${t[type]}`],
+          ...attributeFacts(TOPIC_RULES, summary, type === 'LITE'),
           heldBy !== undefined && [shared.brokerGroups, heldBy.brokerGroups.join(', ')],
           placement !== undefined && [t.placement, placement.brokerGroups.join(', ')],
           placement !== undefined &&

@@ -2,6 +2,7 @@
 import { Layers, Plus } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { TOPIC_ATTRIBUTES, TOPIC_TYPES } from '../../../base/attributes/topic.ts'
 import type { topicsView } from '../../../http/views/catalog/lists.ts'
 import type { TopicSummary } from '../../../rpc/generated/admin-types.ts'
 import {
@@ -12,7 +13,6 @@ import {
   type Column,
   common,
   Empty,
-  formatDuration,
   formatNumber,
   Loaded,
   Page,
@@ -26,12 +26,15 @@ import {
   Toolbar,
 } from '../../kit/index.ts'
 import { barColumn, countColumn, Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { labelOf, valueText } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { t } from './strings.ts'
 import { CreateTopicDialog } from './topic-dialogs.tsx'
-import { TopicBadges, TYPE_NUMBERS, TYPES } from './topic-kinds.tsx'
+import { TopicBadges, TYPES } from './topic-kinds.tsx'
 import { TopicPage } from './topic-page.tsx'
+
+const { messageType: TYPE, retentionMs: RETENTION } = TOPIC_ATTRIBUTES
 
 /** `#/topics` and `#/topics/NAME`. */
 export function TopicsPage({ path: [name] }: PageProps): JSX.Element {
@@ -44,7 +47,7 @@ function TopicList(): JSX.Element {
   const internal = param('internal') === '1'
   const query = useView<typeof topicsView>('topics', {
     ...tableState({ defaultSort: 'name' }),
-    type: type && TYPE_NUMBERS[type],
+    type: type && TOPIC_TYPES[type],
     internal,
   })
   const types = [{ value: '', label: t.allTypes }, ...TYPES.map((value) => ({ value, label: value }))]
@@ -61,7 +64,7 @@ function TopicList(): JSX.Element {
     >
       <Toolbar>
         <SearchBox label={t.search} />
-        <Filter name="type" label={t.type} options={types} />
+        <Filter name="type" label={labelOf(TYPE)} options={types} />
         <Checkbox
           label={`${t.internal}${hidden}`}
           value={internal}
@@ -117,15 +120,16 @@ function columns(rows: readonly TopicSummary[]): Column<TopicSummary>[] {
       sort: true,
       render: ({ name }) => <NameLink page="topics" name={name} />,
     },
-    { key: 'type', title: t.type, sort: true, render: (topic) => <TopicBadges topic={topic} /> },
+    { key: 'type', title: labelOf(TYPE), sort: true, render: (topic) => <TopicBadges topic={topic} /> },
     ...(rows.some((topic) => topic.heldBy) ? [holders] : []),
     countColumn('queues', shared.queues, (topic) => topic.queueCount, true),
     barColumn('messages', t.messages, rows, (topic) => topic.messageCount, true),
     {
       key: 'retention',
-      title: t.retention,
-      render: ({ retentionMs }) =>
-        retentionMs === 0 ? <span class="muted nowrap">{t.logRetention}</span> : formatDuration(retentionMs),
+      title: labelOf(RETENTION),
+      render: ({ retentionMs: ms }) => (
+        <span class={ms ? '' : 'muted nowrap'}>{valueText(RETENTION, ms)}</span>
+      ),
     },
     {
       key: 'created',

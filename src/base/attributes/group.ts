@@ -1,0 +1,98 @@
+/** The settings of a consumer group. The start position and the back-off span several fields, so no table holds them. */
+import {
+  ATTEMPTS_MAX,
+  DELIVERY_ATTEMPTS_DEFAULT,
+  LITE_SUBSCRIPTION_QUOTA,
+  LITE_SUBSCRIPTION_QUOTA_MAX,
+  PRIORITY_FACTOR_MAX,
+} from '../limits.ts'
+import { type Attributes, type Settings, settingsIn } from './attribute.ts'
+
+const ATTEMPTS_HELP = 'delivery attempts before a message becomes a dead letter'
+const FACTOR_HELP = `percentage of receives served by priority (initially ${PRIORITY_FACTOR_MAX})`
+const QUOTA_HELP = `lite topic subscriptions per client (initially ${LITE_SUBSCRIPTION_QUOTA})`
+
+/** The attributes that have a fixed place in every format. */
+export const GROUP_DELIVERY = {
+  attemptsMax: {
+    kind: 'count',
+    default: DELIVERY_ATTEMPTS_DEFAULT,
+    min: 1,
+    max: ATTEMPTS_MAX,
+    refusal: `a group has 1 to ${ATTEMPTS_MAX} attempts`,
+    flag: '--attempts <N>',
+    help: { create: `${ATTEMPTS_HELP} (default: ${DELIVERY_ATTEMPTS_DEFAULT})`, update: ATTEMPTS_HELP },
+    label: { en: 'Delivery attempts', zh: '最大投递次数' },
+    hint: { en: 'After these, a message becomes a dead letter.', zh: '超过后消息进入死信队列。' },
+  },
+  fifo: {
+    kind: 'boolean',
+    default: false,
+    flag: '--fifo',
+    help: { create: 'deliver the messages of each message group in order' },
+    label: { en: 'Deliver each message group in order (FIFO)', zh: '按消息组顺序投递（FIFO）' },
+  },
+  liteExclusive: {
+    kind: 'boolean',
+    default: false,
+    flag: '--lite-exclusive',
+    help: { create: 'deliver a lite topic only to its most recent subscriber' },
+    label: {
+      en: 'Deliver a lite topic only to its most recent subscriber',
+      zh: '轻量主题仅投递给最近的订阅者',
+    },
+  },
+} satisfies Attributes
+
+/** The attributes that are stored only if one differs from its default. Each `name` is RocketMQ's. New ones go here. */
+export const GROUP_OPTIONS = {
+  priorityFactor: {
+    kind: 'count',
+    name: 'priority.factor',
+    default: PRIORITY_FACTOR_MAX,
+    min: 0,
+    max: PRIORITY_FACTOR_MAX,
+    suffix: '%',
+    flag: '--priority-factor <N>',
+    help: { create: FACTOR_HELP, update: FACTOR_HELP },
+    sentence: (factor) => `${factor}% of its receives are served by priority.`,
+    label: { en: 'Priority factor', zh: '优先级因子' },
+    hint: { en: 'The percentage of receives served by priority.', zh: '按优先级处理的接收请求所占百分比。' },
+  },
+  liteSubscriptionQuota: {
+    kind: 'count',
+    name: 'lite.sub.client.quota',
+    default: LITE_SUBSCRIPTION_QUOTA,
+    min: 1,
+    max: LITE_SUBSCRIPTION_QUOTA_MAX,
+    flag: '--lite-quota <N>',
+    help: { create: QUOTA_HELP, update: QUOTA_HELP },
+    sentence: (quota) => `A client can subscribe to at most ${quota} lite topic${quota === '1' ? '' : 's'}.`,
+    label: { en: 'Lite topics per client', zh: '每个客户端的轻量主题数' },
+  },
+} satisfies Attributes
+
+export const GROUP_ATTRIBUTES = { ...GROUP_DELIVERY, ...GROUP_OPTIONS }
+
+/** A list of delays, an exponential back-off with all three of its fields, or neither for RocketMQ's table. */
+export interface BackoffSettings {
+  /** The delay of each retry. The last one applies to all further retries. */
+  readonly backoffDelaysMs: readonly number[]
+  readonly backoffInitialMs: number
+  readonly backoffMaxMs: number
+  readonly backoffMultiplier: number
+}
+
+export type GroupSettings = Settings<typeof GROUP_ATTRIBUTES> & BackoffSettings
+
+/** All that `UpdateGroup` sets, from a protobuf message. */
+export function groupSettingsIn(message: Partial<GroupSettings> | null): GroupSettings {
+  const {
+    backoffDelaysMs = [],
+    backoffInitialMs = 0,
+    backoffMaxMs = 0,
+    backoffMultiplier = 0,
+  } = message ?? {}
+  const backoff = { backoffDelaysMs, backoffInitialMs, backoffMaxMs, backoffMultiplier }
+  return { ...settingsIn(GROUP_ATTRIBUTES, message), ...backoff }
+}

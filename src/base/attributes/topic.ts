@@ -1,0 +1,105 @@
+/** The settings of a topic. */
+import {
+  LITE_EXPIRATION_MS_MAX,
+  LITE_EXPIRATION_UNIT_MS,
+  QUEUES_PER_TOPIC_DEFAULT,
+  QUEUES_PER_TOPIC_MAX,
+} from '../limits.ts'
+import type { Attributes, Settings } from './attribute.ts'
+
+/** As in apache.rocketmq.v2.MessageType, which has no MIXED. */
+export const TOPIC_TYPES = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, PRIORITY: 6, LITE: 5, MIXED: 127 }
+
+const EXPIRATION_HELP = 'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)'
+
+/** The attributes that an update can set freely, and that all copies of a topic in a cluster share. */
+export const TOPIC_RULES = {
+  permission: {
+    kind: 'choice',
+    // As in apache.rocketmq.v2.Permission.
+    choices: { none: 1, read: 2, write: 3, 'read-write': 4 },
+    default: 4,
+    flag: '--permission <WHAT>',
+    help: { update: 'operations that clients may perform' },
+    sentence: (permission) => `Permission: ${permission}.`,
+    label: { en: 'Permission', zh: '权限' },
+    choiceLabels: {
+      none: { en: 'Closed', zh: '已关闭' },
+      read: { en: 'Read only', zh: '只读' },
+      write: { en: 'Write only', zh: '只写' },
+      'read-write': { en: 'Read and write', zh: '读写' },
+    },
+  },
+  retentionMs: {
+    kind: 'duration',
+    default: 0,
+    max: 10 * 365 * 24 * 3_600_000,
+    refusal: 'messages stay for ten years at most',
+    zero: { word: 'log', label: { en: 'Log default', zh: '与日志相同' } },
+    examples: 'a time such as 30m, 12h or 3d',
+    flag: '--retention <TIME>',
+    help: { update: 'retention time, such as 12h, or "log" for that of the log, which is the maximum' },
+    sentence: (time) => `Messages are retained for ${time}.`,
+    label: { en: 'Retention', zh: '保留时长' },
+    hint: {
+      en: 'For example 12h. Leave empty for the retention of the log, which is the maximum.',
+      zh: '例如 12h。留空则使用日志的保留时长，即最大值。',
+    },
+  },
+  liteExpirationMs: {
+    kind: 'duration',
+    name: 'lite.topic.expiration',
+    isLiteOnly: true,
+    default: 0,
+    max: LITE_EXPIRATION_MS_MAX,
+    step: LITE_EXPIRATION_UNIT_MS,
+    refusal: 'lite.topic.expiration is whole minutes, from one minute to 30 days',
+    zero: { word: 'default', label: { en: 'Default', zh: '默认' } },
+    examples: 'whole minutes such as 30m, 12h or 30d',
+    flag: '--lite-expiration <TIME>',
+    help: { create: EXPIRATION_HELP, update: EXPIRATION_HELP },
+    label: { en: 'Lite topic expiration', zh: '轻量主题过期时间' },
+    hint: {
+      en: 'The idle time after which a lite topic is deleted, 1m to 30d. Leave empty for the default.',
+      zh: '轻量主题空闲超过该时长后被删除，范围 1m 至 30d。留空使用默认值。',
+    },
+  },
+} satisfies Attributes
+
+/** The type never changes, and the queue count only grows. */
+export const TOPIC_ATTRIBUTES = {
+  messageType: {
+    kind: 'choice',
+    name: 'topic type',
+    choices: TOPIC_TYPES,
+    default: TOPIC_TYPES.NORMAL,
+    flag: '--type <TYPE>',
+    help: { create: 'message type of the topic' },
+    label: { en: 'Type', zh: '类型' },
+  },
+  queueCount: {
+    kind: 'count',
+    default: QUEUES_PER_TOPIC_DEFAULT,
+    min: 1,
+    max: QUEUES_PER_TOPIC_MAX,
+    refusal: `a topic has 1 to ${QUEUES_PER_TOPIC_MAX} queues`,
+    flag: '--queues <N>',
+    help: {
+      create: `number of queues, 1 to ${QUEUES_PER_TOPIC_MAX} (default: ${QUEUES_PER_TOPIC_DEFAULT}; a LITE topic has 1)`,
+      update: 'new number of queues; it cannot decrease',
+    },
+    label: { en: 'Queues', zh: '队列' },
+    hint: {
+      en: 'In each broker group. Queues can be added later, but not removed.',
+      zh: '每个 Broker 组的队列数。之后只能增加，不能减少。',
+    },
+  },
+  ...TOPIC_RULES,
+} satisfies Attributes
+
+export type TopicSettings = Settings<typeof TOPIC_ATTRIBUTES>
+
+/** The queues of a LITE topic hold nothing, because each lite topic has its own. */
+export function defaultQueueCount(messageType: number): number {
+  return messageType === TOPIC_TYPES.LITE ? 1 : QUEUES_PER_TOPIC_DEFAULT
+}

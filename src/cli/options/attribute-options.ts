@@ -1,0 +1,65 @@
+/** The attributes of topics and consumer groups on the command line: their flags, and what `describe` prints. */
+import { type Command, Option } from 'commander'
+import {
+  type Attribute,
+  type Attributes,
+  choiceName,
+  collect,
+  entriesOf,
+  type Settings,
+  settingsIn,
+  type Value,
+} from '../../base/attributes/attribute.ts'
+import { durationText } from '../output/format.ts'
+import { durationMs } from './duration-option.ts'
+import { whole } from './whole-option.ts'
+
+/** Adds the flags of the attributes that a `create` or `update` command sets. */
+export function withAttributes(command: Command, verb: 'create' | 'update', table: Attributes): Command {
+  for (const attribute of Object.values(table)) {
+    const help = attribute.help[verb]
+    if (help !== undefined) command.addOption(optionOf(attribute, help, verb === 'create'))
+  }
+  return command
+}
+
+/** The attributes that a command's parsed options set. */
+export function attributesIn<T extends Attributes>(table: T, options: object): Partial<Settings<T>> {
+  const values = new Map<string, Value | string>(Object.entries(options))
+  return collect(table, (attribute) => {
+    const value = values.get(new Option(attribute.flag).attributeName())
+    if (typeof value !== 'string') return value
+    return attribute.kind === 'choice' ? attribute.choices[value] : undefined
+  })
+}
+
+/** The sentences about the attributes that are not at their defaults. */
+export function attributeSentences<T extends Attributes>(
+  table: T,
+  summary: Partial<Settings<T>> | null,
+): string[] {
+  const settings = settingsIn(table, summary)
+  return entriesOf(table).flatMap(([key, attribute]) =>
+    settings[key] === attribute.default
+      ? []
+      : (attribute.sentence?.(valueText(attribute, settings[key])) ?? []),
+  )
+}
+
+function valueText(attribute: Attribute, value: Value): string {
+  if (attribute.kind === 'duration') return durationText(Number(value))
+  return (attribute.kind === 'choice' ? choiceName(attribute, value) : undefined) ?? String(value)
+}
+
+function optionOf(attribute: Attribute, help: string, hasDefault: boolean): Option {
+  const option = new Option(attribute.flag, help)
+  if (attribute.kind === 'count') return option.argParser(whole(attribute.min, attribute.max))
+  if (attribute.kind === 'duration') {
+    const { word } = attribute.zero
+    const advice = `give ${attribute.examples}, or ${word}.`
+    return option.argParser((text) => (text.toLowerCase() === word ? 0 : durationMs(text, advice)))
+  }
+  if (attribute.kind === 'boolean') return hasDefault ? option.default(attribute.default) : option
+  option.choices(Object.keys(attribute.choices))
+  return hasDefault ? option.default(choiceName(attribute, attribute.default)) : option
+}
