@@ -28,6 +28,8 @@ const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', 'admin', 'core']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
 const FRONT_ENDS = ['proxy', 'remoting', 'ledger-service', 'admin/grpc', 'http']
+/** It listens before a member opens and while the member reopens, so it cannot be built on the member's core. */
+const PROCESS_FRONT_END = 'http'
 
 /** What each layer may import beside itself. Imports go down only, so a layer names only layers listed before it. */
 const LAYERS: Layers = {
@@ -108,6 +110,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['member/', 'test/integration starts whole members'],
   ...[
     'admin/grpc/cluster-wide.ts',
+    'admin/grpc/front-end.ts',
     'admin/grpc/growth.ts',
     'admin/grpc/monitor.ts',
     'admin/member-queries.ts',
@@ -172,6 +175,20 @@ describe('the import graph', () => {
         .map((other) => `${layer} names ${other}`),
     )
     expect(faults).toEqual([])
+  })
+
+  test('a member imports only the entry point of a front end, and only for its list', () => {
+    const frontEnds = FRONT_ENDS.filter((layer) => layer !== PROCESS_FRONT_END)
+    const imports = [...graph]
+      .filter(([file]) => file.startsWith('member/'))
+      .flatMap(([file, targets]) =>
+        [...targets]
+          .filter((target) => frontEnds.includes(layerOf(target, LAYERS) ?? ''))
+          .map((target) => `${file} imports ${target}`),
+      )
+    expect(imports.sort()).toEqual(
+      frontEnds.map((layer) => `member/member.ts imports ${layer}/front-end.ts`).sort(),
+    )
   })
 
   test('administration outside admin/grpc uses no client protocol', () => {

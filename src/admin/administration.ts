@@ -23,7 +23,7 @@ export interface AdministrationOptions {
   readonly changes: MemberChanges
   readonly cluster: GroupCluster
   readonly calls: InternalCalls
-  readonly localClients: LocalClients
+  readonly localClients: () => readonly LocalClients[]
   readonly facts: () => MemberFacts
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>

@@ -68,25 +68,21 @@ export interface LocalClients {
   /** Asks a client to reconnect. Throws CLIENT_NOT_FOUND when it is not connected here. */
   reconnect(clientId: string): void
   /** Notifies a client that it no longer subscribes to a lite topic. */
-  unsubscribeLite(clientId: string, liteTopic: string): void
+  unsubscribeLite?(clientId: string, liteTopic: string): void
 }
-
-/** The clients of a front end without lite topics. */
-export type ClientSource = Pick<LocalClients, 'list' | 'stack' | 'verify' | 'reconnect'>
 
 export interface ClientAdminOptions {
   readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
   readonly broker: Broker
-  readonly local: LocalClients
+  /** One for each front end that has clients. */
+  readonly local: () => readonly LocalClients[]
   readonly calls: Pick<InternalCalls, 'adminCall'>
   readonly clock: Clock
   readonly logger: Logger
 }
 
 export class ClientAdmin {
-  /** Set by the member's wiring if it serves the Remoting protocol. */
-  classic: ClientSource | undefined
   readonly #options: ClientAdminOptions
   #warnings: readonly string[] = []
   #cancelTimer: () => void = () => undefined
@@ -119,9 +115,9 @@ export class ClientAdmin {
     return method.startsWith(PREFIX)
   }
 
-  /** The clients of both protocols that are connected to this member. */
+  /** The clients of all protocols that are connected to this member. */
   connectedHere(): ConnectedClient[] {
-    return [...this.#options.local.list(), ...(this.classic?.list() ?? [])]
+    return this.#options.local().flatMap((source) => source.list())
   }
 
   /** Runs a call for the clients of this member. Throws CLIENT_NOT_FOUND when it is with another one. */
@@ -154,9 +150,10 @@ export class ClientAdmin {
     }
   }
 
-  #sourceOf(clientId: string): ClientSource {
-    const { local } = this.#options
-    return this.classic === undefined || local.ids().includes(clientId) ? local : this.classic
+  #sourceOf(clientId: string): LocalClients {
+    const source = this.#options.local().find((one) => one.ids().includes(clientId))
+    if (source !== undefined) return source
+    throw new BrokerError('CLIENT_NOT_FOUND', `client ${clientId} is not connected to this member`)
   }
 
   /** The clients of all members that can be reached. */
@@ -235,11 +232,13 @@ export class ClientAdmin {
   }
 
   #tellTaken(taken: readonly TakenHere[]): object {
-    const { local } = this.#options
-    for (const clientId of local.ids()) {
-      const client = Buffer.from(clientHash(clientId)).toString('hex')
-      for (const one of taken) {
-        if (one.client === client) local.unsubscribeLite(clientId, one.liteTopic)
+    for (const local of this.#options.local()) {
+      if (local.unsubscribeLite === undefined) continue
+      for (const clientId of local.ids()) {
+        const client = Buffer.from(clientHash(clientId)).toString('hex')
+        for (const one of taken) {
+          if (one.client === client) local.unsubscribeLite(clientId, one.liteTopic)
+        }
       }
     }
     return {}

@@ -1,52 +1,31 @@
-/** Wires a member's ledger service, its leader side, and the forwarding of calls to the leader. */
-import type { AccessControl } from '../auth/access-control.ts'
-import type { Clock, Logger } from '../base/ports.ts'
-import type { Broker } from '../broker/broker.ts'
+/** The entry point of the front end for `dledger.v1.Ledger`. */
+import { transferLeadership } from '../admin/cluster/leadership.ts'
+import { clusterOperations, clusterWide, identityOf } from '../core/cluster-wide.ts'
+import type { Core } from '../core/core.ts'
+import type { FrontEnd } from '../core/front-end.ts'
+import { membersHandlers } from '../core/members-handlers.ts'
+import type { MembersCalls } from '../rpc/generated/members-types.ts'
+import { ledgerRules } from './access-rules.ts'
 import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
+import { APPEND_PATHS } from './cut-append.ts'
 import { EntryMover } from './entry-mover.ts'
+import { answerLedgerCall, ledgerCluster } from './forwarding.ts'
 import { LedgerLeader } from './ledger-leader.ts'
-import type { LedgersView } from '../broker/machine/ledger/view.ts'
 import { LedgerService } from './service.ts'
 import { Sweeper } from './sweeper.ts'
-import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import type { Method } from '../rpc/service.ts'
-import type { GroupLinks } from '../routing/groups/api.ts'
-import type { GroupCluster } from '../routing/group-cluster.ts'
-import type { MemberAdmin } from '../admin/member-admin.ts'
-import type { InternalCalls } from '../routing/internal-calls.ts'
-import { ledgerCluster } from './forwarding.ts'
-import { membersHandlers } from '../core/members-handlers.ts'
-import type { BrokerError } from '../base/errors.ts'
-import { identityOf } from '../core/cluster-wide.ts'
 
-export interface MemberLedgersOptions {
-  readonly view: LedgersView
-  readonly broker: Broker
-  readonly cluster: GroupCluster
-  readonly calls: InternalCalls
-  readonly members: MemberAdmin
-  readonly budget: ByteBudget
-  readonly memory: { admit(messages: number): BrokerError | null }
-  readonly clock: Clock
-  readonly logger: Logger
-}
+const SERVICE = 'dledger.v1.Ledger'
 
-export interface MemberLedgers {
-  readonly leaderPart: LedgerLeader
-  readonly service: LedgerService
-  /** Started and stopped by the member. */
-  readonly sweeper: Sweeper
-}
-
-export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
-  const { view, broker, members, clock, logger } = options
+export function ledgerFrontEnd(core: Core): FrontEnd {
+  const { ledgers: view, broker, links, access, clock } = core
+  const { budget } = core.overload
   const shared = { view, log: broker.log, clock }
   const leaderPart = new LedgerLeader({
     ...shared,
     term: () => broker.log.role.term,
     requireSpace: () => {
       broker.groupSpace.requireSpace()
-      const refusal = options.memory.admit(0)
+      const refusal = core.memory.admit(0)
       if (refusal !== null) throw refusal
     },
     room: broker.room,
@@ -55,29 +34,35 @@ export function openLedgers(options: MemberLedgersOptions): MemberLedgers {
   const service = new LedgerService({
     ...shared,
     leaderPart,
-    members: membersHandlers(members),
-    budget: options.budget,
-    cluster: ledgerCluster(options.cluster, () => broker.log.role.leader, options.calls),
+    members: membersHandlers(core.admin.members),
+    budget,
+    cluster: ledgerCluster(core.cluster, () => broker.log.role.leader, core.calls),
     leadership: () => broker.log.role,
   })
-  return {
-    leaderPart,
-    service,
-    sweeper: new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() }),
-  }
-}
-
-/** The methods for the client port. They reach the ledgers of all broker groups. */
-export function ledgerMethods(
-  options: Pick<MemberLedgersOptions, 'view' | 'clock'> & {
-    readonly local: LedgerService
-    readonly links: GroupLinks
-    readonly access: AccessControl
-  },
-): readonly Method[] {
-  return new ClusterLedgers({
-    ...options,
-    identityOf: (context) => identityOf(options.access, context),
+  const allGroups = new ClusterLedgers({
+    local: service,
+    view,
+    links,
+    clock,
+    identityOf: (context) => identityOf(access, context),
     isForwarded: (context) => context.forwarded !== undefined,
-  }).methods()
+  })
+  const transfer = clusterOperations<Pick<MembersCalls, 'Transfer'>>(SERVICE, {
+    Transfer: transferLeadership,
+  })
+  const logger = core.logger.child({ part: 'ledger' })
+  const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
+  return {
+    calls: { ledgerCall: (request) => answerLedgerCall(leaderPart, budget, request) },
+    grpc: {
+      names: [SERVICE],
+      methods: clusterWide(allGroups.methods(), transfer, core),
+      rules: ledgerRules(),
+      checks: { exempt: new Set(APPEND_PATHS) },
+    },
+    facts: () => ({ jobs: [sweeper.health] }),
+    applied: () => service.changed(view.takeChanged()),
+    start: () => sweeper.start(),
+    close: () => sweeper.stop(),
+  }
 }

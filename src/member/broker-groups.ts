@@ -5,30 +5,29 @@ import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
-import { ConsumerGroupCopies } from '../proxy/receive/groups/consumer-group-copies.ts'
+import { ConsumerGroupCopies } from '../routing/groups/consumer-group-copies.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import { DirectoryRefresh, type DirectoryRefreshOptions } from '../routing/groups/directory-refresh.ts'
 import type { GroupReport } from '../routing/groups/link-codec.ts'
 import { Links } from '../routing/groups/links.ts'
 import { TopicRouteCache } from '../routing/groups/topic-routes.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
-import type { RunHere } from '../routing/router.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import { ForwardedCalls } from './forwarded-calls.ts'
+import { ForwardedCalls } from '../core/forwarded-calls.ts'
 
 /** A group is unavailable after this many maximum election timeouts without a leader, allowing for a split vote. */
 const GRACE_ELECTIONS = 2
 const LOOKUP_MS_MAX = 2_000
 
 export interface BrokerGroupsOptions {
-  /** The current configuration. */
-  readonly config: () => BrokerConfig
+  readonly config: BrokerConfig
+  /** They can change with a reload. */
+  readonly nameServerAddresses: () => readonly string[]
   readonly clusterId: string
   readonly broker: Broker
   readonly cluster: GroupCluster
   readonly link: PeerLink
   readonly access: AccessControl
-  readonly runHere: RunHere
   /** A read barrier in this member's group. */
   readonly barrier: (signal: AbortSignal) => Promise<void>
   readonly budget: ByteBudget
@@ -47,9 +46,9 @@ export class MemberBrokerGroups {
 
   constructor(options: BrokerGroupsOptions) {
     const { broker, cluster, link, access } = options
-    const { group, id, members, raft } = options.config()
+    const { group, id, members, raft } = options.config
     this.#options = options
-    this.forwarded = new ForwardedCalls(group, access, options.runHere)
+    this.forwarded = new ForwardedCalls(group, access)
     this.links = new Links({
       ownGroup: group,
       // Uses the configured address, because after a move the log keeps the old one until `member update` runs.
@@ -112,11 +111,11 @@ export class MemberBrokerGroups {
 
   /** Asks every name server, because one that has just restarted knows only some groups. */
   async #lookUp(): ReturnType<DirectoryRefreshOptions['lookUp']> {
-    const { cluster, nameServers } = this.#options.config()
+    const { config, nameServers, nameServerAddresses } = this.#options
     const options = { timeoutMs: LOOKUP_MS_MAX, signal: this.#stop.signal }
     const answers = await Promise.allSettled(
-      nameServers.map((address) =>
-        this.#options.nameServers.call(address, 'DescribeCluster', { cluster }, options),
+      nameServerAddresses().map((address) =>
+        nameServers.call(address, 'DescribeCluster', { cluster: config.cluster }, options),
       ),
     )
     return answers

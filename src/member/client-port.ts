@@ -1,92 +1,85 @@
-/** Assembles the methods of the client port: the member's services, plus gRPC health and reflection. */
-import { administrationRules } from '../admin/grpc/access-rules.ts'
-import { clusterRules } from '../admin/grpc/cluster-service.ts'
-import type { AccessControl } from '../auth/access-control.ts'
+/** Opens the client port with the gRPC services of all front ends, plus gRPC health and reflection. */
 import { admission } from '../auth/admission.ts'
 import { guard } from '../auth/guard.ts'
 import type { AccessRule, AccessRules } from '../auth/rule.ts'
-import type { MachineView } from '../broker/machine/view.ts'
-import { ledgerRules } from '../ledger-service/access-rules.ts'
-import { APPEND_PATHS } from '../ledger-service/cut-append.ts'
-import { messagingRules } from '../proxy/access/messaging-rules.ts'
-import { type NamespaceOptions, withNamespaces } from '../proxy/namespace/namespaces.ts'
-import { apacheAdminRules } from '../proxy/admin/access-rules.ts'
-import { apacheRefusal, UNDECODED_PATHS } from '../proxy/request-checks.ts'
-import type { RpcServerOptions } from '../rpc/transport/server.ts'
+import type { GrpcServices } from '../core/front-end.ts'
+import { metered } from '../core/metered-methods.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import { addressOf } from '../routing/peer-link.ts'
+import { type CheckOptions, checkedMethods } from '../rpc/checks/checked-methods.ts'
 import { healthMethods } from '../rpc/health.ts'
 import { reflectionMethods } from '../rpc/reflection/reflection.ts'
 import type { Method } from '../rpc/service.ts'
-import type { GroupCluster } from '../routing/group-cluster.ts'
-import { type CheckOptions, checkedMethods } from '../rpc/checks/checked-methods.ts'
+import { loadTransport } from '../rpc/transport/load-transport.ts'
+import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
+import type { MemberParts } from './assemble.ts'
 
-/** The service names that health and reflection report. */
-const SERVICES = [
-  'apache.rocketmq.v2.MessagingService',
-  'apache.rocketmq.v2.Admin',
-  'dledger.v1.Admin',
-  'dledger.v1.Ledger',
-  'dledger.v1.Members',
-  'dledger.v1.Snapshots',
-  'dledger.v1.Query',
-  'dledger.v1.Clients',
-  'dledger.v1.Transactions',
-  'dledger.v1.Access',
-  'dledger.v1.Cluster',
-  'dledger.v1.Monitor',
-  'grpc.health.v1.Health',
-] as const
-
-/** These calls are served even when the connection limit is exceeded. */
-export const STATUS_PATHS: ReadonlySet<string> = new Set([
-  '/dledger.v1.Admin/DescribeMember',
-  '/grpc.health.v1.Health/Check',
+/** Only health checks need no credentials. */
+export const STANDARD_RULES: AccessRules = new Map<string, AccessRule>([
+  ['/grpc.reflection.v1.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
+  ['/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
+  ['/grpc.health.v1.Health/Check', { requires: 'open' }],
+  ['/grpc.health.v1.Health/Watch', { requires: 'open' }],
 ])
 
-const CHECKS: CheckOptions = { exempt: new Set([...UNDECODED_PATHS, ...APPEND_PATHS]), reply: apacheRefusal }
-
-export interface ClientPortOptions {
-  readonly cluster: GroupCluster
-  readonly access: AccessControl
-  readonly view: MachineView
-  readonly served: readonly Method[]
-  readonly namespaces: NamespaceOptions
-  /** Receives the methods that serve forwarded calls, in which names are already qualified. */
-  readonly serveForwarded?: (methods: readonly Method[]) => void
+export interface ClientPort {
+  readonly server: RpcServer
+  /** The served methods without request metrics, for the console. */
+  readonly methods: readonly Method[]
 }
 
-/** Wraps all methods in access control. A member is healthy while it participates in its group and knows the leader. */
-export function clientPort(
-  options: ClientPortOptions,
-): Pick<RpcServerOptions, 'methods' | 'admit' | 'isEnforcing'> {
-  const { cluster, access, view, served } = options
+export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
+  const { config, frontEnds, access, overload, tls, clock } = parts
+  await tls.start()
+  const own = frontEnds.grpc()
+  const all = [...own, standardServices(own, parts.cluster)]
+  const bare = all.flatMap(({ methods }) => methods)
+  const rules = new Map(all.flatMap((services) => [...services.rules]))
+  const checks = checksOf(all)
+  const guarded = guard(bare, rules, access)
+  // The names in a forwarded call are already qualified.
+  const routing = new Set(all.flatMap(({ routingPaths }) => routingPaths ?? []))
+  const forwardable = guarded.filter(({ path }) => !routing.has(path))
+  parts.forwarded.serveMethods(checkedMethods(forwardable, checks))
+  // The order is: scan the request, qualify its names, then check access against the qualified names.
+  const qualified = all.reduce((inner, { withNamespaces }) => withNamespaces?.(inner) ?? inner, guarded)
+  const methods = checkedMethods(qualified, checks)
+  const server = await startRpcServer({
+    ...addressOf(config.listen.client),
+    transport: await loadTransport(config.transport),
+    tls: tls.clientPort,
+    methods: metered(methods, parts.requests, clock),
+    otherProtocol: frontEnds.clientPortProtocol(),
+    admit: admission(bare, rules, access),
+    isEnforcing: () => access.mode === 'enforce',
+    budget: overload.budget,
+    connectionLimit: overload.connections,
+    statusPaths: new Set(all.flatMap(({ statusPaths }) => statusPaths ?? [])),
+    clock,
+    logger: parts.logger.child({ part: 'rpc' }),
+  })
+  return { server, methods }
+}
+
+/** A member is healthy while it participates in its group and knows the leader. */
+function standardServices(others: readonly GrpcServices[], cluster: GroupCluster): GrpcServices {
+  const services = [...others.flatMap(({ names }) => names), 'grpc.health.v1.Health']
   const health = healthMethods({
-    services: SERVICES,
+    services,
     isServing: () => ['here', 'elsewhere'].includes(cluster.leaderPlace()),
     changed: (signal) => cluster.leaderChange(signal),
   })
-  const methods = [...served, ...health, ...reflectionMethods(SERVICES)]
-  const rules = clientPortRules(view)
-  const guarded = guard(methods, rules, access)
-  options.serveForwarded?.(checkedMethods(guarded, CHECKS))
   return {
-    // The order is: scan the request, qualify its names, then check access against the qualified names.
-    methods: checkedMethods(withNamespaces(guarded, options.namespaces), CHECKS),
-    admit: admission(methods, rules, access),
-    isEnforcing: () => access.mode === 'enforce',
+    names: [],
+    methods: [...health, ...reflectionMethods(services)],
+    rules: STANDARD_RULES,
+    statusPaths: ['/grpc.health.v1.Health/Check'],
   }
 }
 
-/** The access rule of every method on the client port. Only health checks need no credentials. */
-export function clientPortRules(view: Pick<MachineView, 'topicById'>): AccessRules {
-  return new Map<string, AccessRule>([
-    ...messagingRules(),
-    ...apacheAdminRules(),
-    ...administrationRules(view),
-    ...clusterRules(),
-    ...ledgerRules(),
-    ['/grpc.reflection.v1.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
-    ['/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', { requires: 'user' }],
-    ['/grpc.health.v1.Health/Check', { requires: 'open' }],
-    ['/grpc.health.v1.Health/Watch', { requires: 'open' }],
-  ])
+function checksOf(all: readonly GrpcServices[]): CheckOptions {
+  return {
+    exempt: new Set(all.flatMap(({ checks }) => [...(checks?.exempt ?? [])])),
+    reply: (call, error) => all.flatMap(({ checks }) => checks?.reply?.(call, error) ?? [])[0],
+  }
 }

@@ -8,10 +8,12 @@ import { Journal } from '../admin/monitor/journal.ts'
 import { recordingLogger } from '../admin/monitor/logged-events.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { BrokerConfig } from '../config/config.ts'
+import type { OpenFrontEnd } from '../core/front-end.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import type { AccessSetup } from './access.ts'
-import { type MemberEvents, openMember, type RunningMember } from './member.ts'
+import type { MemberEvents, MemberSetup } from './assemble.ts'
+import { FRONT_ENDS, openMember, type RunningMember } from './member.ts'
 import { withBindAddresses } from './listen-addresses.ts'
 import { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
@@ -25,6 +27,7 @@ export async function startMember(
   events: Omit<MemberEvents, 'stateReceived'>,
   tls: MemberTls,
   access: AccessSetup,
+  frontEnds: readonly OpenFrontEnd[] = FRONT_ENDS,
 ): Promise<RunningMember> {
   const journal = new Journal(randomUUID(), clock)
   journal.addEvent('memberStarted', { version: PROGRAM_VERSION })
@@ -40,17 +43,18 @@ export async function startMember(
       else events.failed(fatal)
     }
     const bound = await withBindAddresses(current, { clock, logger })
-    return openMember(
-      bound,
+    const setup: MemberSetup = {
+      config: bound,
       clock,
-      recordingLogger(logger, journal, clock),
-      { ...events, stateReceived: reopen, failed },
+      logger: recordingLogger(logger, journal, clock),
+      events: { ...events, stateReceived: reopen, failed },
       rebuilds,
       monitoring,
       tls,
       access,
       journal,
-    )
+    }
+    return openMember(setup, frontEnds)
   })
   await reopenable.open().catch(async (error: unknown) => {
     await monitoring.close()

@@ -1,24 +1,70 @@
-/** Builds the context in which the leader side of client calls runs. */
+/** The entry point of the front end for `apache.rocketmq.v2`: the messaging service and the admin service. */
 import { assert } from '../base/assert.ts'
-import type { BrokerConfig } from '../config/config.ts'
-import type { Broker } from '../broker/broker.ts'
-import type { LeaderContext } from './leader-context.ts'
-import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import { accessPoint } from './access-point.ts'
+import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import { clusterOf } from '../core/cluster-wide.ts'
+import type { Core } from '../core/core.ts'
+import type { FrontEnd } from '../core/front-end.ts'
+import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { addressOf } from '../routing/peer-link.ts'
+import { ProducerRelay } from '../routing/producer-relay.ts'
+import type { RunHere } from '../routing/router.ts'
+import type { Method } from '../rpc/service.ts'
+import { accessPoint } from './access-point.ts'
+import { serveForwarded } from './access/forwarded-access.ts'
+import { messagingRules } from './access/messaging-rules.ts'
+import { apacheAdminRules } from './admin/access-rules.ts'
+import { clusterWideApache } from './admin/cluster-calls.ts'
+import { ApacheAdmin } from './admin/service.ts'
+import { runLeaderCall } from './leader-calls.ts'
+import type { LeaderContext } from './leader-context.ts'
+import { isolateNamespaces, watchNamespaces } from './namespace/namespaces.ts'
+import { SharedNames } from './namespace/shared-names.ts'
+import { Proxy } from './proxy.ts'
+import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
+import { localClients } from './session/local-clients.ts'
 
-export interface LeaderContextOptions {
-  readonly config: BrokerConfig
-  readonly broker: Broker
-  readonly budget: ByteBudget
-  /** The client addresses of the members, as `host:port`. */
-  readonly clientAddresses: () => readonly string[]
-  /** Creates a topic with default settings. Resolves when the members serve it. */
-  readonly createTopic: (name: string) => Promise<unknown>
+export function proxyFrontEnd(core: Core): FrontEnd {
+  const { config, broker, access, cluster, links, routes, clock, logger } = core
+  const context = leaderContextOf(core)
+  const proxy = new Proxy({
+    groups: { links, routes },
+    consumerGroupPeers: broker.names.peers,
+    access,
+    cluster,
+    context,
+    logger: logger.child({ part: 'proxy' }),
+  })
+  const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
+  serveForwarded(core.forwarded, access, runHere)
+  const relay = checkRelayOf(core, proxy)
+  const sharedNames = new SharedNames(clock, logger.child({ part: 'namespaces' }))
+  return {
+    calls: {
+      clientCall: (head, request, signal) =>
+        core.overload.budget.during(request.byteLength, () => runHere(head, request, signal)),
+      check: async (topic, id, stored) => proxy.commands.check(topic, id, stored),
+    },
+    grpc: {
+      names: ['apache.rocketmq.v2.MessagingService', 'apache.rocketmq.v2.Admin'],
+      methods: [...proxy.methods, ...adminMethods(core, proxy, context.storeHost)],
+      rules: new Map([...messagingRules(), ...apacheAdminRules()]),
+      checks: { exempt: new Set(UNDECODED_PATHS), reply: apacheRefusal },
+      withNamespaces: (methods) =>
+        config.namespaces.isolate ? isolateNamespaces(methods) : watchNamespaces(methods, sharedNames),
+      routingPaths: proxy.methods.map(({ path }) => path),
+    },
+    clients: localClients(proxy, core.ownId, clock),
+    // Takes every transaction that no later front end claims.
+    checkRelay: () => relay,
+    facts: () => ({ securityNotes: sharedNames.notes() }),
+    catalogChanged: () => proxy.catalogChanged(),
+    disconnect: () => proxy.endPolls(),
+    close: () => proxy.close(),
+  }
 }
 
-export function leaderContextOf(options: LeaderContextOptions): LeaderContext {
-  const { config, broker, clientAddresses, createTopic } = options
+function leaderContextOf(core: Core): LeaderContext {
+  const { config, broker, admin, members } = core
   const own = config.members.find((member) => member.id === config.id)
   assert(own !== undefined, 'the configuration was checked', { id: config.id })
   return {
@@ -28,14 +74,40 @@ export function leaderContextOf(options: LeaderContextOptions): LeaderContext {
     lite: broker.lite,
     watchers: broker.receivers.watchers,
     view: broker.machine,
-    budget: options.budget,
+    budget: core.overload.budget,
     clock: broker.clientClock,
     now: () => broker.storeTime(),
     storeHost: own.client,
     brokerName: config.group,
     delayMsMax: config.messages.delayMsMax,
     checkAfterMs: config.transactions.checkAfterMs,
-    advertised: () => accessPoint(clientAddresses().map(addressOf)),
-    createTopic: config.topics.autoCreate ? createTopic : null,
+    advertised: () => accessPoint(members.members.map(({ client }) => addressOf(client))),
+    createTopic: config.topics.autoCreate ? (name) => admin.broker.createDefaultTopic(name) : null,
   }
+}
+
+function checkRelayOf({ ownId, members, calls, links, access }: Core, { commands }: Proxy): CheckRelay {
+  return new ClusterCheckRelay({
+    links,
+    local: new ProducerRelay({ ownId, members: () => members.members.map(({ id }) => id), commands, calls }),
+    isEnforcing: () => access.mode === 'enforce',
+  })
+}
+
+function adminMethods(core: Core, proxy: Proxy, address: string): readonly Method[] {
+  const { config, broker, admin, queries, clock } = core
+  const service = new ApacheAdmin({
+    broker,
+    brokerAdmin: admin.broker,
+    proxy,
+    queries: queries.queries,
+    queryAdmin: queries.admin,
+    clients: admin.clients,
+    setLogLevel: core.process.setLogLevel,
+    clock,
+    cluster: config.cluster,
+    brokerName: config.group,
+    address,
+  })
+  return clusterWideApache(service.methods(), (context) => clusterOf(core, context))
 }

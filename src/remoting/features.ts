@@ -1,15 +1,11 @@
-/** Builds the features of the Remoting front end from the parts of a member, and runs their background work. */
-import type { Administration } from '../admin/administration.ts'
+/** Builds the features of the Remoting front end on the core of a member, and runs their background work. */
 import type { GroupClients } from '../admin/cluster/group-client.ts'
+import type { LocalClients } from '../admin/client-admin.ts'
+import type { Core } from '../core/core.ts'
 import { groupClients } from '../core/group-clients.ts'
-import type { MemberFacts } from '../admin/status/describe-member.ts'
-import type { Overload } from '../admin/status/overload.ts'
-import type { AccessControl } from '../auth/access-control.ts'
-import type { Clock, Logger } from '../base/ports.ts'
+import type { Logger } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
-import type { Broker } from '../broker/broker.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
-import type { BrokerConfig } from '../config/config.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../config/remoting-schema.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
 import { Rates } from './admin/rates.ts'
@@ -20,30 +16,21 @@ import type { ProducerOptions } from './producer/options.ts'
 import { classicCheckRelay } from './producer/transactions.ts'
 import { adminClients } from './session/admin-clients.ts'
 import type { ClassicClients } from './session/classic-clients.ts'
-import type { GroupLinks } from '../routing/groups/api.ts'
-import type { MemberQueries } from '../admin/member-queries.ts'
 
 const READ_MS = 5_000
 
+/** The parts of the front end that the features share. */
 export interface FeatureParts {
-  readonly config: BrokerConfig
-  readonly broker: Broker
-  readonly admin: Administration
-  readonly queries: MemberQueries
-  readonly facts: () => MemberFacts
   readonly members: Members
   readonly clients: ClassicClients
-  readonly links: GroupLinks
-  readonly access: AccessControl
-  readonly overload: Overload
   /** The address in offset message ids. */
   readonly storeAddress: () => Uint8Array
-  readonly clock: Clock
   readonly logger: Logger
 }
 
 export interface RemotingFeatures {
   readonly handlers: readonly Handler[]
+  readonly clients: LocalClients
   /** Checks the transactions of classic producers, and passes the others to `grpc`. */
   checkRelay(grpc: CheckRelay): CheckRelay
   /** Call it once the broker has started. */
@@ -52,7 +39,8 @@ export interface RemotingFeatures {
   stop(): void
 }
 
-export function openFeatures(parts: FeatureParts): RemotingFeatures {
+export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
+  const parts = { ...core, ...own }
   const { config, broker, admin, queries, clients, links, access, storeAddress, clock } = parts
   const { cluster, group: brokerName, remoting } = config
   // A leader without a `remoting` section still gets forwarded requests.
@@ -86,7 +74,6 @@ export function openFeatures(parts: FeatureParts): RemotingFeatures {
     rates,
     cluster: clusterClients,
   })
-  admin.clients.classic = adminClients({ local: clients.local, brokerName, cluster, storeAddress })
   return {
     handlers: [
       ...clients.handlers(),
@@ -94,6 +81,7 @@ export function openFeatures(parts: FeatureParts): RemotingFeatures {
       ...consumers.handlers,
       ...administration,
     ],
+    clients: adminClients({ local: clients.local, brokerName, cluster, storeAddress }),
     checkRelay: (grpc) => classicCheckRelay(producer, grpc),
     start: () => {
       consumers.start()

@@ -1,17 +1,15 @@
-/** Wires the Remoting front end of a member: its server, its features and its listeners. */
-import type { Administration } from '../admin/administration.ts'
-import type { ClassicFacts } from '../admin/status/describe-member.ts'
-import type { Overload } from '../admin/status/overload.ts'
-import type { AccessControl } from '../auth/access-control.ts'
-import { nodeId } from '../base/brand.ts'
+/** The entry point of the Remoting front end: its server, its features and its listeners. */
 import { BrokerError } from '../base/errors.ts'
-import type { Clock, Logger } from '../base/ports.ts'
-import type { Broker } from '../broker/broker.ts'
-import { type BrokerConfig, REMOTING_DEFAULTS } from '../config/config.ts'
+import type { Logger } from '../base/ports.ts'
+import { REMOTING_DEFAULTS } from '../config/config.ts'
+import type { LocalClients } from '../admin/client-admin.ts'
+import type { Core } from '../core/core.ts'
+import type { FrontEnd, FrontEndFacts, StoppingMember } from '../core/front-end.ts'
+import type { InternalHandlers } from '../routing/internal-calls.ts'
 import type { Family } from '../observe/prometheus.ts'
-import type { RequestMeter } from '../observe/request-meter.ts'
-import type { Handler, ListenerName } from './api.ts'
+import type { ListenerName } from './api.ts'
 import { withAliasAnswers } from './failover/alias.ts'
+import { drainClassicClients } from './failover/planned-stop.ts'
 import { advertisedAddresses } from './failover/route-presence.ts'
 import { GroupRequests } from './server/group-requests.ts'
 import { HandlerTable } from './server/handler-table.ts'
@@ -20,101 +18,98 @@ import { ClassicClients } from './session/classic-clients.ts'
 import { addressBytes } from './message/address.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import { lookup } from 'node:dns/promises'
-import type { GroupCluster } from '../routing/group-cluster.ts'
-import type { GroupLinks } from '../routing/groups/api.ts'
-import { addressOf, type PeerLink } from '../routing/peer-link.ts'
+import { addressOf } from '../routing/peer-link.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
-import type { MemberQueries } from '../admin/member-queries.ts'
-import { type FeatureParts, openFeatures, type RemotingFeatures } from './features.ts'
+import { openFeatures, type RemotingFeatures } from './features.ts'
 
-/** The parts of the member that the features depend on. */
-export interface MemberRemotingOptions {
-  readonly config: BrokerConfig
-  readonly broker: Broker
-  /** Available once the member is constructed. */
-  readonly admin: () => Administration
-  readonly facts: FeatureParts['facts']
-  readonly cluster: GroupCluster
-  readonly link: PeerLink
-  readonly links: GroupLinks
-  readonly access: AccessControl
-  readonly overload: Overload
-  readonly requests: RequestMeter
-  readonly clock: Clock
-  readonly logger: Logger
+export function remotingFrontEnd(core: Core): FrontEnd {
+  return new RemotingFrontEnd(core)
 }
 
-/** Exists even without listeners, because any member can become the leader and receive forwarded requests. */
-export class MemberRemoting {
-  readonly group: GroupRequests
-  readonly server: RemotingServer
-  readonly clients: ClassicClients
-  readonly #options: MemberRemotingOptions
-  readonly #handlers = new HandlerTable()
+class RemotingFrontEnd implements FrontEnd {
+  readonly calls: Partial<InternalHandlers>
+  readonly clients: LocalClients
+  readonly clientPortProtocol: OtherProtocol | undefined
+  readonly #core: Core
+  readonly #logger: Logger
+  readonly #group: GroupRequests
+  readonly #server: RemotingServer
+  readonly #features: RemotingFeatures
   readonly #listeners: RpcServer[] = []
   readonly #ports = new Map<ListenerName, number>()
-  #opened: RemotingFeatures | undefined
   #storeAddress = addressBytes('', 0)
+  #isLeaving = false
 
-  constructor(options: MemberRemotingOptions) {
-    const { config, broker, cluster, link, access, overload, clock, logger } = options
-    const handlers = this.#handlers
-    this.#options = options
-    this.group = new GroupRequests({
-      ownId: nodeId(config.id),
-      members: () => link.members.members.map(({ id }) => id),
+  constructor(core: Core) {
+    const { config, ownId, broker, cluster, calls, access, clock } = core
+    const { budget } = core.overload
+    const logger = core.logger.child({ part: 'remoting' })
+    const handlers = new HandlerTable()
+    const group = new GroupRequests({
+      ownId,
+      members: () => core.members.members.map(({ id }) => id),
       leader: () => broker.log.role.leader,
       cluster,
-      calls: link.calls,
+      calls,
       handlers,
       access,
       clock,
     })
-    this.server = new RemotingServer({
+    this.#core = core
+    this.#logger = logger
+    this.#group = group
+    this.#server = new RemotingServer({
       handlers,
-      group: this.group,
+      group,
       access,
-      budget: overload.budget,
-      meter: options.requests,
+      budget,
+      meter: core.requests,
       clock,
       logger,
     })
-    this.clients = new ClassicClients({
-      members: this.group,
-      access,
-      clock,
+    this.#features = openFeatures(core, {
+      members: group,
+      clients: new ClassicClients({ members: group, access, clock }),
+      storeAddress: () => this.#storeAddress,
+      logger,
     })
+    handlers.add(withAliasAnswers(this.#features.handlers))
+    this.clients = this.#features.clients
+    this.calls = {
+      remotingAsLeader: (request, signal) =>
+        budget.during(request.byteLength, () => group.answerAsLeader(request, signal)),
+      remotingAsMember: (from, request, signal) => group.answerAsMember(from, request, signal),
+    }
+    const port = config.remoting && addressOf(config.remoting.listen).port
+    const isShared = port !== 0 && port === addressOf(config.listen.client).port
+    this.clientPortProtocol = isShared ? this.#server.protocol('main') : undefined
   }
 
-  /** For registrations and status; `undefined` while no port serves classic clients. */
-  facts(isLeaving: boolean): ClassicFacts | undefined {
-    const { remoting } = this.#options.config
+  checkRelay(others: CheckRelay): CheckRelay {
+    return this.#features.checkRelay(others)
+  }
+
+  /** Reports nothing while no port serves classic clients. */
+  facts(): FrontEndFacts {
+    const { remoting } = this.#core.config
     const port = this.#ports.get('main')
-    if (remoting === undefined || port === undefined) return undefined
-    return { ...advertisedAddresses(remoting, port), isLeaving, connections: this.server.connectionCount }
+    if (remoting === undefined || port === undefined) return {}
+    const connections = this.#server.connectionCount
+    return { classic: { ...advertisedAddresses(remoting, port), isLeaving: this.#isLeaving, connections } }
   }
 
-  /** The protocol handler for the client port, if Remoting shares that port. */
-  get clientPortProtocol(): OtherProtocol | undefined {
-    const { remoting, listen } = this.#options.config
-    const port = remoting && addressOf(remoting.listen).port
-    return port !== 0 && port === addressOf(listen.client).port ? this.server.protocol('main') : undefined
+  metrics(): Family[] {
+    return this.#core.config.remoting === undefined ? [] : this.#server.metrics()
   }
 
-  /** The port that a listener has bound. */
-  portOf(listener: ListenerName): number | undefined {
-    return this.#ports.get(listener)
+  setTls(tls: ServerTls): void {
+    for (const listener of this.#listeners) listener.setTls(tls)
   }
 
-  /** Adds the handlers. Call it before a port opens. */
-  open(queries: MemberQueries): void {
-    this.#handlers.add(withAliasAnswers(this.#features(queries)))
-  }
-
-  /** Opens the listeners. Rejects with CONFIG_INVALID if a port other than a VIP port cannot be bound. */
+  /** Rejects with CONFIG_INVALID if a port other than a VIP port cannot be bound. */
   async listen(tls: ServerTls): Promise<void> {
-    const { remoting } = this.#options.config
+    const { remoting } = this.#core.config
     if (remoting === undefined) return
     const { host, port } = addressOf(remoting.listen)
     const isShared = this.clientPortProtocol !== undefined
@@ -129,47 +124,29 @@ export class MemberRemoting {
         await this.#bind(listener, host, vipPort, tls)
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
-        this.#options.logger.warn({ host, port: vipPort }, 'the VIP port cannot be bound')
+        this.#logger.warn({ host, port: vipPort }, 'the VIP port cannot be bound')
       }
     }
   }
 
-  /** Starts the background work of the features. Call it once the broker has started. */
   start(): void {
-    this.#opened?.start()
+    this.#features.start()
   }
 
-  /** Checks the transactions of classic producers, and passes the others to `grpc`. */
-  checkRelay(grpc: CheckRelay): CheckRelay {
-    return this.#opened?.checkRelay(grpc) ?? grpc
+  async drain(member: StoppingMember, hurry: AbortSignal): Promise<void> {
+    const { config, clock, logger } = this.#core
+    if (config.remoting === undefined) return
+    this.#isLeaving = true
+    const connections = (): number => this.#server.connectionCount
+    const { drainMs } = config.remoting
+    await drainClassicClients({ ...member, connections }, { drainMs, clock, logger }, hurry)
   }
 
-  setTls(tls: ServerTls): void {
-    for (const listener of this.#listeners) listener.setTls(tls)
-  }
-
-  metrics(): Family[] {
-    return this.#options.config.remoting === undefined ? [] : this.server.metrics()
-  }
-
-  /** Answers waiting pulls, gives other requests `graceMs`, and closes every connection. */
-  async close(graceMs: number): Promise<void> {
-    this.#opened?.stop()
-    this.server.stop()
+  async disconnect(graceMs: number): Promise<void> {
+    this.#features.stop()
+    this.#server.stop()
     await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))
-    this.group.close()
-  }
-
-  #features(queries: MemberQueries): readonly Handler[] {
-    this.#opened = openFeatures({
-      ...this.#options,
-      admin: this.#options.admin(),
-      queries,
-      members: this.group,
-      clients: this.clients,
-      storeAddress: () => this.#storeAddress,
-    })
-    return this.#opened.handlers
+    this.#group.close()
   }
 
   /** An offset message id has room only for an IP address, and clients connect to it. */
@@ -179,24 +156,27 @@ export class MemberRemoting {
       .catch(() => lookup(host))
       .catch(() => undefined)
     if (found === undefined)
-      this.#options.logger.warn({ host }, 'offset message ids have no address: the host does not resolve')
-    this.#storeAddress = addressBytes(found?.address ?? host, port === 0 ? (this.portOf('main') ?? 0) : port)
+      this.#logger.warn({ host }, 'offset message ids have no address: the host does not resolve')
+    this.#storeAddress = addressBytes(
+      found?.address ?? host,
+      port === 0 ? (this.#ports.get('main') ?? 0) : port,
+    )
   }
 
   async #bind(name: ListenerName, host: string, port: number, tls: ServerTls): Promise<number> {
-    const { access, overload, clock, logger } = this.#options
+    const { access, overload, clock } = this.#core
     const listener = await startRpcServer({
       host,
       port,
       methods: [],
-      otherProtocol: this.server.protocol(name),
+      otherProtocol: this.#server.protocol(name),
       tls,
       isEnforcing: () => access.mode === 'enforce',
       budget: overload.budget,
       connectionLimit: overload.connections,
       sharesLimit: true,
       clock,
-      logger,
+      logger: this.#logger,
     })
     this.#listeners.push(listener)
     return listener.port

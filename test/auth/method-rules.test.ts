@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { administrationRules } from '../../src/admin/grpc/access-rules.ts'
+import { clusterRules } from '../../src/admin/grpc/cluster-service.ts'
 import { authenticateCall } from '../../src/auth/grpc-caller.ts'
 import { Principal } from '../../src/auth/principal.ts'
 import type { AccessRules } from '../../src/auth/rule.ts'
@@ -10,13 +11,21 @@ import { encodeTransactionId } from '../../src/broker/machine/index.ts'
 import type { TransactionId } from '../../src/broker/machine/transaction/transaction-id.ts'
 import type { TopicView } from '../../src/broker/machine/view.ts'
 import { ledgerRules } from '../../src/ledger-service/access-rules.ts'
-import { clientPortRules } from '../../src/member/client-port.ts'
+import { STANDARD_RULES } from '../../src/member/client-port.ts'
+import { messagingRules } from '../../src/proxy/access/messaging-rules.ts'
 import { apacheAdminRules } from '../../src/proxy/admin/access-rules.ts'
 import { DEFINITIONS, type Definition, methodCases } from './support/methods.ts'
 import { World } from './support/world.ts'
 
 const view = { topicById: (id: TopicId) => (id === 7 ? ({ name: 't' } as TopicView) : undefined) }
-const RULES = clientPortRules(view)
+const RULES = new Map([
+  ...messagingRules(),
+  ...apacheAdminRules(),
+  ...administrationRules(view),
+  ...clusterRules(),
+  ...ledgerRules(),
+  ...STANDARD_RULES,
+])
 
 function principalWith(entries: readonly string[]): Principal {
   const world = new World()

@@ -10,11 +10,12 @@ import { PeerTransport } from '../../src/dledger/peers/index.ts'
 import { ApacheAdmin } from '../../src/proxy/admin/service.ts'
 import { GroupCluster } from '../../src/routing/group-cluster.ts'
 import { InternalCalls } from '../../src/routing/internal-calls.ts'
-import { openLedgers } from '../../src/ledger-service/front-end.ts'
+import { ledgerFrontEnd } from '../../src/ledger-service/front-end.ts'
 import { MemberChanges } from '../../src/admin/member-changes.ts'
 import { QueryAdmin } from '../../src/admin/query-admin.ts'
 import { ByteBudget } from '../../src/rpc/limits/byte-budget.ts'
 import type { Method } from '../../src/rpc/service.ts'
+import { World } from '../auth/support/world.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
 import type { SimFacade } from './sim-facade.ts'
@@ -50,7 +51,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     changes: changesOf(sim),
     cluster,
     calls,
-    localClients: localClients(facade.proxy, OWN, clock),
+    localClients: () => [localClients(facade.proxy, OWN, clock)],
     facts: () => {
       throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
     },
@@ -59,13 +60,15 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     clock,
     logger,
   })
-  const ledgers = openLedgers({
-    view: sim.ledgers,
+  const ledgers = ledgerFrontEnd({
+    ledgers: sim.ledgers,
     broker,
     cluster,
     calls,
-    members: administration.members,
-    budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
+    links: { ownGroup: 'group', directory: broker.brokerGroups, answer: () => undefined },
+    admin: administration,
+    access: new World({ mode: 'off' }).control,
+    overload: { budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger) },
     memory: { admit: () => null },
     clock,
     logger,
@@ -113,7 +116,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
       ...clientsMethods(administration.clients),
       ...transactionsMethods(administration.transactions),
       ...membersMethods(administration.members),
-      ...ledgers.service.methods(),
+      ...ledgers.grpc.methods,
     ],
     close: async () => {
       stop.abort()

@@ -5,48 +5,33 @@ import { probePeerPort } from '../growth/peer-probe.ts'
 import { watchRemoval } from '../growth/removal-watch.ts'
 import { clusterMethods } from './cluster-service.ts'
 import type { MemberFacts } from '../status/describe-member.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
-import type { Broker } from '../../broker/broker.ts'
-import type { CatalogAdmin } from '../../broker/catalog/catalog-admin.ts'
 import { readRestoredStateTime } from '../../dledger/membership/restore-record.ts'
-import type { PeerTls } from '../../dledger/peers/index.ts'
 import type { LedgersView } from '../../broker/machine/ledger/view.ts'
-import type { Links } from '../../routing/groups/links.ts'
+import type { Core } from '../../core/core.ts'
 import type { Method } from '../../rpc/service.ts'
-
-export interface GrowthOptions {
-  readonly broker: Broker
-  readonly clock: Clock
-  readonly facts: () => MemberFacts
-  readonly catalog: CatalogAdmin
-  readonly ledgers: LedgersView
-  readonly links: Links
-  readonly logger: Logger
-  readonly peerTls: () => PeerTls | undefined
-}
 
 export interface MemberGrowth {
   /** The methods of `dledger.v1.Cluster`. */
   readonly methods: readonly Method[]
-  /** Resolves after `stop` has aborted, possibly only once the broker has closed. */
-  readonly stopped: Promise<void>
+  /** Watches for this group's removal and for new topics. After `stop`, it may not resolve until the broker closes. */
+  run(stop: AbortSignal): Promise<unknown>
 }
 
-/** Starts serving the other broker groups, and watches for this group's removal and for new topics. */
-export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGrowth {
-  const { broker, facts, catalog, ledgers, links, peerTls, clock, logger } = options
+export function openGrowth(core: Core): MemberGrowth {
+  const { broker, facts, ledgers, links, clock } = core
+  const logger = core.logger.child({ part: 'groups' })
   const { ownGroup } = links
   const steps = new LeaderSteps({
     view: broker.machine,
     log: broker.log,
-    catalog,
+    catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,
     progress: broker.placementProgress,
     facts: () => groupFacts(facts(), ledgers),
-    restoredStateMs: () => readRestoredStateTime(facts().storage.disk),
+    restoredStateMs: () => readRestoredStateTime(core.storage.disk),
   })
   const probePeer = (group: string, address: string): Promise<string | undefined> =>
-    probePeerPort(group, address, peerTls())
+    probePeerPort(group, address, core.process.peerTls())
   const watch = {
     ownGroup,
     directory: broker.brokerGroups,
@@ -60,9 +45,7 @@ export function openGrowth(options: GrowthOptions, stop: AbortSignal): MemberGro
   const forwards = { view: broker.machine, now: () => broker.now(), isLeading: watch.isLeading, logger }
   return {
     methods: clusterMethods(admin),
-    stopped: Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]).then(
-      () => undefined,
-    ),
+    run: (stop) => Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]),
   }
 }
 

@@ -1,46 +1,29 @@
 /** Wires the monitor and its sampler to an open member. */
 import { randomUUID } from 'node:crypto'
 import { monitorMethods } from './monitor-service.ts'
-import type { Journal } from '../monitor/journal.ts'
 import { Monitor, type MonitorOptions } from '../monitor/monitor.ts'
 import { startSampler } from '../monitor/sampler.ts'
 import { TotalLag } from '../monitor/total-lag.ts'
 import { catalogSummary } from '../status/describe-cluster.ts'
-import { describeMember, type MemberFacts } from '../status/describe-member.ts'
+import { describeMember } from '../status/describe-member.ts'
 import { ASK_MS_MAX } from '../status/status-gather.ts'
-import type { AccessControl } from '../../auth/access-control.ts'
-import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
-import type { Broker } from '../../broker/broker.ts'
-import type { BrokerConfig } from '../../config/config.ts'
-import type { KnownMembers } from '../../dledger/membership/known-members.ts'
-import type { GroupLinks } from '../../routing/groups/api.ts'
+import type { Core } from '../../core/core.ts'
 import { openClient } from '../../rpc/client.ts'
 import type { AdminCalls, CatalogSummary, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { Method } from '../../rpc/service.ts'
 
-export interface MemberMonitorOptions {
-  readonly config: BrokerConfig
-  readonly broker: Broker
-  readonly members: KnownMembers
-  readonly links: GroupLinks
-  readonly access: AccessControl
-  readonly facts: () => MemberFacts
-  readonly journal: Journal
-  readonly clock: Clock
-}
-
 export class MemberMonitor {
   readonly methods: readonly Method[]
-  readonly #options: MemberMonitorOptions
+  readonly #core: Core
   readonly #monitor: Monitor
   readonly #instance = randomUUID()
   #catalogChanges = 0
 
-  constructor(options: MemberMonitorOptions) {
-    const { broker, links, access, facts, journal, clock } = options
-    this.#options = options
+  constructor(core: Core) {
+    const { broker, links, access, facts, process, clock } = core
+    this.#core = core
     const codec = codecOf<MemberStatus>('dledger.v1.MemberStatus')
     const usersOnly = (): CatalogSummary =>
       catalogSummary({
@@ -59,15 +42,10 @@ export class MemberMonitor {
         catalogTag: () => `${this.#instance}/${this.#catalogChanges}`,
         describeAt,
       },
-      journal,
+      journal: process.journal,
       clock,
     })
     this.methods = monitorMethods(this.#monitor, access)
-  }
-
-  /** Records that a planned shutdown has begun. */
-  stopping(): void {
-    this.#options.journal.addEvent('memberStopping')
   }
 
   catalogChanged(): void {
@@ -76,7 +54,7 @@ export class MemberMonitor {
 
   /** Samples, and copies the journals of the other members, until `signal` aborts. */
   async run(signal: Signal): Promise<void> {
-    const { broker, journal, clock } = this.#options
+    const { broker, process, clock } = this.#core
     const { log, traffic, machine } = broker
     const stopSampler = startSampler({
       traffic: () => traffic.totals,
@@ -84,14 +62,14 @@ export class MemberMonitor {
       fsyncMs: log.metrics.syncMs,
       isLeading: () => log.leading,
       lag: new TotalLag(machine),
-      journal,
+      journal: process.journal,
       clock,
     })
     await this.#monitor.run(signal).finally(stopSampler)
   }
 
   #members(): ReturnType<MonitorOptions['members']> {
-    const { config, members, links } = this.#options
+    const { config, members, links } = this.#core
     const otherGroups = [...links.directory.groups.values()].filter(({ name }) => name !== config.group)
     const all = [{ name: config.group, members: members.members }, ...otherGroups].flatMap((group) =>
       group.members.map(({ id, client }) => ({ group: group.name, id, endpoint: client })),

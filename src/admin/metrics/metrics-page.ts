@@ -24,7 +24,7 @@ export interface MetricsPageOptions {
   readonly broker: Broker
   readonly log: LogStore
   readonly requests: RequestMeter
-  /** The clients of both protocols that are connected to this member. */
+  /** The clients of all protocols that are connected to this member. */
   readonly clients: () => readonly ConnectedClient[]
   /** The families that RocketMQ does not have. */
   readonly ownFamilies: () => readonly Family[]

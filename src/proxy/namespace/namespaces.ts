@@ -16,21 +16,6 @@ const HEADER = 'x-mq-namespace'
 /** Every client repeats these calls, so watching them finds its names at no cost to sends and receives. */
 const WATCHED = /\.MessagingService\/(?:QueryRoute|QueryAssignment|Heartbeat)$/
 
-/** How a member treats namespaces. */
-export interface NamespaceOptions {
-  readonly isolate: boolean
-  /** Receives the names that clients use while isolation is off. */
-  readonly sharedNames: SharedNames
-}
-
-/** Wraps the methods of the client port. It goes outside the access guard, so that policies see qualified names. */
-export function withNamespaces(
-  methods: readonly Method[],
-  { isolate, sharedNames }: NamespaceOptions,
-): Method[] {
-  return isolate ? isolateNamespaces(methods) : watchNamespaces(methods, sharedNames)
-}
-
 /** Wraps the methods to confine each namespace to its own names. Calls without a namespace pass unchanged. */
 export function isolateNamespaces(methods: readonly Method[]): Method[] {
   return methods.map((method) => {

@@ -1,5 +1,5 @@
 /** The classic connections of this member, as administration lists and queries them. */
-import type { ClientSource } from '../../admin/client-admin.ts'
+import type { LocalClients } from '../../admin/client-admin.ts'
 import { onTopic, type Permission } from '../../auth/permission.ts'
 import { soleOwner } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -26,9 +26,10 @@ export function adminClients({
   brokerName,
   cluster,
   storeAddress,
-}: AdminClientsOptions): ClientSource {
+}: AdminClientsOptions): LocalClients {
   return {
     list: () => local.list({}).flatMap(rolesOf),
+    ids: () => local.list({}).map(({ clientId }) => clientId),
     stack: async (clientId) => {
       const fields = { clientId, consumerGroup: groupOf(local, clientId, undefined), jstackEnable: true }
       const body = await ask(local, clientId, { code: RequestCode.GET_CONSUMER_RUNNING_INFO, fields })

@@ -5,12 +5,12 @@
  *   request  u32 count, then for each takeover 8 bytes client hash, text16 lite topic
  *   reply    empty
  */
-import { rethrowInvariant } from '../../../base/assert.ts'
-import { Reader, Writer } from '../../../base/bytes.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { Logger } from '../../../base/ports.ts'
-import type { LiteTaken } from '../../../broker/machine/view.ts'
-import type { GroupLinks } from '../../../routing/groups/api.ts'
+import { rethrowInvariant } from '../../base/assert.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import type { LiteTaken } from '../../broker/machine/view.ts'
+import type { GroupLinks } from './api.ts'
 
 const CALL_KIND = 49
 const TIMEOUT_MS = 2_000

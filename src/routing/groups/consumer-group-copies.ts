@@ -5,22 +5,22 @@
  *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start
  *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
  */
-import type { Millis } from '../../../base/brand.ts'
-import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
-import { BrokerError } from '../../../base/errors.ts'
+import type { Millis } from '../../base/brand.ts'
+import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
 import {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
   localCopy,
   type PeerCopies,
-} from '../../../broker/consume/cluster-start.ts'
+} from '../../broker/consume/cluster-start.ts'
 import {
   catalogVersionOf,
   readCreateGroup,
   writeCreateGroup,
-} from '../../../broker/machine/catalog/catalog-codec.ts'
-import type { MachineView } from '../../../broker/machine/view.ts'
-import type { GroupLinks, TopicRoutes } from '../../../routing/groups/api.ts'
+} from '../../broker/machine/catalog/catalog-codec.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+import type { GroupLinks, TopicRoutes } from './api.ts'
 
 const CALL_KIND = 48
 const TIMEOUT_MS = 1_000

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { GroupLinks, TopicRoutes } from '../../../../src/routing/groups/api.ts'
-import { ConsumerGroupCopies } from '../../../../src/proxy/receive/groups/consumer-group-copies.ts'
-import { bodyText, groupRequest, message, SimBroker } from '../../../support/sim-broker.ts'
+import type { GroupLinks, TopicRoutes } from '../../../src/routing/groups/api.ts'
+import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
+import { bodyText, groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
 
 type Handler = Parameters<GroupLinks['answer']>[1]
 

@@ -5,7 +5,8 @@ import { guard } from '../../src/auth/guard.ts'
 import { Principal } from '../../src/auth/principal.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Aborter } from '../../src/base/signal.ts'
-import { ForwardedCalls } from '../../src/member/forwarded-calls.ts'
+import { serveForwarded } from '../../src/proxy/access/forwarded-access.ts'
+import { ForwardedCalls } from '../../src/core/forwarded-calls.ts'
 import { routeRequests, subscriptions } from '../../src/proxy/codecs.ts'
 import { LEADER_METHODS, type LeaderMethod } from '../../src/routing/call-head.ts'
 import type { WireCaller } from '../../src/routing/groups/link-codec.ts'
@@ -26,14 +27,15 @@ function identityOf(name: string, secret = `secret-of-${name}`): WireCaller {
 }
 
 function serving(world = new World()) {
-  const calls = new ForwardedCalls('b', world.control, async (head) => [
+  const calls = new ForwardedCalls('b', world.control)
+  serveForwarded(calls, world.control, async (head) => [
     Buffer.from(head.isConfined === true ? 'confined' : 'free'),
   ])
   const codeOf = (error: unknown): unknown =>
     error instanceof BrokerError ? `${error.code} ${error.outcome}` : error
   const handle = async ({ forwarded }: CallContext) => Buffer.from(`from ${forwarded?.group}`)
   const rules = new Map([['/s/Change', { requires: 'superUser', change: () => 'Topic:t' } as const]])
-  calls.serve(guard([{ type: 'unary', path: '/s/Change', handle }], rules, world.control))
+  calls.serveMethods(guard([{ type: 'unary', path: '/s/Change', handle }], rules, world.control))
   return {
     world,
     calls,

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { clientHash } from '../../../../src/broker/consume/client-liveness.ts'
-import { LiteTakeovers } from '../../../../src/proxy/receive/groups/lite-takeovers.ts'
-import type { GroupLinks } from '../../../../src/routing/groups/api.ts'
-import { QuietLogger, settle } from '../../../support/manual-clock.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { clientHash } from '../../../src/broker/consume/client-liveness.ts'
+import { LiteTakeovers } from '../../../src/routing/groups/lite-takeovers.ts'
+import type { GroupLinks } from '../../../src/routing/groups/api.ts'
+import { QuietLogger, settle } from '../../support/manual-clock.ts'
 
 type Handler = Parameters<GroupLinks['answer']>[1]
 

@@ -1,0 +1,69 @@
+/** The parts of an open member that a front end may use. `member/assemble.ts` builds them. */
+import type { Administration } from '../admin/administration.ts'
+import type { MemberQueries } from '../admin/member-queries.ts'
+import type { Journal } from '../admin/monitor/journal.ts'
+import type { MemberFacts } from '../admin/status/describe-member.ts'
+import type { Overload } from '../admin/status/overload.ts'
+import type { AccessControl } from '../auth/access-control.ts'
+import type { NodeId } from '../base/brand.ts'
+import type { BrokerError } from '../base/errors.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { LedgerMachine } from '../broker/machine/ledger/index.ts'
+import type { BrokerConfig, LogLevel } from '../config/config.ts'
+import type { EffectiveValue } from '../config/effective-config.ts'
+import type { KnownMembers } from '../dledger/membership/known-members.ts'
+import type { PeerTls } from '../dledger/peers/index.ts'
+import type { RequestMeter } from '../observe/request-meter.ts'
+import type { GroupCluster } from '../routing/group-cluster.ts'
+import type { Links } from '../routing/groups/links.ts'
+import type { TopicRouteCache } from '../routing/groups/topic-routes.ts'
+import type { InternalCalls } from '../routing/internal-calls.ts'
+import type { ForwardedCalls } from './forwarded-calls.ts'
+
+/** A member that reopens, for example after a state transfer, gets a new core and new front ends. */
+export interface Core {
+  /** The configuration with which the member was opened. */
+  readonly config: BrokerConfig
+  readonly ownId: NodeId
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly process: MemberProcess
+
+  readonly storage: MemberFacts['storage']
+  readonly broker: Broker
+  readonly ledgers: LedgerMachine
+  readonly admin: Administration
+  readonly queries: MemberQueries
+  readonly access: AccessControl
+  /** The current state of the member, including its front ends. Do not call it while they are being opened. */
+  readonly facts: () => MemberFacts
+
+  /** The members of this broker group. */
+  readonly members: KnownMembers
+  /** The location of this group's leader. */
+  readonly cluster: GroupCluster
+  /** Calls between the members of this group. */
+  readonly calls: InternalCalls
+  /** Calls to the other broker groups. */
+  readonly links: Links
+  readonly routes: TopicRouteCache
+  /** Calls that other members make on a client's behalf. */
+  readonly forwarded: ForwardedCalls
+
+  /** The memory budget and the connection limit, which all listeners share. */
+  readonly overload: Overload
+  /** The leader's memory-based admission of writes. The broker applies it to sends. */
+  readonly memory: { admit(messages: number): BrokerError | null }
+  readonly requests: RequestMeter
+}
+
+/** The parts of the process, which survive a reopening of the member. */
+export interface MemberProcess {
+  readonly journal: Journal
+  /** The current TLS settings of the peer port. */
+  readonly peerTls: () => PeerTls | undefined
+  readonly setLogLevel: (level: LogLevel) => void
+  /** The configuration in effect, after reloads. */
+  readonly effectiveConfig: () => readonly EffectiveValue[]
+}

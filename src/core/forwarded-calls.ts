@@ -1,0 +1,103 @@
+/**
+ * Runs the calls that a member forwards on a caller's behalf. The caller is authenticated, authorized and audited here
+ * under this group's `auth.mode`, users and policies, whatever the forwarding member decided.
+ */
+import type { AccessControl } from '../auth/access-control.ts'
+import { AccessRefusal } from '../auth/refusal.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Signal } from '../base/signal.ts'
+import type { WireCaller } from '../routing/groups/link-codec.ts'
+import type { LinkServices } from '../routing/groups/link-server.ts'
+import { METHOD_MS_MAX } from '../routing/groups/links.ts'
+import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
+import { brokerErrorOf } from '../rpc/status.ts'
+
+export class ForwardedCalls implements LinkServices {
+  readonly #ownGroup: string
+  readonly #control: AccessControl
+  #methods: ReadonlyMap<string, UnaryMethod> | undefined
+  #clientCall: LinkServices['clientCall'] = () => Promise.reject(stillStarting())
+
+  constructor(ownGroup: string, control: AccessControl) {
+    this.#ownGroup = ownGroup
+    this.#control = control
+  }
+
+  /** Sets the methods that `methodCall` dispatches to. They must already be wrapped by `guard`. */
+  serveMethods(guarded: readonly Method[]): void {
+    this.#methods = new Map(guarded.flatMap((one) => (one.type === 'unary' ? [[one.path, one.handle]] : [])))
+  }
+
+  /** Sets the handler of `clientCall`. It must authorize the caller. */
+  serveClientCalls(handle: LinkServices['clientCall']): void {
+    this.#clientCall = handle
+  }
+
+  readonly clientCall: LinkServices['clientCall'] = (...call) => this.#clientCall(...call)
+
+  async methodCall(
+    group: string,
+    caller: WireCaller,
+    path: string,
+    request: Uint8Array,
+    signal: Signal,
+  ): Promise<Uint8Array> {
+    if (this.#methods === undefined) throw stillStarting()
+    const handle = this.#methods.get(path)
+    if (handle === undefined) {
+      throw new BrokerError(
+        'NOT_IMPLEMENTED',
+        `broker group "${this.#ownGroup}" does not serve ${path} to other members`,
+      )
+    }
+    try {
+      return await handle(this.contextOf(group, caller, signal), bufferOf(request))
+    } catch (error) {
+      if (!(error instanceof GrpcFailure)) throw error
+      throw brokerErrorOf(error.code, error.message, (name) => error.metadata[name], error)
+    }
+  }
+
+  /** Members of the same group trust each other, even during a rolling change of `auth.mode`. */
+  authorizeMember(group: string, caller: WireCaller, kind: number): void {
+    const control = this.#control
+    if (control.mode !== 'enforce' || group === this.#ownGroup) return
+    const principal = control.recognize({ group, ...caller })
+    const refusal = principal instanceof AccessRefusal ? principal : control.authorize(principal, 'superUser')
+    if (refusal === undefined) return
+    control.audit.refused(
+      { address: caller.address, method: `cluster call ${kind}`, via: group },
+      refusal,
+      true,
+    )
+    throw this.errorOf(refusal)
+  }
+
+  errorOf({ reason, message }: AccessRefusal): BrokerError {
+    const code = reason === 'unavailable' ? 'NO_LEADER' : reason === 'malformed' ? 'BAD_REQUEST' : 'FORBIDDEN'
+    return new BrokerError(code, `broker group "${this.#ownGroup}" refuses the call: ${message}`)
+  }
+
+  contextOf(group: string, { user, address, proof }: WireCaller, signal: Signal): CallContext {
+    return {
+      metadata: noMetadata,
+      peer: `[${address}]:0`,
+      localAddress: '',
+      deadlineMono: this.#control.clock.mono() + METHOD_MS_MAX,
+      signal,
+      forwarded: { group, user, address, proof },
+    }
+  }
+}
+
+function stillStarting(): BrokerError {
+  return new BrokerError('NO_LEADER', 'this member is still starting')
+}
+
+function noMetadata(): undefined {
+  return undefined
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}

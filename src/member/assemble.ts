@@ -1,0 +1,290 @@
+/** Builds the core of a member in dependency order. Nothing here listens; `member.ts` starts and closes the parts. */
+import { Administration } from '../admin/administration.ts'
+import { MemberChanges } from '../admin/member-changes.ts'
+import { MemberQueries } from '../admin/member-queries.ts'
+import type { Journal } from '../admin/monitor/journal.ts'
+import { CountLimits } from '../admin/status/count-limits.ts'
+import type { MemberFacts } from '../admin/status/describe-member.ts'
+import { NameServerFailures } from '../admin/status/name-server-failures.ts'
+import { Overload } from '../admin/status/overload.ts'
+import { registration } from '../admin/status/registration.ts'
+import { nodeId, type NodeId } from '../base/brand.ts'
+import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
+import { planMemory } from '../base/memory/memory-plan.ts'
+import type { Clock, Logger } from '../base/ports.ts'
+import { Broker, type BrokerEvents } from '../broker/broker.ts'
+import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
+import { sentCount } from '../broker/machine/index.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import type { Core, MemberProcess } from '../core/core.ts'
+import { answerLookUps } from '../core/member-look-ups.ts'
+import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
+import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
+import type { Scrub } from '../dledger/repair/scrub.ts'
+import { membersIn } from '../dledger/replication/commit-observer.ts'
+import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
+import { NameServerClients, Registrar } from '../namesrv/client.ts'
+import { RequestMeter } from '../observe/request-meter.ts'
+import type { RoleChange } from '../raft/types.ts'
+import { GroupCluster } from '../routing/group-cluster.ts'
+import { LiteTakeovers } from '../routing/groups/lite-takeovers.ts'
+import type { PeerLink } from '../routing/peer-link.ts'
+import { type AccessSetup, MemberAccess } from './access.ts'
+import { MemberBrokerGroups } from './broker-groups.ts'
+import { brokerOptions, openRaft } from './broker-options.ts'
+import { FrontEnds } from './front-ends.ts'
+import { MemberMemory } from './memory/member-memory.ts'
+import { PROCESS_MEMORY } from './memory/process-memory.ts'
+import type { Monitoring } from './monitoring.ts'
+import type { MemberTls } from './own-certificate.ts'
+import { type MemberStorage, openScrub } from './storage.ts'
+
+/** Callbacks to the code that started the member. */
+export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effectiveConfig'> {
+  roleChanged(change: RoleChange): void
+  /** A state transfer has completed. The member must be closed and reopened to install the received state. */
+  stateReceived(): void
+  /** A fatal error. Unless it is `TablesDamaged`, the process must exit with a nonzero code. */
+  readonly failed: (error: unknown) => void
+}
+
+/** What the process gives to each member that it opens. */
+export interface MemberSetup {
+  readonly config: BrokerConfig
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly events: MemberEvents
+  readonly rebuilds: Rebuilds
+  readonly monitoring: Monitoring
+  readonly tls: MemberTls
+  readonly access: AccessSetup
+  readonly journal: Journal
+}
+
+/** The core, and the parts that front ends do not see. */
+export interface MemberParts extends Core {
+  readonly storage: MemberStorage
+  readonly link: PeerLink
+  readonly tls: MemberTls
+  readonly monitoring: Monitoring
+  readonly frontEnds: FrontEnds
+  readonly memoryLimit: MemberMemory
+  readonly memberAccess: MemberAccess
+  readonly changes: MemberChanges
+  readonly groups: MemberBrokerGroups
+  readonly connections: ConnectionMonitor
+  readonly founding: FoundingGuard
+  readonly countLimits: CountLimits
+  readonly scrub: Scrub
+  readonly nameServers: NameServerClients
+  readonly nameServerFailures: NameServerFailures
+  readonly registrar: Registrar
+  readonly startedMono: number
+  /** `config` with the name servers of the latest reload. */
+  currentConfig: BrokerConfig
+}
+
+/** Rejects if the message index cannot be opened. The caller still owns `storage` and `link` then. */
+export async function assemble(
+  setup: MemberSetup,
+  storage: MemberStorage,
+  link: PeerLink,
+  factsOf: (parts: MemberParts) => MemberFacts,
+): Promise<MemberParts> {
+  const { config, clock, logger, events, tls, monitoring, journal } = setup
+  const { machine, ledgers } = storage
+  const { members, calls } = link
+  const startedMono = clock.mono()
+  const ownId = nodeId(config.id)
+  const memberIds = (): NodeId[] => members.members.map(({ id }) => id)
+  const facts = (): MemberFacts => factsOf(parts)
+  const frontEnds = new FrontEnds()
+
+  const nameServers = new NameServerClients(() => registrar.poke())
+  const nameServerFailures = new NameServerFailures(clock)
+  const registrar: Registrar = new Registrar({
+    addresses: config.nameServers,
+    describe: () => registration(facts()),
+    register: nameServerFailures.observe(nameServers.register),
+    clock,
+    logger: logger.child({ part: 'registrar' }),
+  })
+
+  const overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
+  overload.budget.isScarce = planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
+  link.onPendingOverflow = () => overload.peerRefusals.add()
+  const memoryLimit = new MemberMemory({
+    config,
+    machine,
+    process: PROCESS_MEMORY,
+    peers: () => memberIds().filter((id) => id !== ownId),
+    ask: (peer) => calls.memory(peer),
+    capacityRose: () => broker.receivers.pumpAll(),
+    clock,
+    logger: logger.child({ part: 'memory' }),
+  })
+
+  const raft = openRaft(config, storage)
+  link.membersChanged(membersIn(raft))
+  // The broker reports to the parts that are built on it. It reports nothing before it starts.
+  const brokerEvents: BrokerEvents = {
+    roleChanged: (change) => {
+      cluster.changed()
+      links.ownGroupChanged()
+      registrar.poke()
+      events.roleChanged(change)
+    },
+    leadingChanged: (leading) => {
+      if (leading) members.lead()
+      if (leading) memoryLimit.group.start()
+      else memoryLimit.group.stop()
+      changes.lead(leading)
+      cluster.changed()
+      links.ownGroupChanged()
+    },
+    membersChanged: (logged) => {
+      link.membersChanged(logged)
+      links.ownGroupChanged()
+      registrar.poke()
+    },
+    catalogChanged: () => {
+      registrar.poke()
+      frontEnds.tell((frontEnd) => frontEnd.catalogChanged?.())
+    },
+    applied: () => {
+      link.appliedTo(machine.appliedIndex)
+      frontEnds.tell((frontEnd) => frontEnd.applied?.())
+    },
+    liteTaken: (taken) => takeovers.announce(taken),
+    stateReceived: () => events.stateReceived(),
+    failed: events.failed,
+  }
+  const broker: Broker = new Broker(
+    brokerOptions({
+      config,
+      ownId,
+      storage,
+      link,
+      raft,
+      clock,
+      logger: logger.child({ part: 'raft' }),
+      admit: (command) => {
+        const messages = sentCount(command)
+        return messages === 0 ? null : memoryLimit.group.admit(messages)
+      },
+      relay: frontEnds,
+    }),
+    brokerEvents,
+  )
+  const cluster = new GroupCluster(ownId, broker.log, calls)
+
+  const changes = new MemberChanges({
+    ownId,
+    log: broker.log,
+    members,
+    meet: (candidate) => link.meet(candidate),
+    probe: (id, peer) => link.probe(id, peer),
+    folderOf: (id) => link.folderOf(id),
+    silentTicks: config.raft.electionTicksMax,
+    clock,
+    logger: logger.child({ part: 'members' }),
+  })
+  const admin = new Administration({
+    ownId,
+    members: memberIds,
+    broker,
+    catalog: new CatalogAdmin(machine, broker.log, config.retention, broker.creationTimes),
+    changes,
+    cluster,
+    calls,
+    localClients: () => frontEnds.clients(),
+    facts,
+    routesPublished: () => registrar.flush(),
+    autoCreateGroups: config.groups.autoCreate,
+    clock,
+    logger: logger.child({ part: 'clients' }),
+  })
+  const barrier = (signal: AbortSignal): Promise<void> => admin.broker.caughtUp(signal)
+  const memberAccess = new MemberAccess({
+    setup: setup.access,
+    config,
+    directory: machine.users,
+    barrier,
+    clock,
+    logger: logger.child({ part: 'access' }),
+  })
+
+  const groups = new MemberBrokerGroups({
+    config,
+    nameServerAddresses: () => parts.currentConfig.nameServers,
+    clusterId: storage.identity.identity.clusterId,
+    broker,
+    cluster,
+    link,
+    access: memberAccess.control,
+    barrier,
+    budget: overload.budget,
+    nameServers,
+    clock,
+    logger: logger.child({ part: 'groups' }),
+  })
+  const { links, routes, forwarded } = groups
+  const takeovers = new LiteTakeovers(links, (taken) => admin.clients.liteTaken(taken), logger)
+  answerLookUps(links, admin.broker)
+
+  const queries = await MemberQueries.open({
+    dataFolder: config.dataFolder,
+    rebuilds: storage.rebuilds,
+    broker,
+    readIndex: () => admin.broker.readIndex(),
+    clock,
+    logger: logger.child({ part: 'index' }),
+  }).catch(async (error: unknown) => {
+    await Promise.all([groups.close(), broker.close()])
+    throw error
+  })
+
+  const { setLogLevel, effectiveConfig } = events
+  const parts: MemberParts = {
+    config,
+    ownId,
+    clock,
+    logger,
+    process: { journal, peerTls: () => tls.peers.current, setLogLevel, effectiveConfig },
+    storage,
+    broker,
+    ledgers,
+    admin,
+    queries,
+    access: memberAccess.control,
+    facts,
+    members,
+    cluster,
+    calls,
+    links,
+    routes,
+    forwarded,
+    overload,
+    memory: memoryLimit.group,
+    requests: new RequestMeter(),
+
+    link,
+    tls,
+    monitoring,
+    frontEnds,
+    memoryLimit,
+    memberAccess,
+    changes,
+    groups,
+    connections: new ConnectionMonitor(broker.log, clock),
+    founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
+    countLimits: new CountLimits({ view: machine, ledgers, clock, logger }),
+    scrub: openScrub(config, storage, clock, logger.child({ part: 'log' })),
+    nameServers,
+    nameServerFailures,
+    registrar,
+    startedMono,
+    currentConfig: config,
+  }
+  return parts
+}

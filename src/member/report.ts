@@ -1,0 +1,95 @@
+/** What an open member reports about itself: its status facts, its metrics page and its readiness. */
+import { MetricsPage } from '../admin/metrics/metrics-page.ts'
+import type { MemberFacts } from '../admin/status/describe-member.ts'
+import { memberMetrics } from '../admin/status/member-metrics.ts'
+import { unreadyReason } from '../routing/readiness.ts'
+import type { MemberParts } from './assemble.ts'
+
+export function memberFacts(parts: MemberParts): MemberFacts {
+  const { config, storage, broker, link, tls, access, queries, scrub } = parts
+  const frontEnds = parts.frontEnds.facts()
+  return {
+    config: parts.currentConfig,
+    storage,
+    broker,
+    clock: parts.clock,
+    startedMono: parts.startedMono,
+    classic: frontEnds.classic,
+    scrub: scrub.state,
+    indexBehind: () => queries.index.behind,
+    jobs: [
+      ...broker.jobs,
+      broker.log.retained.checkpoint.writeHealth,
+      broker.log.retained.checkpoint.scrubHealth,
+      scrub.health,
+      storage.log.indexer.health,
+      ...frontEnds.jobs,
+      queries.index.health,
+    ],
+    connected: (peer) => link.transport.connected(peer, 'raft'),
+    members: parts.members,
+    links: parts.links,
+    overload: parts.overload,
+    refusalOf: (peer, isConnected) => parts.connections.refusalOf(peer, isConnected),
+    memoryProblems: parts.memoryLimit.problems(),
+    foundingProblems: parts.founding.problems(),
+    clientWarnings: parts.admin.clients.warnings,
+    warnings: [
+      ...broker.unreadable.warnings,
+      ...parts.monitoring.defects.warnings(),
+      // The counts are replicated, so one member reports them.
+      ...(broker.log.leading ? parts.countLimits.warnings() : []),
+    ],
+    nameServerFailures: parts.nameServerFailures.current,
+    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },
+    peerTls: link.transport,
+    securityNotes: [
+      ...parts.memberAccess.notes(),
+      ...tls.certificates.warnings,
+      ...tls.peers.portNotes(config.listen.peer, access.mode),
+      ...parts.nameServers.securityNotes,
+      ...frontEnds.securityNotes,
+    ],
+  }
+}
+
+export function metricsPage(parts: MemberParts): MetricsPage {
+  const { config, broker, storage, requests, clock } = parts
+  return new MetricsPage({
+    identity: config,
+    broker,
+    log: storage.log,
+    requests,
+    clients: () => parts.admin.clients.connectedHere(),
+    ownFamilies: () => [
+      ...memberMetrics(parts.facts()),
+      ...parts.memoryLimit.metrics(),
+      ...parts.monitoring.defects.metrics(),
+      ...parts.countLimits.metrics(),
+      ...parts.tls.metrics(),
+      ...parts.memberAccess.metrics(),
+      ...parts.frontEnds.metrics(),
+    ],
+    clock,
+  })
+}
+
+/** The reason why the member cannot serve clients, or `undefined` if it can. */
+export function unready({ ownId, broker, cluster, access, link }: MemberParts): string | undefined {
+  const { members } = link.members
+  return unreadyReason({
+    place: cluster.leaderPlace(),
+    refusal: broker.log.refusal,
+    isReceivingState: broker.log.states.progress !== undefined,
+    hasOutdatedUsers: access.isBehind,
+    isMember: members.some(({ id }) => id === ownId),
+    unreachable: members.filter(({ id }) => id !== ownId && !link.transport.connected(id, 'raft')),
+  })
+}
+
+/** Whether the connected voters other than this member are a majority. */
+export function hasSuccessors({ ownId, link }: MemberParts): boolean {
+  const voters = link.members.members.filter(({ role }) => role !== 'learner')
+  const others = voters.filter(({ id }) => id !== ownId && link.transport.connected(id, 'raft'))
+  return 2 * others.length > voters.length
+}
