@@ -1,4 +1,4 @@
-/** Limits the number and the total size of the requests in progress. Pure. */
+/** Limits the number and the total size of the requests in progress. */
 import { assert } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 
