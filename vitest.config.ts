@@ -7,17 +7,40 @@ import { defineConfig } from 'vitest/config'
 /** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
 const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts', 'test/console/core/poller.test.ts']
 
-/** Simulated tests that take too much CPU time for `npm test`. */
+/** Unit tests that take too long for `npm test`: about a second or more per file. */
 const SLOW = [
-  'broker/consume/arrivals',
-  'broker/fifo/order-model',
-  'broker/lite/lite',
-  'broker/machine/{machine,model,classic/replay,rows/loadable,timer/timer-sums}',
-  'broker/retention/{retention,retention-isolation,retention-grace,timer-retention,transaction-retention}',
-  'dledger/{server,log/log-recovery,repair/bit-flips,tables/checkpoint-keeper}',
-  'fuzz/*',
-  'sim/{sim,faults,long/*,service/seed}',
-].map((name) => `test/${name}.test.ts`)
+  'admin/{backup/*,growth/*,placement/change-placement,metrics/{metrics-page,group-lag-families}}',
+  'admin/{access/access-admin,member-changes}',
+  'auth/policy',
+  'broker/{background-jobs,broker,bulk-driver,large-log-index,resume-machine}',
+  'broker/{clock,query,retention}/*',
+  'broker/{classic/classic-broker,filter/filtered-receive,lite/lite,queue/unreadable-messages}',
+  'broker/{fifo/{order-model,order-planner},timer/timer-driver,transaction/transaction-checker}',
+  'broker/consume/{arrivals,early-claims,in-flight-crowd,priority,receivers,reply-size}',
+  'broker/consume/{dead-letter-operations,offset-operations,offset-reset}',
+  'broker/machine/{large-counters,machine,model,rows/{loadable,loader},ledger/{machine,move,page}}',
+  'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/pop,dedupe/dedupe}',
+  'broker/machine/{lite/lite,queue/deleted-queues,retention/floor,timer/timer-sums}',
+  'cli/{cert/cert-files,init/init-command,output/text-table}',
+  'client/spool/spool-store',
+  'dledger/{repair,tables}/*',
+  'dledger/{server,log/{log-recovery,page-loader},membership/forced-recovery,snapshot/receiver-crash}',
+  'dledger/peers/{cluster-channel,peer-tls,transport}',
+  'http/{listener/http-listener,views/{catalog,messages}}',
+  'jepsen-like/scripts',
+  'ledger-service/{entry-mover,service}',
+  'member/{old-folder,own-certificate}',
+  'namesrv/security',
+  'proxy/{access/confinement,send/cut-message}',
+  'raft/slow-disks',
+  'remoting/{consumer/pull,server/server}',
+  'rpc/{hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
+  'rpc/{tls/{authority,certificate},transport/{accepted-connection,request-refused,unary-call}}',
+  'setup',
+].map(testFile)
+
+/** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
+const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{seed,status}}'].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
 const SMOKE = integration(['command-line', 'metrics', 'topics'])
@@ -88,12 +111,13 @@ export default defineConfig({
       project('unit', 0, '100%', {
         ...SHORT,
         include: ['test/**/*.test.ts'],
-        exclude: [...ISOLATED, ...SLOW, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS],
+        exclude: [...ISOLATED, ...SLOW, ...FUZZ, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
       project('isolated', 0, '100%', { ...SHORT, include: ISOLATED }),
-      project('slow', 0, '100%', { ...LONG, testTimeout: 240_000, include: SLOW }),
+      project('slow', 0, '100%', { ...LONG, testTimeout: 240_000, include: SLOW, isolate: false }),
+      project('fuzz', 0, '100%', { ...LONG, testTimeout: 240_000, include: FUZZ }),
       project('smoke', 1, 1, { ...LONG, include: SMOKE }),
       project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
       project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
@@ -109,8 +133,12 @@ function project(name: string, groupOrder: number, maxWorkers: number | string, 
   return { test: { ...options, name, maxWorkers, setupFiles, pool: 'forks', sequence: { groupOrder } } }
 }
 
+function testFile(name: string): string {
+  return `test/${name}.test.ts`
+}
+
 function integration(names: readonly string[]): string[] {
-  return names.map((name) => `test/integration/${name}.test.ts`)
+  return names.map((name) => testFile(`integration/${name}`))
 }
 
 /**

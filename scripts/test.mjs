@@ -7,5 +7,6 @@ import { ROOT, runNode, setUp } from './setup.mjs'
 
 setUp()
 const args = process.argv.slice(2)
-const projects = ['unit', 'isolated', args.length === 0 ? 'smoke' : 'slow'].map((name) => `--project=${name}`)
+const others = args.length === 0 ? ['smoke'] : ['slow', 'fuzz']
+const projects = ['unit', 'isolated', ...others].map((name) => `--project=${name}`)
 process.exitCode = runNode([join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...projects, ...args])

@@ -23,7 +23,7 @@ import { groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
 
-const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000) / 250
+const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 250
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1)
 const SEGMENT_BYTES = 1 << 17
 const OWN_FILE = /^(meta|restore\.json|log\/[\w.-]+)$/

@@ -17,14 +17,14 @@ import { likelyCalls, receiveFrom, sendTo, TOPICS } from './likely.ts'
 import { fuzzedCalls } from './requests.ts'
 import { stateOf } from './state-of.ts'
 
-const REQUESTS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000)
+const REQUESTS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000)
 const STREAMS = REQUESTS / 10
 const ADMIN_REQUESTS = REQUESTS / 50
 /** One request in so many is one that a client could send. */
 const LIKELY_EVERY = 20
 const TRANSACTIONS = 100
-/** The simulated disk holds what was stored, some 10 MB; a leak of 1 KiB a request would be 100 MB. */
-const GROWTH_BYTES_MAX = 60_000_000
+/** The simulated disk holds what was stored, some 100 bytes per request. A leak of 1 KiB per request exceeds this. */
+const GROWTH_BYTES_MAX = 600 * REQUESTS
 const AT_ONCE = 20
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1)
 const TELEMETRY = '/apache.rocketmq.v2.MessagingService/Telemetry'

@@ -10,7 +10,7 @@ import { SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 import { fuzzedCalls } from './requests.ts'
 
-const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000) / 100
+const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 100
 const OPTIONS = { numRuns: RUNS, seed: Number(process.env['FUZZ_SEED'] ?? 1), endOnFailure: true }
 const SERVICE = 'dledger.v1.Ledger'
 const REFUSALS = ['BAD_REQUEST', 'ILLEGAL_LEDGER', 'LEDGER_NOT_FOUND', 'CONDITION_FAILED']

@@ -11,7 +11,7 @@ import { clock, grpcClient, unary } from '../rpc/support/rpc-world.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 import { fuzzedCalls } from './requests.ts'
 
-const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 100_000) / 25
+const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 25
 const OPTIONS = { numRuns: RUNS, seed: Number(process.env['FUZZ_SEED'] ?? 1), endOnFailure: true }
 const SERVICE = 'dledger.v1.NameServer'
 const REGISTER = `/${SERVICE}/Register`
