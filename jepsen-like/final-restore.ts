@@ -35,16 +35,16 @@ export async function finalRestore({
     await Promise.all(clusters.map((cluster) => cluster.killAll().then(() => cluster.startAll())))
     record('end')
     record('healed')
-    return { judge: JUDGE, verdict: true, stories: [`${about}; all members were restarted`] }
+    return { judge: JUDGE, verdict: true, details: [`${about}; all members were restarted`] }
   } catch (error) {
     const verdict = error instanceof GroupTimeout && verdictOfSlow('outage', machine())
-    return { judge: JUDGE, verdict, stories: [messageOf(error)] }
+    return { judge: JUDGE, verdict, details: [messageOf(error)] }
   }
 }
 
 /** For a run that cannot end with a restore. */
 export function noFinalRestore(reason: string): Judgement {
-  return { judge: JUDGE, verdict: true, stories: [`not done, because ${reason}`] }
+  return { judge: JUDGE, verdict: true, details: [`not done, because ${reason}`] }
 }
 
 /** The part of a history that availability is judged on: clients have stopped sending before the final restore. */

@@ -10,13 +10,13 @@ import { checkDigests } from './checkers/digests.ts'
 import { checkFailover, checkLanesContinue } from './checkers/failover.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
 import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restore.ts'
-import { GROUP_FAULTS, type GroupFault, type GroupScene } from './groups/faults.ts'
+import { GROUP_FAULTS, type GroupFault, type GroupFaultContext } from './groups/faults.ts'
 import { scheduleOf } from './groups/schedule.ts'
 import { Topology } from './groups/topology.ts'
 import { acknowledgedIn, type History, type Phase } from './history.ts'
 import { commandLineOfGroups } from './options.ts'
 import { enterRun, type RunPlace } from './place.ts'
-import { withTales } from './report/tale.ts'
+import { withTimelines } from './report/timeline.ts'
 import type { RunReport } from './report/text.ts'
 import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { Stalls } from './stalls.ts'
@@ -73,7 +73,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
   await Promise.all(running.map((one) => one.run.end()))
   await topology.close()
-  const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
+  const [machine, stallSummary] = [machineOf(stalls, options), stalls.words()]
   const events = histories.map((history) => history.events)
   const eventsOf = (workload: string) => events[running.findIndex(({ name }) => name === workload)] ?? []
   const history = eventsOf('queue')
@@ -92,7 +92,9 @@ async function run(at: RunPlace): Promise<RunReport> {
     cluster,
     ...ending,
     ...running.flatMap(({ name, run: one }) =>
-      one.judge(eventsOf(name), machine.stoodStill).map((judgement) => withTales(judgement, eventsOf(name))),
+      one
+        .judge(eventsOf(name), machine.wasStalled)
+        .map((judgement) => withTimelines(judgement, eventsOf(name))),
     ),
     checkLanesContinue(eventsOf('fifo'), machine),
     checkFailover(beforeFinalRestore(history), {
@@ -103,7 +105,7 @@ async function run(at: RunPlace): Promise<RunReport> {
     }),
     availability,
     known,
-    { judge: 'machine', verdict: true, stories: [stillness] },
+    { judge: 'machine', verdict: true, details: [stallSummary] },
   ]
   return {
     verdict: worstVerdict(judgements.map(({ verdict }) => verdict)),
@@ -136,7 +138,7 @@ async function inject(
   { options }: RunPlace,
   faults: readonly GroupFault[],
   histories: readonly History[],
-  parts: Omit<GroupScene, 'victim'>,
+  parts: Omit<GroupFaultContext, 'victim'>,
 ): Promise<Judgement> {
   const { topology } = parts
   const prng = new Prng(options.seed)
@@ -145,25 +147,25 @@ async function inject(
   let step = 'the start'
   try {
     await sleep(BETWEEN_FAULTS_MS)
-    for (const { name, type, strike, repair } of scheduleOf(faults, prng.split(), hasTime)) {
-      const scene = { ...parts, victim: prng.pick([...topology.groups.keys()]) }
-      const about = type === 'change' || type === 'cluster' ? 'the cluster' : scene.victim
+    for (const { name, type, inject, repair } of scheduleOf(faults, prng.split(), hasTime)) {
+      const context = { ...parts, victim: prng.pick([...topology.groups.keys()]) }
+      const about = type === 'change' || type === 'cluster' ? 'the cluster' : context.victim
       const record = (phase: Phase): void => {
         for (const history of histories) history.nemesis(name, phase, about)
       }
       step = name
       console.log(`${Math.round((performance.now() - startMs) / 1_000)} s: ${name} (${about})`)
       record('begin')
-      await strike(scene)
+      await inject(context)
       record('end')
-      await repair?.(scene)
+      await repair?.(context)
       await topology.healthy()
       record('healed')
       await sleep(BETWEEN_FAULTS_MS)
     }
     await topology.healthy()
-    return { judge: 'cluster', verdict: true, stories: [] }
+    return { judge: 'cluster', verdict: true, details: [] }
   } catch (error) {
-    return { judge: 'cluster', verdict: false, stories: [`${step} failed: ${messageOf(error)}`] }
+    return { judge: 'cluster', verdict: false, details: [`${step} failed: ${messageOf(error)}`] }
   }
 }

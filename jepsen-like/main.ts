@@ -1,6 +1,6 @@
 /**
  * `npm run jepsen`: creates a run's network namespaces, executes the run in the clients' namespace, and always cleans
- * up. If this process is killed, the caretaker cleans up; if that is killed too, the next invocation does.
+ * up. If this process is killed, the reaper cleans up; if that is killed too, the next invocation does.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { makeNamespaces, noNamespaces } from './cluster/namespaces.ts'
 import { markChildren } from './cluster/processes.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
 import { hostCountOf } from './groups/topology.ts'
-import { removeLeft, startCaretaker } from './left-behind.ts'
+import { removeLeft, startReaper } from './cleanup.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } from './options.ts'
 import { endRuns } from './many/child-run.ts'
@@ -59,13 +59,13 @@ async function many(
   options: RunOptions,
 ): Promise<void> {
   clean()
-  const endCaretaker = startCaretaker('')
+  const stopReaper = startReaper('')
   markChildren()
   onEndSignal(endRuns)
   process.exitCode = 1
   process.on('exit', (code) => {
     removeLeft(process.pid)
-    endCaretaker()
+    stopReaper()
     if (code !== 0) console.error(`again: ${commandLineOfMany(name, options)}`)
   })
   process.exitCode = await program(newFolder(options), options)
@@ -83,7 +83,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   clean()
   const folder = newFolder(options)
   const nodesFile = why === '' || isElsewhere ? join(folder, 'nodes') : ''
-  const endCaretaker = startCaretaker(isElsewhere ? nodesFile : '')
+  const stopReaper = startReaper(isElsewhere ? nodesFile : '')
   markChildren()
   process.on('exit', () => {
     if (isElsewhere && existsSync(nodesFile)) healNow(nodesFile)
@@ -92,7 +92,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
       console.error(`the run ended without a verdict: see ${folder}\nagain: ${commandLine(options)}`)
     }
     removeLeft(process.pid)
-    endCaretaker()
+    stopReaper()
   })
   // Ctrl-C may also reach the child. This process exits after the child does.
   let child: ChildProcess | undefined

@@ -21,9 +21,9 @@ export async function unservedBy(
   const end = performance.now() + msMax
   try {
     for (;;) {
-      const told = await toldBy(clients, address)
-      if (told === wordsOf(leaderId, memberIds)) return ''
-      if (performance.now() > end) return `the name server ${told}`
+      const reported = await reportedBy(clients, address)
+      if (reported === wordsOf(leaderId, memberIds)) return ''
+      if (performance.now() > end) return `the name server ${reported}`
       await sleep(POLL_MS)
     }
   } finally {
@@ -31,7 +31,7 @@ export async function unservedBy(
   }
 }
 
-async function toldBy(clients: NameServerClients, address: string): Promise<string> {
+async function reportedBy(clients: NameServerClients, address: string): Promise<string> {
   try {
     const asked = { group: '', cluster: '' }
     const { groups } = await clients.call(address, 'DescribeCluster', asked, { timeoutMs: CALL_MS })

@@ -11,7 +11,7 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --seed 7           what happens when; without it a new one
   --nemesis all      kinds of faults, with commas; none for a quiet run. With a plus between them they are
                      always at work together: kill-leader+isolate-follower
-  --once             each of the kinds strikes once, soon after the other, however long that takes
+  --once             injects each kind once, in quick succession, however long that takes
   --workload queue   workloads, with commas, each with a history of its own; all leaves out those that fill the log or need Java
   --rate 300         sends a second of each workload
   --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32

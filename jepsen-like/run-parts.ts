@@ -53,16 +53,16 @@ export async function rereadAll(
   whyGone: string | undefined,
 ): Promise<Judgement[]> {
   const judge = 'reread'
-  if (whyGone !== undefined) return [{ judge, verdict: true, stories: [`not done, because ${whyGone}`] }]
+  if (whyGone !== undefined) return [{ judge, verdict: true, details: [`not done, because ${whyGone}`] }]
   try {
     return await Promise.all(running.flatMap(({ run }) => run.reread?.() ?? []))
   } catch (error) {
-    return [{ judge, verdict: false, stories: [messageOf(error)] }]
+    return [{ judge, verdict: false, details: [messageOf(error)] }]
   }
 }
 
 export function machineOf(stalls: Stalls, { ci }: RunOptions): Machine {
-  return { stoodStill: stalls.share() > BUSY_SHARE, isShared: ci }
+  return { wasStalled: stalls.share() > BUSY_SHARE, isShared: ci }
 }
 
 /** Writes and prints the report, and exits with the code of its verdict. */

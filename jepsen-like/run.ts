@@ -19,15 +19,15 @@ import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
 import { leftOut } from './nemesis/left-out.ts'
 import { Nemesis } from './nemesis/nemesis.ts'
-import type { Scene } from './nemesis/scene.ts'
+import type { FaultContext } from './nemesis/fault-context.ts'
 import { eachOnce, kindOf, schedule } from './nemesis/schedule.ts'
 import { commandLine } from './options.ts'
 import { enterRun, type RunPlace } from './place.ts'
-import { withTales } from './report/tale.ts'
+import { withTimelines } from './report/timeline.ts'
 import type { RunReport } from './report/text.ts'
 import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { judgeSecurity } from './security.ts'
-import { Stage } from './stage.ts'
+import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from './verdict.ts'
@@ -46,17 +46,21 @@ const { options, folder } = place
 conclude(await run(place).catch(notBegun), place)
 
 async function run(at: RunPlace): Promise<RunReport> {
-  const stage = await Stage.set(at)
-  const { scene } = stage
-  const possible = FAULTS.filter((fault) => stage.allows(fault))
+  const testbed = await Testbed.set(at)
+  const { context } = testbed
+  const possible = FAULTS.filter((fault) => testbed.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
-  const classic = scene.nameServer && { nameServer: scene.nameServer.address, folder }
-  const running = await startWorkloads(at, { addresses: scene.cluster.endpoints, log: stage.log, classic })
+  const classic = context.nameServer && { nameServer: context.nameServer.address, folder }
+  const running = await startWorkloads(at, {
+    addresses: context.cluster.endpoints,
+    log: testbed.log,
+    classic,
+  })
   const histories = running.map(({ history }) => history)
   // Make the initial setup durable, so that a power cut loses only later writes.
-  scene.disks?.sync()
+  context.disks?.sync()
   const prng = new Prng(options.seed)
-  const nemesis = new Nemesis(scene, possible, histories, prng.split())
+  const nemesis = new Nemesis(context, possible, histories, prng.split())
   const stalls = new Stalls()
   const runMs = options.seconds * 1_000
   const quiet = sleep(runMs)
@@ -68,13 +72,13 @@ async function run(at: RunPlace): Promise<RunReport> {
   if (!nemesis.gaveUp) await quiet
   const judgements: Judgement[] = nemesis.gaveUp
     ? []
-    : [await settledJudgement(scene, () => machineOf(stalls, options))]
+    : [await settledJudgement(context, () => machineOf(stalls, options))]
   await Promise.all(running.map((one) => one.run.stopSending()))
-  const canRestore = judgements[0]?.verdict === true && scene.ended().length === 0 && options.nodes === ''
+  const canRestore = judgements[0]?.verdict === true && context.ended().length === 0 && options.nodes === ''
   // A restore gives all members the same state, and would hide that they had diverged.
-  const digestsBefore = canRestore ? checkDigests(await readDigests(scene.cluster.endpoints)) : undefined
+  const digestsBefore = canRestore ? checkDigests(await readDigests(context.cluster.endpoints)) : undefined
   const restored = canRestore
-    ? await restoreFinally(scene, histories, () => machineOf(stalls, options))
+    ? await restoreFinally(context, histories, () => machineOf(stalls, options))
     : noFinalRestore(options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts')
   if (digestsBefore !== undefined) judgements.push({ ...digestsBefore, judge: 'digests before the restore' })
   judgements.push(restored)
@@ -82,7 +86,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const serves = !nemesis.gaveUp && restored.verdict === true
   if (serves) await Promise.all(running.map((one) => one.run.drain()))
   if (serves && canRestore) {
-    const hasDeleted = scene.cluster.members.some(({ dataFolder }) =>
+    const hasDeleted = context.cluster.members.some(({ dataFolder }) =>
       existsSync(join(dataFolder, LOG_BASE_PATH)),
     )
     judgements.push(
@@ -91,30 +95,34 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
   for (const { run: one } of running) await one.end()
   // Background work such as retention can end a member after the last fault.
-  const ended = scene.ended().map(({ id }) => `member ${id}`)
+  const ended = context.ended().map(({ id }) => `member ${id}`)
   if (ended.length > 0 && serves) {
-    const stories = [`${ended.join(', ')} ended by itself\n${scene.cluster.tails()}`]
-    judgements[0] = { judge: 'group', verdict: false, stories }
+    const details = [`${ended.join(', ')} ended by itself\n${context.cluster.tails()}`]
+    judgements[0] = { judge: 'group', verdict: false, details }
   }
   const isUp = serves && ended.length === 0
-  const [machine, stillness] = [machineOf(stalls, options), stalls.words()]
+  const [machine, stallSummary] = [machineOf(stalls, options), stalls.words()]
   // Load only one history into memory at a time.
   const counts = running.map(({ run: one, history }) => {
     const { events } = history
-    const found = one.judge(events, machine.stoodStill)
-    judgements.push(...found.map((judgement) => withTales(judgement, events)))
+    const found = one.judge(events, machine.wasStalled)
+    judgements.push(...found.map((judgement) => withTimelines(judgement, events)))
     return { ...changesIn(events), operations: acknowledgedIn(events) }
   })
   judgements.push(checkInjected(nemesis.injected, machine))
-  if (isUp) judgements.push(checkDigests(await readDigests(scene.cluster.endpoints)))
-  if (isUp) judgements.push(...(await judgeNames(scene, machine)))
-  if (isUp && options.secure) judgements.push(await judgeSecurity(scene.cluster.endpoints))
+  if (isUp) judgements.push(checkDigests(await readDigests(context.cluster.endpoints)))
+  if (isUp) judgements.push(...(await judgeNames(context, machine)))
+  if (isUp && options.secure) judgements.push(await judgeSecurity(context.cluster.endpoints))
   const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []
   const availability = availabilityOf(beforeFinalRestore(first), stalls, machine)
-  judgements.push(availability, { judge: 'machine', verdict: true, stories: [stillness] }, ...stage.judge())
-  await stage.close()
+  judgements.push(
+    availability,
+    { judge: 'machine', verdict: true, details: [stallSummary] },
+    ...testbed.judge(),
+  )
+  await testbed.close()
   return {
     verdict: worstVerdict(judgements.map((one) => one.verdict)),
     judgements,
@@ -122,23 +130,23 @@ async function run(at: RunPlace): Promise<RunReport> {
     history: first,
     operations: counts.reduce((sum, one) => sum + one.operations, 0),
     known,
-    leftOut: leftOut(options.faults, FAULTS, (fault) => stage.allows(fault)),
+    leftOut: leftOut(options.faults, FAULTS, (fault) => testbed.allows(fault)),
     again: commandLine(options),
     folder,
   }
 }
 
 function restoreFinally(
-  scene: Scene,
+  context: FaultContext,
   histories: readonly History[],
   machine: () => Machine,
 ): Promise<Judgement> {
   const restore = async (): Promise<string> => {
-    const about = await restoreFromBackup(scene.cluster, 'restored-finally')
-    await scene.cluster.startAll()
+    const about = await restoreFromBackup(context.cluster, 'restored-finally')
+    await context.cluster.startAll()
     return about
   }
-  return finalRestore({ clusters: [scene.cluster], restore, histories, machine })
+  return finalRestore({ clusters: [context.cluster], restore, histories, machine })
 }
 
 function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machine: Machine): Availability {
@@ -149,24 +157,24 @@ function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machin
 }
 
 /** At the end the name server must report the group, whether or not it was killed. */
-async function judgeNames(scene: Scene, machine: Machine): Promise<readonly Judgement[]> {
-  const { nameServer, cluster } = scene
+async function judgeNames(context: FaultContext, machine: Machine): Promise<readonly Judgement[]> {
+  const { nameServer, cluster } = context
   if (nameServer === undefined) return []
   const memberIds = cluster.members.map(({ id }) => id)
-  const why = await unservedBy(nameServer.address, (await scene.leader()).id, memberIds, NAMES_MS_MAX)
+  const why = await unservedBy(nameServer.address, (await context.leader()).id, memberIds, NAMES_MS_MAX)
   const judge = 'name server'
-  if (why === '') return [{ judge, verdict: true, stories: [] }]
-  return [{ judge, verdict: verdictOfSlow('outage', machine), stories: [why] }]
+  if (why === '') return [{ judge, verdict: true, details: [] }]
+  return [{ judge, verdict: verdictOfSlow('outage', machine), details: [why] }]
 }
 
 /** At the end the group must be healthy, and all members must have every committed entry. */
-async function settledJudgement(scene: Scene, machine: () => Machine): Promise<Judgement> {
+async function settledJudgement(context: FaultContext, machine: () => Machine): Promise<Judgement> {
   try {
-    await scene.settled(SETTLE_MS_MAX)
-    await scene.level(SETTLE_MS_MAX)
-    return { judge: 'group', verdict: true, stories: [] }
+    await context.settled(SETTLE_MS_MAX)
+    await context.level(SETTLE_MS_MAX)
+    return { judge: 'group', verdict: true, details: [] }
   } catch (error) {
     const verdict = error instanceof GroupTimeout && verdictOfSlow('outage', machine())
-    return { judge: 'group', verdict, stories: [(error as Error).message] }
+    return { judge: 'group', verdict, details: [(error as Error).message] }
   }
 }

@@ -74,7 +74,7 @@ export function storedName(name: string, isSecure = workloadUser !== undefined):
 
 /** After all faults, each member must still report the strict modes and refuse anonymous and plaintext calls. */
 export async function judgeSecurity(addresses: readonly string[]): Promise<Judgement> {
-  const stories: string[] = []
+  const details: string[] = []
   let isKnown = true
   for (const address of addresses) {
     const { credentials, tls } = securityOf(address)
@@ -84,19 +84,19 @@ export async function judgeSecurity(addresses: readonly string[]): Promise<Judge
       continue
     }
     const modes = [status.authMode, status.clientTlsMode, status.peerTlsMode].join(', ')
-    if (modes !== 'enforce, required, required') stories.push(`${address} has the modes ${modes}`)
+    if (modes !== 'enforce, required, required') details.push(`${address} has the modes ${modes}`)
     for (const [kind, security] of [
       ['an anonymous', { tls }],
       ['a plaintext', { credentials }],
     ] as const) {
       if (!((await describe(address, security)) instanceof BrokerError))
-        stories.push(`${address} served ${kind} call`)
+        details.push(`${address} served ${kind} call`)
     }
   }
-  if (stories.length > 0) return { judge: 'security', verdict: false, stories }
+  if (details.length > 0) return { judge: 'security', verdict: false, details }
   if (!isKnown)
-    return { judge: 'security', verdict: 'unknown', stories: ['a member did not answer the super user'] }
-  return { judge: 'security', verdict: true, stories }
+    return { judge: 'security', verdict: 'unknown', details: ['a member did not answer the super user'] }
+  return { judge: 'security', verdict: true, details }
 }
 
 async function describe(

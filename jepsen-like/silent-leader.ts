@@ -32,7 +32,7 @@ for (let round = 1; round <= options.rounds; round += 1) {
   )
 }
 await cluster.close()
-tell(runs)
+printResults(runs)
 process.exit(0)
 
 async function silenceOnce(of: Group): Promise<LoadResult> {
@@ -57,7 +57,7 @@ async function silenceOnce(of: Group): Promise<LoadResult> {
   return load
 }
 
-function tell(of: readonly LoadResult[]): void {
+function printResults(of: readonly LoadResult[]): void {
   const gaps = of.map((run) => run.longestGapMs)
   const sum = (what: (run: LoadResult) => number): number => of.reduce((total, run) => total + what(run), 0)
   const cells = [

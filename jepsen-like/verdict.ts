@@ -3,17 +3,17 @@ import type { Verdict } from '../src/cli/verify/checkers/queue.ts'
 
 export type { Verdict }
 
-/** One checker's result. `stories` has one sentence per violation, or per reason why the result is unknown. */
+/** One checker's result. `details` has one sentence per violation, or per reason why the result is unknown. */
 export interface Judgement {
   readonly judge: string
   readonly verdict: Verdict
-  readonly stories: readonly string[]
+  readonly details: readonly string[]
 }
 
 /** The condition of the machine that executed a run. */
 export interface Machine {
   /** The harness itself stalled for too much of the run (stalls.ts). */
-  readonly stoodStill: boolean
+  readonly wasStalled: boolean
   /** The machine is shared (`--ci`), so its disks may pause for reasons outside the run. */
   readonly isShared: boolean
 }
@@ -24,21 +24,21 @@ export interface Machine {
  */
 export function verdictOfSlow(
   what: 'pause' | 'outage',
-  { stoodStill, isShared }: Machine,
+  { wasStalled, isShared }: Machine,
 ): false | 'unknown' {
-  return stoodStill || (isShared && what === 'pause') ? 'unknown' : false
+  return wasStalled || (isShared && what === 'pause') ? 'unknown' : false
 }
 
 /**
  * The verdict on too few acknowledged writes. It is false if most writes were refused or unanswered and the harness did
  * not stall. Otherwise the run proves nothing.
  */
-export function verdictOfFew(
+export function verdictOfTooFewWrites(
   acknowledged: number,
   others: number,
-  machine: Pick<Machine, 'stoodStill'>,
+  machine: Pick<Machine, 'wasStalled'>,
 ): false | 'unknown' {
-  return others > acknowledged && !machine.stoodStill ? false : 'unknown'
+  return others > acknowledged && !machine.wasStalled ? false : 'unknown'
 }
 
 /** The worst verdict: `false`, then `unknown`, then `true`. An empty list is `unknown`. */

@@ -94,8 +94,8 @@ function controlOf(folder: string, { name }: Broken, args: readonly string[]): P
 
 /** The first line of the violation that this bug must cause, if the run reported it. */
 function shownBy({ shows }: Broken, { judgements }: Summary): string | undefined {
-  const stories = judgements.filter(({ verdict }) => verdict === false).flatMap((one) => one.stories)
-  return stories.find((story) => shows.test(story))?.split('\n')[0]
+  const details = judgements.filter(({ verdict }) => verdict === false).flatMap((one) => one.stories)
+  return details.find((detail) => shows.test(detail))?.split('\n')[0]
 }
 
 /** A bug is caught if the verdict is false and the violations include the expected one. */
@@ -104,8 +104,8 @@ function judge(broken: Broken, { summary, folder, seconds, page: own }: Ended): 
   if (summary === undefined) return { ...facts, isCaught: false, words: `no verdict: see ${folder}` }
   const found = shownBy(broken, summary)
   if (found !== undefined) return { ...facts, isCaught: true, words: found }
-  const stories = summary.judgements.filter(({ verdict }) => verdict !== true).flatMap((one) => one.stories)
-  const others = stories.length > 0 ? `other violations: ${stories.join('; ')}` : 'no violation'
+  const details = summary.judgements.filter(({ verdict }) => verdict !== true).flatMap((one) => one.stories)
+  const others = details.length > 0 ? `other violations: ${details.join('; ')}` : 'no violation'
   return { ...facts, isCaught: false, words: `verdict ${String(summary.verdict)}, ${others}` }
 }
 

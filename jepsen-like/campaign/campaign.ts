@@ -15,8 +15,8 @@ import { leftOut } from '../nemesis/left-out.ts'
 import type { RunOptions } from '../options.ts'
 import { escaped, page, table } from '../report/page.ts'
 import type { Verdict } from '../verdict.ts'
-import { type Aim, aimsOf } from './numbers.ts'
-import { dealt, sampleOf, secureOf, type Scenario } from './plan.ts'
+import { type CoverageTarget, coverageTargetsOf } from './coverage-targets.ts'
+import { distribute, sampleOf, secureOf, type Scenario } from './plan.ts'
 
 const AT_A_TIME = 2
 const NOT_BEGUN = 2
@@ -31,7 +31,7 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const isPossible = possibleFor(options)
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
   const minutes = (): number => (performance.now() - started) / 60_000
-  const scenarios = sampleOf(dealt(new Prng(options.seed), kinds, options.runs), options.sample)
+  const scenarios = sampleOf(distribute(new Prng(options.seed), kinds, options.runs), options.sample)
   const secure = secureOf(scenarios, options.secure)
   // A sample has time to run alone. Beside another run on two cores, a member can take longer to start than a run allows.
   const atATime = options.sample < options.runs ? 1 : AT_A_TIME
@@ -46,12 +46,13 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const ended = runs.filter((run) => run !== undefined)
   const summaries = ended.flatMap(({ summary }) => summary ?? [])
   const leaderKinds = kinds.filter(({ target }) => target === 'leader').map(({ name }) => name)
-  const aims = options.sample < options.runs ? [] : aimsOf(summaries, options.runs, leaderKinds, minutes())
-  const text = textOf(ended, aims, leftOut(options.faults, FAULTS, isPossible))
+  const targets =
+    options.sample < options.runs ? [] : coverageTargetsOf(summaries, options.runs, leaderKinds, minutes())
+  const text = textOf(ended, targets, leftOut(options.faults, FAULTS, isPossible))
   writeFileSync(join(folder, 'summary.txt'), text)
   const failed = ended.filter((run) => verdictOf(run) === false).length
   // Missed targets on a shared machine reflect the machine's speed, not the broker's.
-  const missed = options.ci ? 0 : aims.filter(({ isMet }) => !isMet).length
+  const missed = options.ci ? 0 : targets.filter(({ isMet }) => !isMet).length
   const isWell = failed + missed === 0 && ended.length > 0
   const rows = ended.map((run) => ({
     verdict: verdictOf(run),
@@ -108,19 +109,23 @@ function lineOf(run: Ended): string {
 /** The run's faults, and the findings of every checker that did not pass. */
 function wordsOf({ summary, folder }: Ended): string[] {
   if (summary === undefined) return [`ended without a verdict: see ${folder}`]
-  const stories = summary.judgements
+  const details = summary.judgements
     .filter(({ verdict }) => verdict !== true)
-    .flatMap(({ judge, verdict, stories: told }) =>
-      told.map((story) => `${judge} ${String(verdict)}: ${story}`),
+    .flatMap(({ judge, verdict, stories: lines }) =>
+      lines.map((detail) => `${judge} ${String(verdict)}: ${detail}`),
     )
   const facts = `${summary.operations} operations, ${summary.faults.map(({ name }) => name).join(', ')}`
-  return [facts, ...stories, ...(stories.length > 0 ? [`again: ${summary.again}`] : [])]
+  return [facts, ...details, ...(details.length > 0 ? [`again: ${summary.again}`] : [])]
 }
 
-function textOf(runs: readonly Ended[], aims: readonly Aim[], missing: readonly string[]): string {
+function textOf(
+  runs: readonly Ended[],
+  targets: readonly CoverageTarget[],
+  missing: readonly string[],
+): string {
   const countOf = (verdict: Verdict): number => runs.filter((run) => verdictOf(run) === verdict).length
   const lines = [`${countOf(true)} runs true, ${countOf('unknown')} unknown, ${countOf(false)} false`, '']
-  for (const { what, value, bound, isMet } of aims) {
+  for (const { what, value, bound, isMet } of targets) {
     lines.push(`${isMet ? 'reached' : 'MISSED '}  ${what}: ${Math.round(value * 100) / 100} of ${bound}`)
   }
   if (missing.length > 0) lines.push('', ...missing)

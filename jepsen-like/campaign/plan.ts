@@ -50,7 +50,7 @@ export interface Scenario {
   readonly startNear: string
 }
 
-interface Dealable {
+interface FaultKind {
   readonly name: string
   readonly target: Target
 }
@@ -59,7 +59,7 @@ interface Dealable {
  * Distributes the faults evenly over `count` runs. Storage faults go to the first runs, which use aged groups under
  * retention pressure: these take longest, and only they have deleted the start of the log.
  */
-export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): readonly Scenario[] {
+export function distribute(prng: Prng, kinds: readonly FaultKind[], count: number): readonly Scenario[] {
   const storage = kinds
     .filter(isStorage)
     .flatMap(({ name, target }) => copies(name, target === 'leader' ? 2 : 1))
@@ -67,13 +67,13 @@ export function dealt(prng: Prng, kinds: readonly Dealable[], count: number): re
     .filter((kind) => !isStorage(kind))
     .flatMap(({ name, target }) => copies(name, OWN_TIMES.get(name) ?? TIMES[target]))
   const storageRuns = Math.min(storage.length, Math.floor(count / RUNS_PER_STORAGE_RUN))
-  const aged = handsOf(prng, storage, storageRuns).map((faults, n) => {
+  const aged = partition(prng, storage, storageRuns).map((faults, n) => {
     const [workload, startNear] = STORAGE_SETTINGS[n % STORAGE_SETTINGS.length] ?? STORAGE_SETTINGS[0]
     return { seed: seedOf(prng), faults, workloads: [FIRST_WORKLOAD, workload], startNear }
   })
-  const hands = handsOf(prng, storageRuns === 0 ? [...others, ...storage] : others, count - storageRuns)
+  const groups = partition(prng, storageRuns === 0 ? [...others, ...storage] : others, count - storageRuns)
   const first = prng.below(WORKLOADS.length)
-  const young = hands.map((faults, n) => ({
+  const young = groups.map((faults, n) => ({
     seed: seedOf(prng),
     faults,
     workloads: [FIRST_WORKLOAD, WORKLOADS[(first + n) % WORKLOADS.length] ?? ''],
@@ -96,17 +96,17 @@ export function secureOf(scenarios: readonly Scenario[], all: boolean): Readonly
   return new Set(possible.filter((_, n) => all || n % RUNS_PER_SECURE_RUN === 1))
 }
 
-function handsOf(prng: Prng, cards: readonly string[], count: number): string[][] {
+function partition(prng: Prng, names: readonly string[], count: number): string[][] {
   if (count === 0) return []
-  const deck = [...cards]
-  const hands = Array.from({ length: count }, (): string[] => [])
-  for (let n = 0; deck.length > 0; n++) {
-    hands[n % count]?.push(...deck.splice(prng.below(deck.length), 1))
+  const remaining = [...names]
+  const groups = Array.from({ length: count }, (): string[] => [])
+  for (let n = 0; remaining.length > 0; n++) {
+    groups[n % count]?.push(...remaining.splice(prng.below(remaining.length), 1))
   }
-  return hands
+  return groups
 }
 
-function isStorage({ name }: Dealable): boolean {
+function isStorage({ name }: FaultKind): boolean {
   return STORAGE_FAULTS.some((fault) => fault.name === name)
 }
 

@@ -72,19 +72,19 @@ export function checkAvailability(history: readonly HistoryEvent[], rules: Avail
       list.push(`${window.fault} at ${at} s (${window.about}): no write was acknowledged for ${pauseMs} ms`)
     }
   }
-  const told = [...kinds].map(([fault, kind]) => ({
+  const summaries = [...kinds].map(([fault, kind]) => ({
     fault,
     ...kind,
     pauseMsMax: rules.pauseMsMax.get(fault),
   }))
-  const facts = { judge: 'availability', kinds: told, windows }
-  if (windows.length === 0) return { ...facts, verdict: 'unknown', stories: ['no fault was injected'] }
+  const facts = { judge: 'availability', kinds: summaries, windows }
+  if (windows.length === 0) return { ...facts, verdict: 'unknown', details: ['no fault was injected'] }
   const verdict = worstVerdict([
     true,
     ...outages.map(() => verdictOfSlow('outage', rules.machine)),
     ...pauses.map(() => verdictOfSlow('pause', rules.machine)),
   ])
-  return { ...facts, verdict, stories: [...outages, ...pauses] }
+  return { ...facts, verdict, details: [...outages, ...pauses] }
 }
 
 /** The window of each fault, ordered by start. At most one fault of each kind is active at a time. */

@@ -91,7 +91,7 @@ export interface Loss {
   readonly key: string
   readonly group: string
   /** The evidence, as a sentence. */
-  readonly story: string
+  readonly description: string
 }
 
 /** The counts are of pairs of a message and a group to which it is owed. Each pair is counted once. */
@@ -138,7 +138,7 @@ export function checkConservation(
           rules,
         )
         if (reason === undefined) counts.expired++
-        else lost.push({ key, group, story: `${key} of ${topic} never reached ${group}: ${reason}` })
+        else lost.push({ key, group, description: `${key} of ${topic} never reached ${group}: ${reason}` })
       }
     }
   }

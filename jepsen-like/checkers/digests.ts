@@ -15,13 +15,13 @@ export function checkDigests(members: readonly MemberDigests[]): Judgement {
       byIndex.set(index, (byIndex.get(index) ?? new Map<number, string>()).set(id, digest))
     }
   }
-  const stories = [...byIndex].flatMap(([index, row]) => {
+  const details = [...byIndex].flatMap(([index, row]) => {
     if (new Set(row.values()).size < 2) return []
     const words = [...row].map(([id, digest]) => `member ${id} has ${digest}`)
     return [`the states differ at entry ${index}: ${words.join(', ')}`]
   })
-  if (stories.length > 0) return { judge: 'digests', verdict: false, stories }
+  if (details.length > 0) return { judge: 'digests', verdict: false, details }
   const compared = [...byIndex.values()].some((row) => row.size === members.length)
-  if (members.length > 1 && compared) return { judge: 'digests', verdict: true, stories }
-  return { judge: 'digests', verdict: 'unknown', stories: ['the members gave no digest at a common index'] }
+  if (members.length > 1 && compared) return { judge: 'digests', verdict: true, details }
+  return { judge: 'digests', verdict: 'unknown', details: ['the members gave no digest at a common index'] }
 }

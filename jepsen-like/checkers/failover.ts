@@ -41,16 +41,16 @@ export function checkFailover(history: readonly HistoryEvent[], rules: FailoverR
   return {
     judge: 'failover',
     verdict,
-    stories: [...violations.map((text) => `unavailable during ${text}`), ...notes],
+    details: [...violations.map((text) => `unavailable during ${text}`), ...notes],
   }
 }
 
 /** A FIFO lane ends with its first failed send, so its order would not be tested by the faults after it. */
 export function checkLanesContinue(history: readonly HistoryEvent[], machine: Machine): Judgement {
-  const stories = operationsOf(history).flatMap(({ f, isOk, error }) =>
+  const details = operationsOf(history).flatMap(({ f, isOk, error }) =>
     f === 'send' && !isOk ? [`a FIFO send failed despite retries: ${error}`] : [],
   )
-  return { judge: 'fifo sends', verdict: stories.length === 0 || verdictOfSlow('outage', machine), stories }
+  return { judge: 'fifo sends', verdict: details.length === 0 || verdictOfSlow('outage', machine), details }
 }
 
 interface Outcome {

@@ -14,10 +14,10 @@ export interface Injected {
 }
 
 export function checkInjected({ begun, wrong, slow, doubts }: Injected, machine: Machine): Judgement {
-  const stories = [...wrong, ...slow, ...doubts]
-  if (wrong.length > 0) return { judge: 'nemesis', verdict: false, stories }
-  if (slow.length > 0) return { judge: 'nemesis', verdict: verdictOfSlow('outage', machine), stories }
+  const details = [...wrong, ...slow, ...doubts]
+  if (wrong.length > 0) return { judge: 'nemesis', verdict: false, details }
+  if (slow.length > 0) return { judge: 'nemesis', verdict: verdictOfSlow('outage', machine), details }
   if (begun === 0)
-    return { judge: 'nemesis', verdict: 'unknown', stories: ['no fault was injected', ...doubts] }
-  return { judge: 'nemesis', verdict: doubts.length === 0 || 'unknown', stories }
+    return { judge: 'nemesis', verdict: 'unknown', details: ['no fault was injected', ...doubts] }
+  return { judge: 'nemesis', verdict: doubts.length === 0 || 'unknown', details }
 }

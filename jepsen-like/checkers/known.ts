@@ -3,7 +3,7 @@ import type { HistoryEvent, Operation } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 
 /** Operations that count as reads. Their failure hides no change. */
-const LOOKS: readonly Operation['f'][] = ['receive', 'pull', 'length', 'read', 'scan', 'find']
+const READS: readonly Operation['f'][] = ['receive', 'pull', 'length', 'read', 'scan', 'find']
 
 /** The number of mutating operations, and how many of them have an unknown outcome. */
 export interface Changes {
@@ -17,7 +17,7 @@ export function changesIn(history: readonly HistoryEvent[]): Changes {
   const open = new Set<number>()
   let changes = 0
   for (const event of history) {
-    if (event.t === 'invoke' && !LOOKS.includes(event.v.f)) {
+    if (event.t === 'invoke' && !READS.includes(event.v.f)) {
       open.add(event.i)
       changes++
     } else if (event.t === 'ok' || event.t === 'fail') open.delete(event.ref)
@@ -32,5 +32,5 @@ export function checkKnown(all: readonly Changes[], shareMax: number): Known {
   const share = (100 * unknown) / Math.max(1, changes)
   const words = `the outcome of ${unknown} of ${changes} operations is unknown, ${share.toFixed(2)} %`
   const verdict = unknown <= changes * shareMax || 'unknown'
-  return { judge: 'known', verdict, stories: [words], changes, unknown }
+  return { judge: 'known', verdict, details: [words], changes, unknown }
 }

@@ -57,7 +57,7 @@ class LogJudge {
   /** The key that reads and acknowledgements showed at each position. */
   readonly #keys = new Map<number, string>()
   readonly #read = new Set<number>()
-  readonly #stories = {
+  readonly #details = {
     phantom: new Set<string>(),
     doubled: new Set<string>(),
     reordered: new Set<string>(),
@@ -113,16 +113,16 @@ class LogJudge {
     if (event.t !== 'ok') return
     const at = event.value ?? -1
     if (expected !== undefined && at !== expected + 1) {
-      this.#stories.stale.add(`${operation.key} was to be entry ${expected + 1} or none, and is entry ${at}`)
+      this.#details.stale.add(`${operation.key} was to be entry ${expected + 1} or none, and is entry ${at}`)
     }
     if (operation.f !== 'repeat' && at < begun.end) {
-      this.#stories.reordered.add(
+      this.#details.reordered.add(
         `${operation.key} is at ${at}, before what was acknowledged when its write began`,
       )
     }
     this.#place(operation.key, at)
     if (event.id !== undefined && event.id !== (write.id ??= event.id)) {
-      this.#stories.doubled.add(`${operation.key} was called ${write.id} and ${event.id}`)
+      this.#details.doubled.add(`${operation.key} was called ${write.id} and ${event.id}`)
     }
     if (operation.f !== 'repeat') write.at = at
     this.#end = Math.max(this.#end, at + 1)
@@ -131,10 +131,10 @@ class LogJudge {
   #endRead(begun: Begun, from: number, seen: readonly { key: string; at?: number }[], toEnd: boolean): void {
     for (const [n, { key, at = -1 }] of seen.entries()) {
       if (at !== from + n)
-        this.#stories.stale.add(`a read from ${from} has ${at} where ${from + n} was expected`)
+        this.#details.stale.add(`a read from ${from} has ${at} where ${from + n} was expected`)
       const write = this.#writes.get(key)
       if (write === undefined || (write.ended === 'fail' && write.repeats === 0)) {
-        this.#stories.phantom.add(`${key} at ${at}`)
+        this.#details.phantom.add(`${key} at ${at}`)
       }
       this.#place(key, at)
       this.#read.add(at)
@@ -154,19 +154,19 @@ class LogJudge {
   /** A read must not report an end before `begun.end`, which was already known when it began. */
   #reaches(begun: Begun, end: number, words: string): void {
     if (end >= begun.end) return
-    this.#stories.stale.add(`${end} ${words}, although ${begun.end - 1} was known before (event ${begun.i})`)
+    this.#details.stale.add(`${end} ${words}, although ${begun.end - 1} was known before (event ${begun.i})`)
   }
 
   /** Each position has one key, and each key has one position. */
   #place(key: string, at: number): void {
     const other = this.#keys.get(at)
     if (other !== undefined && other !== key) {
-      this.#stories.doubled.add(`${at} is the place of ${other} and of ${key}`)
+      this.#details.doubled.add(`${at} is the place of ${other} and of ${key}`)
     }
     this.#keys.set(at, key)
     const write = this.#writes.get(key)
     if (write?.at !== undefined && write.at !== at) {
-      this.#stories.doubled.add(`${key} is at ${write.at} and at ${at}`)
+      this.#details.doubled.add(`${key} is at ${write.at} and at ${at}`)
     } else if (write !== undefined) write.at = at
   }
 
@@ -177,10 +177,10 @@ class LogJudge {
     const lost = acknowledged.flatMap(([key, { at = -1 }]) => (this.#read.has(at) ? [] : [`${key} at ${at}`]))
     return {
       lost: this.#rules.readToEnd ? lost : [],
-      phantom: [...this.#stories.phantom],
-      doubled: [...this.#stories.doubled],
-      reordered: [...this.#stories.reordered],
-      stale: [...this.#stories.stale],
+      phantom: [...this.#details.phantom],
+      doubled: [...this.#details.doubled],
+      reordered: [...this.#details.reordered],
+      stale: [...this.#details.stale],
       acknowledged: acknowledged.length,
       failed: writes.filter(([, write]) => write.ended === 'fail').length,
       unknown: writes.filter(([, write]) => write.ended === 'info').length,
@@ -194,7 +194,7 @@ class LogJudge {
     const nextBegun = next === undefined ? undefined : this.#writes.get(next)?.begun
     if (nextBegun !== undefined && nextBegun < endedAt) return
     if (next === undefined && this.#hasUnknown(endedAt)) return
-    this.#stories.stale.add(`an append behind ${expected} was refused although that was the last entry`)
+    this.#details.stale.add(`an append behind ${expected} was refused although that was the last entry`)
   }
 
   /** Whether a write that began before this event has an unknown position, and so could be anywhere. */

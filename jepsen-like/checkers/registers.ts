@@ -19,19 +19,19 @@ export function checkRegisters(
       return op.value === state ? state : undefined
     },
   }
-  const stories: string[] = []
+  const details: string[] = []
   const doubts: string[] = []
   let answers = 0
   for (const [key, all] of registers) {
     const operations = withoutUnseen(all)
     answers += operations.filter(({ end }) => end !== Number.POSITIVE_INFINITY).length
     const found = isLinearizable(operations, model)
-    if (found === false) stories.push(`register ${key} is not linearizable: ${operations.length} operations`)
+    if (found === false) details.push(`register ${key} is not linearizable: ${operations.length} operations`)
     if (found === 'unknown') doubts.push(`whether register ${key} is linearizable was not found out in time`)
   }
   if (answers < answersMin) doubts.push(`only ${answers} reads and writes were answered`)
-  const verdict = stories.length > 0 ? false : doubts.length === 0 || 'unknown'
-  return { judge: 'registers', verdict, stories: [...stories, ...doubts] }
+  const verdict = details.length > 0 ? false : doubts.length === 0 || 'unknown'
+  return { judge: 'registers', verdict, details: [...details, ...doubts] }
 }
 
 /**

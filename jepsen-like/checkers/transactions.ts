@@ -9,16 +9,16 @@ import type { HistoryEvent, Operation } from '../history.ts'
 export function seenTooSoon(history: readonly HistoryEvent[]): string[] {
   const committing = new Set<string>()
   const halves = new Set<string>()
-  const told = new Set<string>()
+  const seenEarly = new Set<string>()
   for (const event of history) {
     if (event.t === 'invoke' && event.v.f === 'half') halves.add(event.v.key)
     if (event.t === 'invoke' && (event.v.f === 'end' || event.v.f === 'check') && event.v.commit) {
       committing.add(event.v.key)
     }
     if (event.t !== 'ok') continue
-    for (const { key } of event.seen ?? []) if (halves.has(key) && !committing.has(key)) told.add(key)
+    for (const { key } of event.seen ?? []) if (halves.has(key) && !committing.has(key)) seenEarly.add(key)
   }
-  return [...told].map((key) => `${key} was seen before its commit was asked for`)
+  return [...seenEarly].map((key) => `${key} was seen before its commit was asked for`)
 }
 
 /**

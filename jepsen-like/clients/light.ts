@@ -10,7 +10,7 @@ import type { MessagingServiceCalls } from '../../src/rpc/generated/apache-servi
 import type { Draft } from '../../src/rpc/draft.ts'
 import { durationOf } from '../../src/rpc/durations.ts'
 import type { SeenMessage } from '../history.ts'
-import { RovingClient } from './roving.ts'
+import { FailoverClient } from './failover.ts'
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const CALL_MS = 2_000
@@ -53,11 +53,11 @@ export interface Taken extends SeenMessage {
 }
 
 export class LightClient {
-  readonly #client: RovingClient<MessagingServiceCalls>
+  readonly #client: FailoverClient<MessagingServiceCalls>
 
-  /** The parameters are those of `RovingClient`. */
+  /** The parameters are those of `FailoverClient`. */
   constructor(addresses: readonly string[], first: number, clientId?: string) {
-    this.#client = new RovingClient(SERVICE, addresses, first, CALL_MS, clientId)
+    this.#client = new FailoverClient(SERVICE, addresses, first, CALL_MS, clientId)
   }
 
   /** `value` is the queue offset. `transactionId` is empty unless the message is transactional. */

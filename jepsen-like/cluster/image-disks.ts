@@ -11,7 +11,7 @@ import type { Prng } from '../../src/base/prng.ts'
 import { isLeftBy, prefixOf } from './makers.ts'
 import { type Tail, tailsOf, tear } from './torn-write.ts'
 
-/** Enough for a member's retained log (stage.ts) and its tables, however long the run. */
+/** Enough for a member's retained log (testbed.ts) and its tables, however long the run. */
 const DISK_SIZE = '448M'
 /** The journal commit interval. It is long so that unsynced data does not survive by accident. */
 const COMMIT_SECONDS = 600
@@ -106,7 +106,7 @@ export class ImageDisks {
   }
 
   /** Repairs a failed disk. No process may be using it. */
-  mend(id: number): void {
+  repair(id: number): void {
     this.#keep(id)
     this.#mountKept(id)
   }

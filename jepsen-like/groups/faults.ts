@@ -20,7 +20,7 @@ const POLL_MS = 500
 /** Consumers pause from this long before a placement change until this long into it, so every key has a backlog. */
 const BACKLOG_MS = 2_000
 
-export interface GroupScene {
+export interface GroupFaultContext {
   readonly topology: Topology
   /** One of the current groups, chosen by the seed. */
   readonly victim: string
@@ -33,12 +33,12 @@ export interface GroupFault {
   readonly about: string
   /** An outage of the victim, of all groups or of the name server, or a one-time change of the cluster. */
   readonly type: 'group' | 'cluster' | 'name server' | 'change'
-  /** The members that it affects in each group that it strikes. */
+  /** The members that it affects in each targeted group. */
   readonly target: Target
   readonly needsHosts: boolean
   /** Resolves when the fault's duration has passed. Rejects if an administrative operation fails. */
-  readonly strike: (scene: GroupScene) => Promise<void>
-  readonly repair?: (scene: GroupScene) => Promise<void>
+  readonly inject: (context: GroupFaultContext) => Promise<void>
+  readonly repair?: (context: GroupFaultContext) => Promise<void>
 }
 
 /** In the order of execution. */
@@ -49,7 +49,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'group',
     target: 'all',
     needsHosts: false,
-    async strike({ topology, victim }) {
+    async inject({ topology, victim }) {
       await topology.group(victim).killAll()
       await sleep(OUTAGE_MS)
     },
@@ -61,7 +61,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'group',
     target: 'all',
     needsHosts: true,
-    async strike({ topology, victim }) {
+    async inject({ topology, victim }) {
       await topology.partitionGroup(victim)
       await sleep(OUTAGE_MS)
     },
@@ -73,7 +73,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'name server',
     target: 'leader',
     needsHosts: true,
-    async strike({ topology, victim }) {
+    async inject({ topology, victim }) {
       await topology.partitionNameServer()
       const group = topology.group(victim)
       const leader = await group.healthy()
@@ -90,7 +90,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'group',
     target: 'all',
     needsHosts: false,
-    async strike({ topology, victim }) {
+    async inject({ topology, victim }) {
       await topology.restore([victim])
     },
     repair: ({ topology, victim }) => topology.rejoin([victim]),
@@ -101,7 +101,7 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'cluster',
     target: 'all',
     needsHosts: false,
-    async strike({ topology }) {
+    async inject({ topology }) {
       await topology.restoreAll()
     },
   },
@@ -111,12 +111,12 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'change',
     target: 'none',
     needsHosts: false,
-    async strike(scene) {
-      const { topology } = scene
+    async inject(context) {
+      const { topology } = context
       await topology.add([ADDED_GROUP])
       await using cluster = clusterOf(topology)
       const request = { topics: TOPICS, fenceMs: FENCE_MS }
-      await withBacklog(scene, () => cluster.call('ExtendTopics', request, { timeoutMs: CALL_MS_MAX }))
+      await withBacklog(context, () => cluster.call('ExtendTopics', request, { timeoutMs: CALL_MS_MAX }))
       const admin = adminOf(topology.adminAddress)
       for (const topic of TOPICS) {
         for (const group of [...FIRST_GROUPS, ADDED_GROUP]) {
@@ -134,13 +134,13 @@ export const GROUP_FAULTS: readonly GroupFault[] = [
     type: 'change',
     target: 'none',
     needsHosts: false,
-    async strike(scene) {
-      const { topology } = scene
+    async inject(context) {
+      const { topology } = context
       await using cluster = clusterOf(topology)
       const options = { timeoutMs: CALL_MS_MAX }
       const drain = async (): Promise<boolean> =>
         (await cluster.call('Drain', { group: ADDED_GROUP, fenceMs: FENCE_MS }, options)).drained
-      await withBacklog(scene, drain)
+      await withBacklog(context, drain)
       await until(`${ADDED_GROUP} is drained`, drain)
       await cluster.call('Remove', { group: ADDED_GROUP }, options)
       // Whatever the group still held is now lost, and the checkers will report it.
@@ -155,7 +155,10 @@ function clusterOf({ adminAddress }: Topology): ReturnType<typeof openClient<Clu
   return openClient<ClusterCalls>({ service: 'dledger.v1.Cluster', address: adminAddress })
 }
 
-async function withBacklog({ pauseConsumers }: GroupScene, change: () => Promise<unknown>): Promise<void> {
+async function withBacklog(
+  { pauseConsumers }: GroupFaultContext,
+  change: () => Promise<unknown>,
+): Promise<void> {
   pauseConsumers(true)
   await sleep(BACKLOG_MS)
   await Promise.all([change(), sleep(BACKLOG_MS).then(() => pauseConsumers(false))])

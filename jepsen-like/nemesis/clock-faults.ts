@@ -2,7 +2,7 @@
 import { securityOf } from '../../harness/clients/security.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, type Target } from './fault.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -19,8 +19,8 @@ export const CLOCK_FAULTS: readonly Fault[] = [
 
 /** Each chosen member's clock jumps by a different amount, and is restored when the fault ends. */
 function jump(name: string, target: Target): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const members = await chosen(target, scene, prng)
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, context, prng)
     const first = prng.below(JUMPS_MS.length)
     const offs = members.map(({ endpoint }, n) => {
       const ms = JUMPS_MS[(first + n) % JUMPS_MS.length] ?? 0
@@ -28,9 +28,9 @@ function jump(name: string, target: Target): Fault {
       return isSigned ? Math.sign(ms) * Math.min(Math.abs(ms), SIGNED_JUMP_MS_MAX) : ms
     })
     const ids = members.map(({ id }) => id)
-    for (const [n, id] of ids.entries()) scene.programs.setClock(id, offs[n] ?? 0)
+    for (const [n, id] of ids.entries()) context.programs.setClock(id, offs[n] ?? 0)
     const undo = (): Promise<void> => {
-      for (const id of ids) scene.programs.setClock(id, 0)
+      for (const id of ids) context.programs.setClock(id, 0)
       return Promise.resolve()
     }
     const about = `${namesOf(members)} off by ${offs.map((ms) => `${ms / 1_000} s`).join(', ')}`

@@ -15,10 +15,10 @@ import {
   SILENCE_MS_MAX,
   type Target,
 } from './fault.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 const END_OF_FULL_MS = 500
-const UNDER_WAY_MS = 100
+const IN_PROGRESS_MS = 100
 const SETTLE_BEFORE_COPY_MS = 60
 /** The write rate of a slow disk. Each sync needs several writes. */
 const SLOW_WRITES_PER_SECOND = 100
@@ -39,57 +39,65 @@ export const DISK_FAULTS: readonly Fault[] = [
   { ...disk('power-cut-leader', 'leader', powerCut), pauseMsMax: SILENCE_MS_MAX },
   disk('power-cut-all', 'all', powerCut),
   {
-    ...disk('bit-rot-leader', 'leader', rotting),
+    ...disk('bit-rot-leader', 'leader', corruptRunning),
     needs: 'own members',
     needsWrites: true,
     pauseMsMax: SILENCE_MS_MAX,
   },
-  { ...disk('bit-rot-stopped', 'follower', rottenLog), needs: 'own members', pauseMsMax: SILENCE_MS_MAX },
-  { ...disk('bit-rot-copies', 'follower', rottenCopies), needs: 'own members', pauseMsMax: SILENCE_MS_MAX },
+  {
+    ...disk('bit-rot-stopped', 'follower', corruptStoppedLog),
+    needs: 'own members',
+    pauseMsMax: SILENCE_MS_MAX,
+  },
+  {
+    ...disk('bit-rot-copies', 'follower', corruptMetadataCopies),
+    needs: 'own members',
+    pauseMsMax: SILENCE_MS_MAX,
+  },
 ]
 
 /** Applies a fault to these members' disks. `about` holds any detail to report after their names. */
-type Act = (scene: Scene, members: readonly Member[], prng: Prng) => Promise<Begun>
+type Act = (context: FaultContext, members: readonly Member[], prng: Prng) => Promise<Begun>
 
 function disk(name: string, target: Target, act: Act): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const members = await chosen(target, scene, prng)
-    const { about, undo } = await act(scene, members, prng)
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, context, prng)
+    const { about, undo } = await act(context, members, prng)
     return { about: [namesOf(members), about].filter(Boolean).join(', '), undo }
   }
   return { name, group: 'processes', target, needs: 'disks', begin }
 }
 
 /** Fills the disks completely. A member that exits as a result is restarted once space is freed. */
-function full(scene: Scene, members: readonly Member[]): Promise<Begun> {
-  const folders = members.map(({ id }) => disksOf(scene).folder(id))
+function full(context: FaultContext, members: readonly Member[]): Promise<Begun> {
+  const folders = members.map(({ id }) => disksOf(context).folder(id))
   for (const folder of folders) fill(folder, 0)
   const undo = async (): Promise<void> => {
     for (const folder of folders) clear(folder)
     // A member may still be about to exit because of an earlier failed write.
     await sleep(END_OF_FULL_MS)
-    for (const member of members) scene.restart(member)
+    for (const member of members) context.restart(member)
   }
   return Promise.resolve({ about: '', undo })
 }
 
 /** Every read, write and sync fails from now on, and unsynced data is lost. The member must stop. */
-function failing(scene: Scene, members: readonly Member[]): Promise<Begun> {
-  const disks = disksOf(scene)
+function failing(context: FaultContext, members: readonly Member[]): Promise<Begun> {
+  const disks = disksOf(context)
   for (const { id } of members) disks.fail(id)
   const undo = async (): Promise<void> => {
     for (const member of members) {
       await member.signal('SIGKILL')
-      disks.mend(member.id)
-      scene.restart(member)
+      disks.repair(member.id)
+      context.restart(member)
     }
   }
   return Promise.resolve({ about: '', undo })
 }
 
-function slow(scene: Scene, members: readonly Member[]): Promise<Begun> {
+function slow(context: FaultContext, members: readonly Member[]): Promise<Begun> {
   const undos = members.map(({ id, pid }) =>
-    scene.throttle.slow(pid, disksOf(scene).deviceOf(id), SLOW_WRITES_PER_SECOND),
+    context.throttle.slow(pid, disksOf(context).deviceOf(id), SLOW_WRITES_PER_SECOND),
   )
   const undo = (): Promise<void> => {
     for (const one of undos) one()
@@ -102,12 +110,12 @@ function slow(scene: Scene, members: readonly Member[]): Promise<Begun> {
  * Suspends the members, snapshots their disks, kills them, and restarts them on the snapshots. The disks are throttled
  * just before, so that writes are in progress and only some of their sectors survive.
  */
-async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
-  const disks = disksOf(scene)
-  const ends = scene.throttle.isPossible
-    ? members.map(({ id, pid }) => scene.throttle.slow(pid, disks.deviceOf(id), 1))
+async function powerCut(context: FaultContext, members: readonly Member[], prng: Prng): Promise<Begun> {
+  const disks = disksOf(context)
+  const ends = context.throttle.isPossible
+    ? members.map(({ id, pid }) => context.throttle.slow(pid, disks.deviceOf(id), 1))
     : []
-  await sleep(UNDER_WAY_MS)
+  await sleep(IN_PROGRESS_MS)
   for (const member of members) member.process?.kill('SIGSTOP')
   // Gives the kernel time to finish its writes, except those that the throttle holds back.
   await sleep(SETTLE_BEFORE_COPY_MS)
@@ -115,24 +123,24 @@ async function powerCut(scene: Scene, members: readonly Member[], prng: Prng): P
   for (const end of ends) end()
   await Promise.all(members.map((member) => member.signal('SIGKILL')))
   const sectors = members.reduce((sum, { id }) => sum + disks.thaw(id, prng), 0)
-  return { about: `${sectors} torn sectors`, undo: () => restartAll(scene, members) }
+  return { about: `${sectors} torn sectors`, undo: () => restartAll(context, members) }
 }
 
 /** Flips bits in a running member's log. The member must detect them itself, or on the next read. */
-async function rotting(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+async function corruptRunning(context: FaultContext, members: readonly Member[], prng: Prng): Promise<Begun> {
   let flips = 0
   for (const member of members) {
-    const oldEnd = await oldEndOf(scene, member)
+    const oldEnd = await oldEndOf(context, member)
     flips += flipBits(member.dataFolder, prng, FLIPS, oldEnd)
   }
-  return { about: told(flips), undo: nothing }
+  return { about: describeFlips(flips), undo: nothing }
 }
 
 /** The end of the part of a member's log that is no longer being written. Waits until there is such a part. */
-async function oldEndOf(scene: Scene, member: Member): Promise<number> {
+async function oldEndOf(context: FaultContext, member: Member): Promise<number> {
   const end = performance.now() + OLD_MS_MAX
   while (performance.now() < end) {
-    const { logBytes = 0 } = (await scene.stateOf(member)) ?? {}
+    const { logBytes = 0 } = (await context.stateOf(member)) ?? {}
     if (logBytes >= YOUNG_BYTES + OLD_BYTES_MIN) return logBytes - YOUNG_BYTES
     await sleep(POLL_MS)
   }
@@ -140,35 +148,43 @@ async function oldEndOf(scene: Scene, member: Member): Promise<number> {
 }
 
 /** Flips bits in a stopped member's log. The member must repair it from its peers before it participates again. */
-async function rottenLog(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+async function corruptStoppedLog(
+  context: FaultContext,
+  members: readonly Member[],
+  prng: Prng,
+): Promise<Begun> {
   let flips = 0
   for (const member of members) {
-    await scene.terminate(member)
+    await context.terminate(member)
     flips += flipBits(member.dataFolder, prng, FLIPS)
   }
-  return { about: told(flips), undo: () => restartAll(scene, members) }
+  return { about: describeFlips(flips), undo: () => restartAll(context, members) }
 }
 
 /** Corrupts one copy of each metadata file of a stopped member. It must start from the other copy, or without one. */
-async function rottenCopies(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+async function corruptMetadataCopies(
+  context: FaultContext,
+  members: readonly Member[],
+  prng: Prng,
+): Promise<Begun> {
   const names: string[] = []
   for (const member of members) {
-    await scene.terminate(member)
+    await context.terminate(member)
     names.push(...rotSpareCopies(member.dataFolder, prng))
   }
-  return { about: `a bit flipped in ${names.join(', ')}`, undo: () => restartAll(scene, members) }
+  return { about: `a bit flipped in ${names.join(', ')}`, undo: () => restartAll(context, members) }
 }
 
-function told(flips: number): string {
+function describeFlips(flips: number): string {
   return `${flips} bits flipped`
 }
 
-function restartAll(scene: Scene, members: readonly Member[]): Promise<void> {
-  for (const member of members) scene.restart(member)
+function restartAll(context: FaultContext, members: readonly Member[]): Promise<void> {
+  for (const member of members) context.restart(member)
   return Promise.resolve()
 }
 
-function disksOf(scene: Scene): ImageDisks {
-  if (scene.disks === undefined) throw new Error('the run has no disks of its own')
-  return scene.disks
+function disksOf(context: FaultContext): ImageDisks {
+  if (context.disks === undefined) throw new Error('the run has no disks of its own')
+  return context.disks
 }

@@ -2,7 +2,7 @@
 import type { Member } from '../../harness/member.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Kind } from './schedule.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 /** The fault failed to have its intended effect, for reasons outside the group. The run is then inconclusive. */
 export class NothingDone extends Error {}
@@ -38,9 +38,9 @@ export interface Fault extends Kind {
   readonly needs: Need
   /** The allowed write pause when no other fault overlaps. Omitted for faults that necessarily stop writes. */
   readonly pauseMsMax?: number
-  /** The fault needs ongoing writes, so it begins before the other faults of its strike. */
+  /** The fault needs ongoing writes, so it begins before the other faults of its step. */
   readonly needsWrites?: true
-  begin(scene: Scene, prng: Prng): Promise<Begun>
+  begin(context: FaultContext, prng: Prng): Promise<Begun>
 }
 
 /** Allowed write pauses in milliseconds. A process exit is detected immediately; silence only after a timeout. */
@@ -48,12 +48,12 @@ export const KILL_MS_MAX = 2_000
 export const SILENCE_MS_MAX = 3_000
 
 /** Resolves a target to the members that currently match it. */
-export async function chosen(target: Target, scene: Scene, prng: Prng): Promise<readonly Member[]> {
+export async function chosen(target: Target, context: FaultContext, prng: Prng): Promise<readonly Member[]> {
   if (target === 'none') return []
-  if (target === 'all') return scene.cluster.members
-  const leader = await scene.leader()
+  if (target === 'all') return context.cluster.members
+  const leader = await context.leader()
   if (target === 'leader') return [leader]
-  const follower = prng.pick(scene.cluster.members.filter((member) => member !== leader))
+  const follower = prng.pick(context.cluster.members.filter((member) => member !== leader))
   return target === 'follower' ? [follower] : [leader, follower]
 }
 

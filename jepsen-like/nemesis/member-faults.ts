@@ -16,7 +16,7 @@ import {
   type Target,
 } from './fault.ts'
 import { EVERYTHING } from './schedule.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 const CAUGHT_UP_SECONDS = 30
 /** A member that was just started may not answer yet, and a group may be without a leader. */
@@ -37,36 +37,36 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   change('replace-follower', 'follower', replace),
   change('remove-leader', 'leader', remove),
   change('remove-follower', 'follower', remove),
-  change('bit-rot-both-copies', 'follower', rotten),
+  change('bit-rot-both-copies', 'follower', corruptBothCopies),
 ]
 
 /** No other fault may overlap, because the group has no spare member during the change. */
 function change(
   name: string,
   target: Target,
-  act: (scene: Scene, member: Member, prng: Prng) => Promise<Begun>,
+  act: (context: FaultContext, member: Member, prng: Prng) => Promise<Begun>,
 ): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const [member] = await chosen(target, scene, prng)
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const [member] = await chosen(target, context, prng)
     if (member === undefined) throw new Error('the group has no members')
-    return act(scene, member, prng)
+    return act(context, member, prng)
   }
   return { name, group: EVERYTHING, target, needs: 'own members', pauseMsMax: SILENCE_MS_MAX, begin }
 }
 
-async function transfer(scene: Scene): Promise<Begun> {
-  const before = await scene.leader()
-  const { leaderId } = await memberCommand<{ leaderId: number }>(scene, 'transfer')
+async function transfer(context: FaultContext): Promise<Begun> {
+  const before = await context.leader()
+  const { leaderId } = await memberCommand<{ leaderId: number }>(context, 'transfer')
   return { about: `from member ${before.id} to ${leaderId}`, undo: nothing }
 }
 
 /** The member and its disk are lost, and a new member with another id replaces it. */
-async function replace(scene: Scene, member: Member): Promise<Begun> {
+async function replace(context: FaultContext, member: Member): Promise<Begun> {
   const { id } = member
   await member.signal('SIGKILL')
-  const next = await nextId(scene)
-  scene.succeed(member, next)
-  await memberCommand(scene, 'replace', String(id), '--new-id', String(next), ...addressesOf(member))
+  const next = await nextId(context)
+  context.succeed(member, next)
+  await memberCommand(context, 'replace', String(id), '--new-id', String(next), ...addressesOf(member))
   return { about: `member ${id} by member ${next}`, undo: nothing }
 }
 
@@ -74,37 +74,37 @@ async function replace(scene: Scene, member: Member): Promise<Begun> {
  * Corrupts both copies of the member's term and vote, synced log position, or log start. If the member continued, it
  * could vote twice or lose acknowledged entries. So it must refuse to start, and is then replaced.
  */
-async function rotten(scene: Scene, member: Member, prng: Prng): Promise<Begun> {
-  await scene.terminate(member)
+async function corruptBothCopies(context: FaultContext, member: Member, prng: Prng): Promise<Begun> {
+  await context.terminate(member)
   const name = rotBothCopies(member.dataFolder, prng)
-  scene.restart(member)
+  context.restart(member)
   const { process } = member
   await Promise.race([new Promise((resolve) => process?.once('exit', resolve)), sleep(REFUSED_MS_MAX)])
   if (process?.exitCode !== EXIT.config) {
-    const isThere = process?.exitCode !== null || (await scene.stateOf(member)) !== undefined
+    const isThere = process?.exitCode !== null || (await context.stateOf(member)) !== undefined
     await member.signal('SIGKILL')
     if (isThere) throw new BrokenPromise(`member ${member.id} did not refuse to start with a rotten ${name}`)
     throw new Error(`member ${member.id} neither started nor refused to in time`)
   }
-  const { about, undo } = await replace(scene, member)
+  const { about, undo } = await replace(context, member)
   return { about: `${about}, after ${name} had rotten`, undo }
 }
 
 /** Removes the member gracefully. The group has two members until a new one is added. */
-async function remove(scene: Scene, member: Member): Promise<Begun> {
+async function remove(context: FaultContext, member: Member): Promise<Begun> {
   const { id } = member
-  await memberCommand(scene, 'remove', String(id))
-  await scene.terminate(member)
+  await memberCommand(context, 'remove', String(id))
+  await context.terminate(member)
   const undo = async (): Promise<void> => {
-    const next = await nextId(scene)
-    scene.succeed(member, next)
-    await memberCommand(scene, 'add', '--id', String(next), ...addressesOf(member))
+    const next = await nextId(context)
+    context.succeed(member, next)
+    await memberCommand(context, 'add', '--id', String(next), ...addressesOf(member))
   }
   return { about: `member ${id}`, undo }
 }
 
-async function nextId(scene: Scene): Promise<number> {
-  return (await memberCommand<{ nextId: number }>(scene, 'list')).nextId
+async function nextId(context: FaultContext): Promise<number> {
+  return (await memberCommand<{ nextId: number }>(context, 'list')).nextId
 }
 
 function addressesOf(member: Member): string[] {
@@ -113,9 +113,9 @@ function addressesOf(member: Member): string[] {
 }
 
 /** Runs `dledger-cli member` until it succeeds, and returns its JSON output. */
-async function memberCommand<Answer>(scene: Scene, ...words: readonly string[]): Promise<Answer> {
-  const endpoints = scene.cluster.members
-    .filter((member) => !scene.ended().includes(member))
+async function memberCommand<Answer>(context: FaultContext, ...words: readonly string[]): Promise<Answer> {
+  const endpoints = context.cluster.members
+    .filter((member) => !context.ended().includes(member))
     .map(({ endpoint }) => endpoint)
   const args = ['member', ...words, '--json', '--endpoints', endpoints.join(',')]
   const end = performance.now() + TRY_MS

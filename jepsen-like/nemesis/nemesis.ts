@@ -6,15 +6,15 @@ import type { Injected } from '../checkers/injected.ts'
 import type { History, Phase } from '../history.ts'
 import { expectFaultsReported, expectRecoveryReported } from '../status.ts'
 import { type Begun, BrokenPromise, type Fault, NothingDone } from './fault.ts'
-import type { Scene } from './scene.ts'
-import type { Strike } from './schedule.ts'
+import type { FaultContext } from './fault-context.ts'
+import type { FaultStep } from './schedule.ts'
 
 const SETTLE_MS_MAX = 10_000
 /** The run is aborted if the group has not recovered after this time. */
 const GIVE_UP_MS = 45_000
 
 export class Nemesis {
-  readonly #scene: Scene
+  readonly #context: FaultContext
   readonly #faults: ReadonlyMap<string, Fault>
   readonly #histories: readonly History[]
   readonly #prng: Prng
@@ -24,27 +24,27 @@ export class Nemesis {
   #begun = 0
   #gaveUp = false
 
-  constructor(scene: Scene, faults: readonly Fault[], histories: readonly History[], prng: Prng) {
-    this.#scene = scene
+  constructor(context: FaultContext, faults: readonly Fault[], histories: readonly History[], prng: Prng) {
+    this.#context = context
     this.#faults = new Map(faults.map((fault) => [fault.name, fault]))
     this.#histories = histories
     this.#prng = prng
   }
 
   /**
-   * Strikes that slow recoveries have delayed beyond `runMs` are skipped. The second half of the strikes waits for
-   * `midway`. Resolves when the group has recovered from the last strike, or has failed to recover.
+   * Steps that slow recoveries have delayed beyond `runMs` are skipped. The second half of the steps waits for
+   * `midway`. Resolves when the group has recovered from the last step, or has failed to recover.
    */
-  async run(strikes: readonly Strike[], runMs: number, midway: () => Promise<unknown>): Promise<void> {
+  async run(steps: readonly FaultStep[], runMs: number, midway: () => Promise<unknown>): Promise<void> {
     const start = performance.now()
     let late = 0
-    for (const [n, strike] of strikes.entries()) {
-      await sleep(Math.max(0, start + strike.at + late - performance.now()))
+    for (const [n, step] of steps.entries()) {
+      await sleep(Math.max(0, start + step.at + late - performance.now()))
       const due = performance.now()
-      if (n === Math.ceil(strikes.length / 2)) await midway()
-      await this.#strike(strike)
+      if (n === Math.ceil(steps.length / 2)) await midway()
+      await this.#step(step)
       // Shift the rest of the schedule by the recovery time, so that it keeps its pauses.
-      late += Math.max(0, performance.now() - due - strike.holdMs)
+      late += Math.max(0, performance.now() - due - step.holdMs)
       if (this.gaveUp || performance.now() - start > runMs) return
     }
   }
@@ -59,14 +59,14 @@ export class Nemesis {
     return { begun: this.#begun, wrong: this.#wrong, slow: this.#slow, doubts: this.#doubts }
   }
 
-  async #strike({ names, holdMs }: Strike): Promise<void> {
+  async #step({ names, holdMs }: FaultStep): Promise<void> {
     const all = names.flatMap((name) => this.#faults.get(name) ?? [])
     const faults = [...all.filter((one) => one.needsWrites), ...all.filter((one) => !one.needsWrites)]
     // Faults begin one after the other, so that each chooses its targets while the leader can still be determined.
     const begun: (readonly [Fault, Begun])[] = []
     for (const fault of faults) {
       const ts = performance.now()
-      const one = await this.#try(fault, () => fault.begin(this.#scene, this.#prng))
+      const one = await this.#try(fault, () => fault.begin(this.#context, this.#prng))
       if (one === undefined) continue
       this.#note(fault.name, 'begin', one.about, ts)
       begun.push([fault, one])
@@ -96,7 +96,7 @@ export class Nemesis {
 
   /** The expectations are for groups of three. A wrong report counts as slowness, which a stalled machine excuses. */
   async #checkStatus(when: string, check: (addresses: readonly string[]) => Promise<unknown>): Promise<void> {
-    const addresses = this.#scene.cluster.endpoints
+    const addresses = this.#context.cluster.endpoints
     if (addresses.length !== 3) return
     try {
       await check(addresses)
@@ -124,7 +124,7 @@ export class Nemesis {
     const after = `after ${names.join(' and ')}`
     const since = performance.now()
     try {
-      await this.#scene.settled(GIVE_UP_MS)
+      await this.#context.settled(GIVE_UP_MS)
     } catch (error) {
       this.#gaveUp = true
       const list = error instanceof GroupTimeout ? this.#slow : this.#wrong

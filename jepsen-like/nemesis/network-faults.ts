@@ -5,16 +5,16 @@ import { splitEndpoint } from '../../src/config/config.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { type Begun, chosen, type Fault, KILL_MS_MAX, namesOf, SILENCE_MS_MAX, type Target } from './fault.ts'
 import { hostOf } from '../scripts.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 const FLOOD_CONNECTIONS = 600
 
 /** Builds a script's arguments from the hosts of the chosen members and of the others. */
-type Words = (hosts: readonly string[], others: readonly string[]) => readonly string[]
+type ScriptArguments = (hosts: readonly string[], others: readonly string[]) => readonly string[]
 
-const deafen: Words = (hosts, others) => [others.join(','), ...hosts]
-const slow: Words = (hosts) => [hosts.join(','), '60', '40']
-const flaky: Words = (hosts) => [hosts.join(','), '10']
+const dropIncoming: ScriptArguments = (hosts, others) => [others.join(','), ...hosts]
+const slow: ScriptArguments = (hosts) => [hosts.join(','), '60', '40']
+const flaky: ScriptArguments = (hosts) => [hosts.join(','), '10']
 
 export const NETWORK_FAULTS: readonly Fault[] = [
   partial('isolate-leader', 'leader', 'isolate'),
@@ -22,7 +22,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   network('isolate-all', 'all', 'isolate', (hosts) => ['--peers-only', ...hosts]),
   partial('split-leader', 'leader', 'split'),
   partial('one-way-from-leader', 'leader', 'one-way'),
-  partial('one-way-to-leader', 'leader', 'one-way', deafen),
+  partial('one-way-to-leader', 'leader', 'one-way', dropIncoming),
   partial('bridge-leader', 'leader', 'bridge'),
   partial('bridge-follower', 'follower', 'bridge'),
   network('ring', 'all', 'ring', () => []),
@@ -35,27 +35,32 @@ export const NETWORK_FAULTS: readonly Fault[] = [
 ]
 
 /** A fault that leaves a majority working. */
-function partial(name: string, target: Target, script: string, words?: Words): Fault {
+function partial(name: string, target: Target, script: string, words?: ScriptArguments): Fault {
   return { ...network(name, target, script, words), pauseMsMax: SILENCE_MS_MAX }
 }
 
 /** A fault that runs one of the scripts, with the arguments from `words`. */
-function network(name: string, target: Target, script: string, words: Words = (hosts) => hosts): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const members = await chosen(target, scene, prng)
-    const others = scene.cluster.members.filter((member) => !members.includes(member))
+function network(
+  name: string,
+  target: Target,
+  script: string,
+  words: ScriptArguments = (hosts) => hosts,
+): Fault {
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, context, prng)
+    const others = context.cluster.members.filter((member) => !members.includes(member))
     const args = words(members.map(hostOf), others.map(hostOf))
-    await scene.script(script, ...args)
+    await context.script(script, ...args)
     const about = `${namesOf(members)}, ${[script, ...args].join(' ')}`
-    return { about, undo: async () => void (await scene.script('heal')) }
+    return { about, undo: async () => void (await context.script('heal')) }
   }
   return { name, group: 'network', target, needs: 'hosts', begin }
 }
 
 /** Floods the leader's client port with connections. Most stay silent; some send an HTTP/1 request. */
 function flood(): Fault {
-  const begin = async (scene: Scene): Promise<Begun> => {
-    const member = await scene.leader()
+  const begin = async (context: FaultContext): Promise<Begun> => {
+    const member = await context.leader()
     const address = splitEndpoint(member.endpoint) ?? { host: '', port: 0 }
     const sockets = Array.from({ length: FLOOD_CONNECTIONS }, (_, n): Socket => {
       const socket = connect(address)
@@ -75,8 +80,8 @@ function flood(): Fault {
 }
 
 function namesDead(): Fault {
-  const begin = async (scene: Scene): Promise<Begun> => {
-    const server = scene.nameServer
+  const begin = async (context: FaultContext): Promise<Begun> => {
+    const server = context.nameServer
     if (server === undefined) throw new Error('the run has no name server')
     await server.kill()
     const undo = (): Promise<void> => {

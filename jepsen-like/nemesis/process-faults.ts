@@ -12,7 +12,7 @@ import {
   SILENCE_MS_MAX,
 } from './fault.ts'
 import type { Target, Undo } from './fault.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 const SETTLE_MS_MAX = 20_000
 
@@ -33,11 +33,11 @@ export const PROCESS_FAULTS: readonly Fault[] = [
 function processes(
   verb: string,
   target: Target,
-  act: (scene: Scene, member: Member) => Promise<Undo>,
+  act: (context: FaultContext, member: Member) => Promise<Undo>,
 ): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const members = await chosen(target, scene, prng)
-    const undos = await Promise.all(members.map((member) => act(scene, member)))
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, context, prng)
+    const undos = await Promise.all(members.map((member) => act(context, member)))
     const undo = async (): Promise<void> => {
       for (const one of undos) await one()
     }
@@ -46,17 +46,17 @@ function processes(
   return { name: `${verb}-${target}`, group: 'processes', target, needs: 'own members', begin }
 }
 
-async function kill(scene: Scene, member: Member): Promise<Undo> {
+async function kill(context: FaultContext, member: Member): Promise<Undo> {
   await member.signal('SIGKILL')
-  return () => Promise.resolve(scene.restart(member))
+  return () => Promise.resolve(context.restart(member))
 }
 
-async function terminate(scene: Scene, member: Member): Promise<Undo> {
-  await scene.terminate(member)
-  return () => Promise.resolve(scene.restart(member))
+async function terminate(context: FaultContext, member: Member): Promise<Undo> {
+  await context.terminate(member)
+  return () => Promise.resolve(context.restart(member))
 }
 
-function pause(_scene: Scene, member: Member): Promise<Undo> {
+function pause(_context: FaultContext, member: Member): Promise<Undo> {
   member.process?.kill('SIGSTOP')
   return Promise.resolve(() => {
     member.process?.kill('SIGCONT')
@@ -69,11 +69,11 @@ function upgrading(): Fault {
   const upgrade = rolling('rolling-upgrade', 'older build', ({ programs }, member) => {
     member.program = programs.newer
   })
-  const begin = (scene: Scene, prng: Prng): Promise<Begun> => {
-    if (scene.cluster.members.every(({ program }) => program === scene.programs.newer)) {
+  const begin = (context: FaultContext, prng: Prng): Promise<Begun> => {
+    if (context.cluster.members.every(({ program }) => program === context.programs.newer)) {
       throw new NothingDone('every member runs the newer build already')
     }
-    return upgrade.begin(scene, prng)
+    return upgrade.begin(context, prng)
   }
   return { ...upgrade, comesFirst: true, begin }
 }
@@ -82,14 +82,14 @@ function upgrading(): Fault {
 function rolling(
   name: string,
   needs: Fault['needs'],
-  between: (scene: Scene, member: Member) => void,
+  between: (context: FaultContext, member: Member) => void,
 ): Fault {
-  const begin = async (scene: Scene): Promise<Begun> => {
-    for (const member of scene.cluster.members) {
-      await scene.terminate(member)
-      between(scene, member)
-      scene.restart(member)
-      await scene.settled(SETTLE_MS_MAX)
+  const begin = async (context: FaultContext): Promise<Begun> => {
+    for (const member of context.cluster.members) {
+      await context.terminate(member)
+      between(context, member)
+      context.restart(member)
+      await context.settled(SETTLE_MS_MAX)
     }
     return { about: 'one after the other', undo: nothing }
   }

@@ -43,23 +43,23 @@ export function partsOf(name: string): string[] {
 }
 
 /** Faults that are active together. `at` is in milliseconds since the start of the run. */
-export interface Strike {
+export interface FaultStep {
   readonly at: number
   readonly holdMs: number
   readonly names: readonly string[]
 }
 
 /** Every kind occurs once before any is repeated, as far as the run's duration allows. */
-export function schedule(prng: Prng, kinds: readonly Kind[], runMs: number): Strike[] {
-  const strikes: Strike[] = []
+export function schedule(prng: Prng, kinds: readonly Kind[], runMs: number): FaultStep[] {
+  const steps: FaultStep[] = []
   const others = kinds.filter(({ comesFirst }) => comesFirst !== true)
-  let deck = firstOf(kinds)
+  let remaining = firstOf(kinds)
   let at = STEADY.first
   for (;;) {
     const holdMs = prng.below(STEADY.holdMax, STEADY.holdMin)
-    if (deck.length < 2) deck = [...deck, ...shuffled(prng, others)]
-    if (at + holdMs + LAST_MS > runMs || deck.length === 0) return strikes
-    strikes.push({ at, holdMs, names: draw(prng, deck) })
+    if (remaining.length < 2) remaining = [...remaining, ...shuffled(prng, others)]
+    if (at + holdMs + LAST_MS > runMs || remaining.length === 0) return steps
+    steps.push({ at, holdMs, names: draw(prng, remaining) })
     at += holdMs + prng.below(STEADY.restMax, STEADY.restMin)
   }
 }
@@ -68,26 +68,26 @@ export function schedule(prng: Prng, kinds: readonly Kind[], runMs: number): Str
  * Schedules each kind as often as it is listed (`comesFirst` kinds only once), in quick succession and without a time
  * limit.
  */
-export function eachOnce(prng: Prng, kinds: readonly Kind[]): Strike[] {
-  const strikes: Strike[] = []
+export function eachOnce(prng: Prng, kinds: readonly Kind[]): FaultStep[] {
+  const steps: FaultStep[] = []
   const others = kinds.filter(({ comesFirst }) => comesFirst !== true)
-  const deck = [...firstOf(kinds), ...shuffled(prng, others)]
-  for (let at = QUICK.first; deck.length > 0; ) {
+  const remaining = [...firstOf(kinds), ...shuffled(prng, others)]
+  for (let at = QUICK.first; remaining.length > 0; ) {
     const holdMs = prng.below(QUICK.holdMax, QUICK.holdMin)
-    strikes.push({ at, holdMs, names: draw(prng, deck) })
+    steps.push({ at, holdMs, names: draw(prng, remaining) })
     at += holdMs + prng.below(QUICK.restMax, QUICK.restMin)
   }
-  return strikes
+  return steps
 }
 
 /** Takes the next kind from the deck, and sometimes a second one that may overlap with it. */
-function draw(prng: Prng, deck: Kind[]): string[] {
-  const first = deck.shift()
+function draw(prng: Prng, remaining: Kind[]): string[] {
+  const first = remaining.shift()
   if (first === undefined) return []
   const names = partsOf(first.name)
   if (first.group === EVERYTHING || !prng.chance(TWO_AT_A_TIME)) return names
-  const at = deck.findIndex(({ group }) => group !== first.group && group !== EVERYTHING)
-  return [...names, ...deck.splice(at, at < 0 ? 0 : 1).map(({ name }) => name)]
+  const at = remaining.findIndex(({ group }) => group !== first.group && group !== EVERYTHING)
+  return [...names, ...remaining.splice(at, at < 0 ? 0 : 1).map(({ name }) => name)]
 }
 
 function firstOf(kinds: readonly Kind[]): Kind[] {

@@ -7,7 +7,7 @@ import { transferTo } from '../clients/admin.ts'
 import { restoreFromBackup } from '../cluster/backup-restore.ts'
 import { corruptStore, deleteStore, flushStore, type Store } from '../cluster/derived-damage.ts'
 import { type Begun, BrokenPromise, chosen, type Fault, namesOf, nothing, type Target } from './fault.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 import { EVERYTHING } from './schedule.ts'
 
 const STORES: readonly Store[] = ['tables', 'index']
@@ -30,15 +30,15 @@ export const STORAGE_FAULTS: readonly Fault[] = [
   fault('backup-restore', 'all', backUpAndRestore),
 ]
 
-type Act = (scene: Scene, members: readonly Member[], prng: Prng) => Promise<Begun>
+type Act = (context: FaultContext, members: readonly Member[], prng: Prng) => Promise<Begun>
 /** Damages the data directory of a stopped member and returns a description. */
 type Damage = (dataFolder: string, prng: Prng) => Promise<string>
 
 /** These faults need the whole group in a known state, so no other fault overlaps with them. */
 function fault(name: string, target: Target, act: Act): Fault {
-  const begin = async (scene: Scene, prng: Prng): Promise<Begun> => {
-    const members = await chosen(target, scene, prng)
-    const { about, undo } = await act(scene, members, prng)
+  const begin = async (context: FaultContext, prng: Prng): Promise<Begun> => {
+    const members = await chosen(target, context, prng)
+    const { about, undo } = await act(context, members, prng)
     return { about: `${namesOf(members)}, ${about}`, undo }
   }
   return { name, group: EVERYTHING, target, needs: 'own members', begin }
@@ -46,23 +46,23 @@ function fault(name: string, target: Target, act: Act): Fault {
 
 /** The members stop, are damaged and start again. A single one is then asked to lead, so that its data is used. */
 function offline(name: string, target: Target, damage: Damage): Fault {
-  return fault(name, target, async (scene, members, prng) => {
-    await Promise.all(members.map((member) => scene.terminate(member)))
+  return fault(name, target, async (context, members, prng) => {
+    await Promise.all(members.map((member) => context.terminate(member)))
     const done = new Set<string>()
     for (const { dataFolder } of members) done.add(await damage(dataFolder, prng))
     const undo = async (): Promise<void> => {
-      for (const member of members) scene.restart(member)
+      for (const member of members) context.restart(member)
       const [only, ...others] = members
-      if (only !== undefined && others.length === 0) await offerLeadership(scene, only)
+      if (only !== undefined && others.length === 0) await offerLeadership(context, only)
     }
     return { about: [...done].join(', '), undo }
   })
 }
 
-async function offerLeadership(scene: Scene, member: Member): Promise<void> {
+async function offerLeadership(context: FaultContext, member: Member): Promise<void> {
   try {
-    await scene.settled(SETTLE_MS_MAX)
-    await transferTo((await scene.leader()).endpoint, member.id)
+    await context.settled(SETTLE_MS_MAX)
+    await transferTo((await context.leader()).endpoint, member.id)
   } catch {
     // A member that is still repairing itself may refuse. The nemesis reports a group that does not settle.
   }
@@ -81,7 +81,7 @@ function deleteStores(dataFolder: string): Promise<string> {
 }
 
 /** The member finds the damage when it next reads these files, which may be only at its next start. */
-function corruptRunning(_scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+function corruptRunning(_context: FaultContext, members: readonly Member[], prng: Prng): Promise<Begun> {
   const flips = members.flatMap(({ dataFolder }) =>
     STORES.map((store) => corruptStore(dataFolder, store, prng, FLIPS_PER_FILE)),
   )
@@ -90,20 +90,20 @@ function corruptRunning(_scene: Scene, members: readonly Member[], prng: Prng): 
 }
 
 /** All disks become slow and the leader is killed. The others must elect a leader and commit while their disks are slow. */
-async function slowDisks(scene: Scene, members: readonly Member[]): Promise<Begun> {
-  const leader = await scene.leader()
+async function slowDisks(context: FaultContext, members: readonly Member[]): Promise<Begun> {
+  const leader = await context.leader()
   const restores = members.map(({ id, pid }) =>
-    scene.throttle.slow(pid, scene.disks?.deviceOf(id) ?? '', SLOW_WRITES_PER_SECOND),
+    context.throttle.slow(pid, context.disks?.deviceOf(id) ?? '', SLOW_WRITES_PER_SECOND),
   )
   const undo = (): Promise<void> => {
     for (const restore of restores) restore()
-    scene.restart(leader)
+    context.restart(leader)
     return Promise.resolve()
   }
-  const { term = 0 } = (await scene.stateOf(leader)) ?? {}
+  const { term = 0 } = (await context.stateOf(leader)) ?? {}
   const startMs = performance.now()
   await leader.signal('SIGKILL')
-  if (!(await commitsAfter(scene, term))) {
+  if (!(await commitsAfter(context, term))) {
     await undo()
     throw new GroupTimeout(`no leader committed anything within ${SLOW_PROGRESS_MS_MAX} ms on slow disks`)
   }
@@ -112,11 +112,11 @@ async function slowDisks(scene: Scene, members: readonly Member[]): Promise<Begu
 }
 
 /** Whether a leader of a later term commits beyond the end of the log that it was first seen with. */
-async function commitsAfter(scene: Scene, term: number): Promise<boolean> {
+async function commitsAfter(context: FaultContext, term: number): Promise<boolean> {
   const end = performance.now() + SLOW_PROGRESS_MS_MAX
   let goal = Number.POSITIVE_INFINITY
   while (performance.now() < end) {
-    const leader = (await scene.states()).find((state) => state?.role === 'leader' && state.term > term)
+    const leader = (await context.states()).find((state) => state?.role === 'leader' && state.term > term)
     if (leader !== undefined && leader.commitIndex > goal) return true
     if (leader !== undefined) goal = Math.min(goal, leader.lastIndex)
     await sleep(POLL_MS)
@@ -124,13 +124,17 @@ async function commitsAfter(scene: Scene, term: number): Promise<boolean> {
   return false
 }
 
-async function backUpAndRestore(scene: Scene, members: readonly Member[], prng: Prng): Promise<Begun> {
+async function backUpAndRestore(
+  context: FaultContext,
+  members: readonly Member[],
+  prng: Prng,
+): Promise<Begun> {
   const undo = (): Promise<void> => {
-    for (const member of members) scene.restart(member)
+    for (const member of members) context.restart(member)
     return Promise.resolve()
   }
   try {
-    return { about: await restoreFromBackup(scene.cluster, `restored-${prng.below(2 ** 30)}`), undo }
+    return { about: await restoreFromBackup(context.cluster, `restored-${prng.below(2 ** 30)}`), undo }
   } catch (error) {
     if (error instanceof BrokenPromise) await undo()
     throw error

@@ -15,7 +15,7 @@ import { transferTo } from '../clients/admin.ts'
 import { hostOf } from '../scripts.ts'
 import { type Begun, type Fault, namesOf, NothingDone, SILENCE_MS_MAX } from './fault.ts'
 import { EVERYTHING } from './schedule.ts'
-import type { Scene } from './scene.ts'
+import type { FaultContext } from './fault-context.ts'
 
 /** The new leader's first message arrives twice this long after the vote for it was observed. */
 const DELAY_MS = 60
@@ -34,65 +34,71 @@ const FACTS = { group: EVERYTHING, needs: 'disks' } as const
 
 export const VOTE_FAULTS: readonly Fault[] = [
   { ...FACTS, name: 'voters-die', target: 'majority', begin: votersDie },
-  { ...FACTS, name: 'leader-oversleeps', target: 'leader', pauseMsMax: SILENCE_MS_MAX, begin: oversleep },
+  {
+    ...FACTS,
+    name: 'leader-oversleeps',
+    target: 'leader',
+    pauseMsMax: SILENCE_MS_MAX,
+    begin: pauseIsolatedLeader,
+  },
 ]
 
-async function votersDie(scene: Scene): Promise<Begun> {
-  const leader = await scene.leader()
-  const [heir, other] = scene.cluster.members.filter((member) => member !== leader)
-  if (heir === undefined || other === undefined) throw new Error('a vote needs three members')
+async function votersDie(context: FaultContext): Promise<Begun> {
+  const leader = await context.leader()
+  const [successor, other] = context.cluster.members.filter((member) => member !== leader)
+  if (successor === undefined || other === undefined) throw new Error('a vote needs three members')
   const voters = [leader, other]
-  const before = (await scene.stateOf(leader))?.term ?? 0
-  await scene.script('slow', 'members', String(DELAY_MS), '0')
+  const before = (await context.stateOf(leader))?.term ?? 0
+  await context.script('slow', 'members', String(DELAY_MS), '0')
   // The outcome of the call is unknown, because the member that serves it is killed.
-  const asked = transferTo(leader.endpoint, heir.id).catch(() => undefined)
+  const asked = transferTo(leader.endpoint, successor.id).catch(() => undefined)
   const hasVoted = await seen(VOTE_MS_MAX, async () => {
-    const states = await Promise.all(voters.map((voter) => scene.stateOf(voter)))
+    const states = await Promise.all(voters.map((voter) => context.stateOf(voter)))
     return states.some((state) => (state?.term ?? 0) > before)
   })
   if (!hasVoted) {
-    await scene.script('heal')
-    throw new NothingDone(`nobody voted for member ${heir.id}`)
+    await context.script('heal')
+    throw new NothingDone(`nobody voted for member ${successor.id}`)
   }
   await sleep(SENT_MS)
   await Promise.all(voters.map((voter) => voter.signal('SIGKILL')))
-  const leads = await seen(LEADS_MS_MAX, async () => (await scene.stateOf(heir))?.role === 'leader')
-  heir.process?.kill('SIGSTOP')
+  const leads = await seen(LEADS_MS_MAX, async () => (await context.stateOf(successor))?.role === 'leader')
+  successor.process?.kill('SIGSTOP')
   await asked
-  await scene.script('heal')
-  for (const voter of voters) scene.restart(voter)
-  const isElected = await elected(scene, voters)
-  const undo = (): Promise<void> => Promise.resolve(void heir.process?.kill('SIGCONT'))
+  await context.script('heal')
+  for (const voter of voters) context.restart(voter)
+  const isElected = await elected(context, voters)
+  const undo = (): Promise<void> => Promise.resolve(void successor.process?.kill('SIGCONT'))
   if (!leads || !isElected) {
     await undo()
-    if (!leads) throw new NothingDone(`member ${heir.id} did not lead before its voters died`)
+    if (!leads) throw new NothingDone(`member ${successor.id} did not lead before its voters died`)
     throw new Error(`neither of ${namesOf(voters)} led in time`)
   }
-  return { about: `${namesOf(voters)} after their vote for member ${heir.id}`, undo }
+  return { about: `${namesOf(voters)} after their vote for member ${successor.id}`, undo }
 }
 
-async function oversleep(scene: Scene): Promise<Begun> {
-  const leader = await scene.leader()
-  const others = scene.cluster.members.filter((member) => member !== leader)
+async function pauseIsolatedLeader(context: FaultContext): Promise<Begun> {
+  const leader = await context.leader()
+  const others = context.cluster.members.filter((member) => member !== leader)
   leader.process?.kill('SIGSTOP')
   try {
-    await scene.script('split', hostOf(leader))
-    if (!(await elected(scene, others))) throw new Error(`neither of ${namesOf(others)} led in time`)
+    await context.script('split', hostOf(leader))
+    if (!(await elected(context, others))) throw new Error(`neither of ${namesOf(others)} led in time`)
     await sleep(WRITES_MS)
   } finally {
     leader.process?.kill('SIGCONT')
     await sleep(ALONE_MS)
-    await scene.script('heal')
+    await context.script('heal')
   }
   return { about: namesOf([leader]), undo: () => Promise.resolve() }
 }
 
 /** Waits until one of these members leads and commits new entries. Returns false on timeout. */
-function elected(scene: Scene, members: readonly Member[]): Promise<boolean> {
+function elected(context: FaultContext, members: readonly Member[]): Promise<boolean> {
   const from = new Map<number, number>()
   return seen(ELECT_MS_MAX, async () => {
     for (const member of members) {
-      const state = await scene.stateOf(member)
+      const state = await context.stateOf(member)
       if (state?.role !== 'leader') continue
       const first = from.get(member.id) ?? state.commitIndex
       from.set(member.id, first)

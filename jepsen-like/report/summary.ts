@@ -36,7 +36,11 @@ export function summaryOf({
   const targetOf = (name: string): Target => FAULTS.find((fault) => fault.name === name)?.target ?? 'none'
   return {
     verdict,
-    judgements: judgements.map(({ judge, verdict: one, stories }) => ({ judge, verdict: one, stories })),
+    judgements: judgements.map(({ judge, verdict: one, details }) => ({
+      judge,
+      verdict: one,
+      stories: details,
+    })),
     operations,
     changes: known.changes,
     unknown: known.unknown,

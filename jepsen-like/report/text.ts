@@ -27,8 +27,8 @@ export interface RunReport {
 export function textReport(report: RunReport): string {
   const { verdict, judgements, availability, history, operations, leftOut, again } = report
   const lines = [`verdict: ${String(verdict)}`, '']
-  for (const { judge, verdict: one, stories } of judgements) {
-    lines.push(`${judge.padEnd(NAME_WIDTH - 1)} ${String(one)}`, ...stories.map((story) => `  ${story}`))
+  for (const { judge, verdict: one, details } of judgements) {
+    lines.push(`${judge.padEnd(NAME_WIDTH - 1)} ${String(one)}`, ...details.map((detail) => `  ${detail}`))
   }
   const acks = ackTimes(history).length
   const faults = availability.windows.length

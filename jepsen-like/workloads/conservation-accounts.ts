@@ -2,7 +2,7 @@
 import { checkConservation, type Delivery, type OwedMessage, type Period } from '../checkers/conservation.ts'
 import { type Inspection, removalsOf } from '../checkers/expiry.ts'
 import { type Judgement, worstVerdict } from '../verdict.ts'
-import { story } from './judges.ts'
+import { describeCases } from './judges.ts'
 import type { OwnLog } from './workload.ts'
 
 const JUDGED_MIN = 50
@@ -73,7 +73,7 @@ export class Accounts {
     const sum = (field: 'delivered' | 'deadLettered' | 'expired' | 'undrained'): number =>
       found.reduce((total, one) => total + one[field], 0)
     const losses = this.#accounts.flatMap(({ group, held }, n) =>
-      story(
+      describeCases(
         `acknowledged messages lost to ${group}`,
         (found[n]?.lost ?? []).map(({ key }) => `${key} (${held.has(key) ? 'held' : 'not expired'})`),
       ),
@@ -83,7 +83,7 @@ export class Accounts {
       ...found.map((one) => one.verdict),
       sum('delivered') >= JUDGED_MIN || 'unknown',
     ])
-    return { judge, verdict, stories: [...losses, counts] }
+    return { judge, verdict, details: [...losses, counts] }
   }
 
   #removals(): ReturnType<typeof removalsOf> {

@@ -14,7 +14,7 @@ import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { type Account, Accounts } from './conservation-accounts.ts'
 import { INVISIBLE_MS } from './consumers.ts'
-import { Crew, type Process } from './crew.ts'
+import { Workers, type Process } from './workers.ts'
 import { LogPressure } from './log-pressure.ts'
 import type { OwnLog, RunningWorkload, TopicSpec, Workload, WorkloadSetting } from './workload.ts'
 
@@ -31,7 +31,7 @@ const DELAYS_MS = [300, 2_000, 9_000]
 const NEVER_DUE_MS = 23 * 3_600_000
 const LANES = ['a', 'b', 'c']
 /** The number of messages of each kind that are written first and stay pending for the whole run. */
-const STANDING = 10
+const PENDING_COUNT = 10
 const BATCH = 32
 const WAIT_MS = 1_000
 /** The polling interval of consumers and of the count of missing messages. */
@@ -71,7 +71,7 @@ function workload(name: string, about: string, isOverBudget: boolean): Workload 
 class ConservationRun implements RunningWorkload {
   readonly #name: string
   readonly #log: OwnLog
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #pressure: LogPressure
   readonly #accounts: Accounts
   /** Beyond its move budget retention may drop held messages, so they are then owed only until they expire. */
@@ -86,7 +86,7 @@ class ConservationRun implements RunningWorkload {
   constructor(name: string, setting: WorkloadSetting, log: OwnLog, isOverBudget: boolean) {
     this.#name = name
     this.#log = log
-    this.#crew = new Crew(setting)
+    this.#workers = new Workers(setting)
     this.#pressure = new LogPressure(log)
     this.#accounts = new Accounts(log, this.#pressure.inspections)
     this.#isOverBudget = isOverBudget
@@ -119,7 +119,7 @@ class ConservationRun implements RunningWorkload {
 
   async stopSending(): Promise<void> {
     await this.#pressure.filled()
-    await this.#crew.stopSending()
+    await this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
@@ -128,7 +128,7 @@ class ConservationRun implements RunningWorkload {
     const startMs = performance.now()
     for (const start of this.#lateConsumers) start()
     let [missing, countedMs] = [this.#accounts.missing, startMs]
-    const isDrained = await this.#crew.drain(() => {
+    const isDrained = await this.#workers.drain(() => {
       if (performance.now() - countedMs > POLL_MS)
         [missing, countedMs] = [this.#accounts.missing, performance.now()]
       return missing
@@ -137,7 +137,7 @@ class ConservationRun implements RunningWorkload {
   }
 
   async end(): Promise<void> {
-    await this.#crew.end()
+    await this.#workers.end()
     this.#pressure.close()
   }
 
@@ -148,8 +148,8 @@ class ConservationRun implements RunningWorkload {
   /** A FIFO consumer acks the first message of a lane and leaves. The others stay parked, with none in flight. */
   async #parkMessages(): Promise<void> {
     const account = await this.#subscribe('parked', TOPICS.parked, { fifo: true })
-    const [client, process] = [this.#client(), this.#crew.process()]
-    const keys = standingKeys('parked')
+    const [client, process] = [this.#client(), this.#workers.process()]
+    const keys = pendingKeys('parked')
     for (const key of keys) await this.#send(client, process, TOPICS.parked, 'fifo', { key, lane: 'only' })
     const first = await this.#receive(client, process, account, account.topic, 1)
     const behind = await this.#receive(client, process, account, account.topic, 1)
@@ -161,8 +161,8 @@ class ConservationRun implements RunningWorkload {
   /** A consumer receives messages and leaves without acknowledging them. */
   async #abandonMessages(): Promise<void> {
     const account = await this.#subscribe('abandoned', TOPICS.abandoned)
-    const [client, process] = [this.#client(), this.#crew.process()]
-    for (const key of standingKeys('abandoned'))
+    const [client, process] = [this.#client(), this.#workers.process()]
+    for (const key of pendingKeys('abandoned'))
       await this.#send(client, process, TOPICS.abandoned, 'normal', { key })
     const taken = await this.#receive(client, process, account, account.topic, BATCH)
     this.#hold(account, taken.map(keyOf))
@@ -170,15 +170,15 @@ class ConservationRun implements RunningWorkload {
   }
 
   async #openTransactions(): Promise<void> {
-    const [client, process] = [this.#client(), this.#crew.process()]
-    for (const key of standingKeys('open')) this.#commits.push(await this.#sendHalf(client, process, key))
+    const [client, process] = [this.#client(), this.#workers.process()]
+    for (const key of pendingKeys('open')) this.#commits.push(await this.#sendHalf(client, process, key))
   }
 
   /** A group fails on every normal message, and reads its dead letters only in the drain. */
   async #failMessages(): Promise<void> {
     const account = await this.#subscribe('failing', TOPICS.normal, { attemptsMax: 1 })
     const client = this.#client()
-    this.#crew.receives(1, async (_, process) => {
+    this.#workers.receives(1, async (_, process) => {
       const taken = await this.#receive(client, process, account, account.topic, BATCH)
       this.#hold(account, taken.map(keyOf))
       return false
@@ -192,12 +192,12 @@ class ConservationRun implements RunningWorkload {
     const group = await this.#createGroup('filler-failing', { attemptsMax: 1 })
     const [receiver, sender] = [this.#client(), this.#client()]
     let receives = 0
-    this.#crew.receives(1, async (_, process) => {
+    this.#workers.receives(1, async (_, process) => {
       const invisibleMs = receives++ % 8 === 0 ? INVISIBLE_MS : INVISIBLE_MS_MAX
       await this.#receive(receiver, process, { group }, TOPICS.filler.name, 2, invisibleMs)
       return false
     })
-    this.#crew.sends(1, 0.5, async (_, process, round) => {
+    this.#workers.sends(1, 0.5, async (_, process, round) => {
       if (!this.#pressure.hasRoom) return
       const content = { key: `large-${round}`, delayMs: Math.max(...DELAYS_MS), paddingBytes: MIB }
       await this.#send(sender, process, TOPICS.delay, 'delay', content)
@@ -206,7 +206,7 @@ class ConservationRun implements RunningWorkload {
 
   #produce(kind: Kind): void {
     const client = this.#client()
-    this.#crew.sends(1, (this.#crew.setting.rate * SHARE) / KINDS.length, async (_, process, round) => {
+    this.#workers.sends(1, (this.#workers.setting.rate * SHARE) / KINDS.length, async (_, process, round) => {
       const key = `${kind}-${round}`
       if (kind === 'transaction') await (await this.#sendHalf(client, process, key))()
       else await this.#send(client, process, TOPICS[kind], kind, { key, ...propertiesOf(kind, round) })
@@ -216,7 +216,7 @@ class ConservationRun implements RunningWorkload {
   /** When over budget, a quarter of the initial filler never comes due, which leaves less budget for the rest. */
   #fill(): void {
     const client = this.#client()
-    this.#crew.sends(1, FILL_MIB_PER_SECOND, async (_, process, round) => {
+    this.#workers.sends(1, FILL_MIB_PER_SECOND, async (_, process, round) => {
       if (!this.#pressure.hasRoom) return
       const content = { key: `filler-${round}`, paddingBytes: MIB }
       const isFirstFilling = this.#pressure.appendedBytes < this.#log.retentionBytes
@@ -237,7 +237,7 @@ class ConservationRun implements RunningWorkload {
     const sentMs = performance.now()
     const due = type === 'delay' ? { dueMs: Date.now() + delayMs } : {}
     const message = { ...content, ...due, type, messageId: newMessageId() }
-    const answer = await this.#crew.untilKnown(process, { f: 'send', key }, () =>
+    const answer = await this.#workers.untilKnown(process, { f: 'send', key }, () =>
       client.send(topic.name, message),
     )
     if (answer instanceof BrokerError) return
@@ -256,13 +256,13 @@ class ConservationRun implements RunningWorkload {
     const topic = TOPICS.transaction.name
     const sentMs = performance.now()
     const message = { key, messageId: newMessageId(), type: 'transaction' } as const
-    const half = await this.#crew.untilKnown(process, { f: 'half', key, fate: 'commit' }, () =>
+    const half = await this.#workers.untilKnown(process, { f: 'half', key, fate: 'commit' }, () =>
       client.send(topic, message),
     )
     return async () => {
       if (half instanceof BrokerError) return
       const availableMs = performance.now()
-      const ended = await this.#crew.untilKnown(process, { f: 'end', key, commit: true }, async () => {
+      const ended = await this.#workers.untilKnown(process, { f: 'end', key, commit: true }, async () => {
         await client.end(topic, message, half.transactionId, true)
         return {}
       })
@@ -275,10 +275,10 @@ class ConservationRun implements RunningWorkload {
   #consume(account: Account, topic = account.topic, group = account.group): void {
     const client = this.#client()
     let subscribedMs = Number.NEGATIVE_INFINITY
-    this.#crew.receives(1, async (_, process) => {
+    this.#workers.receives(1, async (_, process) => {
       // A subscription to lite topics lapses when its client cannot reach the group for long, so it is renewed.
       if (topic === TOPICS.lite.name && performance.now() - subscribedMs > INVISIBLE_MS) {
-        const synced = await this.#crew.once(process, { f: 'receive' }, async () => {
+        const synced = await this.#workers.once(process, { f: 'receive' }, async () => {
           await client.subscribeLite(topic, group, LANES)
           return {}
         })
@@ -300,7 +300,7 @@ class ConservationRun implements RunningWorkload {
     messagesMax: number,
     invisibleMs = INVISIBLE_MS,
   ): Promise<readonly Taken[]> {
-    const answer = await this.#crew.once(process, { f: 'receive' }, async () => ({
+    const answer = await this.#workers.once(process, { f: 'receive' }, async () => ({
       seen: await client.receive(topic, group, messagesMax, WAIT_MS, invisibleMs),
     }))
     return answer instanceof BrokerError ? [] : answer.seen
@@ -317,7 +317,7 @@ class ConservationRun implements RunningWorkload {
     if (taken.length === 0) return
     for (const { key } of taken) account.processed.set(key, topic !== account.topic)
     const acks = taken.map(({ key, attempt }) => ({ f: 'ack', key, attempt }) as const)
-    await this.#crew.together(process, acks, ACK_TRIES, () => client.acknowledge(topic, group, taken))
+    await this.#workers.together(process, acks, ACK_TRIES, () => client.acknowledge(topic, group, taken))
   }
 
   #hold(account: Account, keys: readonly string[]): void {
@@ -335,11 +335,11 @@ class ConservationRun implements RunningWorkload {
   }
 
   #client(): LightClient {
-    return this.#crew.light(this.#clients++)
+    return this.#workers.light(this.#clients++)
   }
 
   get #address(): string {
-    return this.#crew.setting.addresses[0] ?? ''
+    return this.#workers.setting.addresses[0] ?? ''
   }
 }
 
@@ -360,8 +360,8 @@ function propertiesOf(kind: Kind, round: number): Omit<Content, 'key'> {
   return kind === 'delay' ? { delayMs: DELAYS_MS[round % DELAYS_MS.length] ?? 0 } : {}
 }
 
-function standingKeys(name: string): string[] {
-  return Array.from({ length: STANDING }, (_, n) => `${name}-${n}`)
+function pendingKeys(name: string): string[] {
+  return Array.from({ length: PENDING_COUNT }, (_, n) => `${name}-${n}`)
 }
 
 function keyOf({ key }: Taken): string {

@@ -1,7 +1,7 @@
 /** Consumer loops that receive and ack messages, and track the acknowledged sends not yet delivered. */
 import { BrokerError } from '../../src/base/errors.ts'
 import type { SeenMessage } from '../history.ts'
-import type { Crew } from './crew.ts'
+import type { Workers } from './workers.ts'
 
 const WAIT_MS = 1_000
 /** The shortest that the broker allows. */
@@ -24,14 +24,14 @@ export class Consumers {
   readonly #missing = new Set<string>()
   readonly #received = new Set<string>()
 
-  constructor(crew: Crew, options: ConsumerOptions) {
+  constructor(workers: Workers, options: ConsumerOptions) {
     const { topic, group, batch, leaves = () => false } = options
-    const clients = Array.from({ length: options.count }, (_, n) => crew.light(n + 1))
-    const ackers = clients.map(() => crew.process())
-    crew.receives(options.count, async (n, process) => {
+    const clients = Array.from({ length: options.count }, (_, n) => workers.light(n + 1))
+    const ackers = clients.map(() => workers.process())
+    workers.receives(options.count, async (n, process) => {
       const [client, acker] = [clients[n], ackers[n]]
       if (client === undefined || acker === undefined || options.isPaused?.() === true) return false
-      const answer = await crew.once(process, { f: 'receive' }, async () => {
+      const answer = await workers.once(process, { f: 'receive' }, async () => {
         const seen = await client.receive(topic, group, batch, WAIT_MS, INVISIBLE_MS)
         return { seen }
       })
@@ -43,7 +43,7 @@ export class Consumers {
       const done = answer.seen.filter((message) => !leaves(message))
       if (done.length === 0) return true
       const acks = done.map(({ key, attempt }) => ({ f: 'ack', key, attempt }) as const)
-      await crew.together(acker, acks, ACK_TRIES, () => client.acknowledge(topic, group, done))
+      await workers.together(acker, acks, ACK_TRIES, () => client.acknowledge(topic, group, done))
       return true
     })
   }

@@ -7,7 +7,7 @@ import { type LightClient, newMessageId } from '../clients/light.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
-import { Crew } from './crew.ts'
+import { Workers } from './workers.ts'
 import { judgeLog } from './judges.ts'
 import { LogReader } from './log-reader.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
@@ -32,23 +32,23 @@ export const DEDUPE: Workload = {
 }
 
 class DedupeRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #reader: LogReader
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    const crew = new Crew(setting)
-    this.#crew = crew
-    const puller = crew.light(2)
-    this.#reader = new LogReader(crew, {
+    const workers = new Workers(setting)
+    this.#workers = workers
+    const puller = workers.light(2)
+    this.#reader = new LogReader(workers, {
       first: 0,
       operation: (from) => ({ f: 'pull', from }),
       read: (from) => puller.pull(TOPIC, READERS, from, PULL_BATCH, PULL_MS),
     })
     // One client id on two connections, because message ids are deduplicated per sender.
-    const firsts = Array.from({ length: SENDERS }, (_, n) => crew.light(n, `jepsen-dedupe-${n}`))
-    const seconds = Array.from({ length: SENDERS }, (_, n) => crew.light(n + 1, `jepsen-dedupe-${n}`))
-    crew.sends(SENDERS, setting.rate * SHARE, async (n, process, round) => {
+    const firsts = Array.from({ length: SENDERS }, (_, n) => workers.light(n, `jepsen-dedupe-${n}`))
+    const seconds = Array.from({ length: SENDERS }, (_, n) => workers.light(n + 1, `jepsen-dedupe-${n}`))
+    workers.sends(SENDERS, setting.rate * SHARE, async (n, process, round) => {
       const [first, second] = [firsts[n], seconds[n]]
       if (first === undefined || second === undefined) return
       const key = `r${n}-${round}`
@@ -58,26 +58,26 @@ class DedupeRun implements RunningWorkload {
         return { value, id: messageId }
       }
       // Two concurrent sends: the later one must get the same reply as the earlier one.
-      const sending = crew.untilKnown(process, { f: 'send', key }, () => sendBy(first))
-      const twin = crew.untilKnown(crew.process(), { f: 'repeat', key }, () => sendBy(second))
+      const sending = workers.untilKnown(process, { f: 'send', key }, () => sendBy(first))
+      const twin = workers.untilKnown(workers.process(), { f: 'repeat', key }, () => sendBy(second))
       const [sent] = await Promise.all([sending, twin])
       if (sent instanceof BrokerError) return
       this.#reader.expect(sent.value)
       if (round % 3 === 0) await sleep(LATER_MS)
-      await crew.untilKnown(process, { f: 'repeat', key }, () => sendBy(second))
+      await workers.untilKnown(process, { f: 'repeat', key }, () => sendBy(second))
     })
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#reader.missing)
+    this.#drained = await this.#workers.drain(() => this.#reader.missing)
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {

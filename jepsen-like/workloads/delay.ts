@@ -7,8 +7,8 @@ import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
-import { Crew } from './crew.ts'
-import { judgeQueue, type MoreFindings, story } from './judges.ts'
+import { Workers } from './workers.ts'
+import { judgeQueue, type MoreFindings, describeCases } from './judges.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 const TOPIC = ownName('delay')
@@ -34,42 +34,46 @@ export const DELAYED: Workload = {
 }
 
 class DelayRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #consumers: Consumers
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    this.#crew = new Crew(setting)
-    const clients = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
-    this.#consumers = new Consumers(this.#crew, {
+    this.#workers = new Workers(setting)
+    const clients = Array.from({ length: SENDERS }, (_, n) => this.#workers.light(n))
+    this.#consumers = new Consumers(this.#workers, {
       topic: TOPIC,
       group: GROUP,
       count: RECEIVERS,
       batch: BATCH,
     })
-    this.#crew.sends(SENDERS, setting.rate * SHARE, async (n, process, round) => {
+    this.#workers.sends(SENDERS, setting.rate * SHARE, async (n, process, round) => {
       const delayMs = DELAYS_MS[(n + round) % DELAYS_MS.length] ?? 0
       const due = performance.now() + delayMs
       const dueMs = Date.now() + delayMs
       const message = { key: `d${n}-${round}`, messageId: newMessageId(), type: 'delay', dueMs } as const
-      const answer = await this.#crew.untilKnown(process, { f: 'send', key: message.key, due }, async () => {
-        await clients[n]?.send(TOPIC, message)
-        return {}
-      })
+      const answer = await this.#workers.untilKnown(
+        process,
+        { f: 'send', key: message.key, due },
+        async () => {
+          await clients[n]?.send(TOPIC, message)
+          return {}
+        },
+      )
       if (!(answer instanceof BrokerError)) this.#consumers.expect(message.key)
     })
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#consumers.missing)
+    this.#drained = await this.#workers.drain(() => this.#consumers.missing)
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {
@@ -84,7 +88,7 @@ export function delayFindings(events: readonly HistoryEvent[], wasBusy: boolean)
   const { early, late, lateness } = checkDelays(events, { earlyMsMax: EARLY_MS_MAX, lateMsMax: LATE_MS_MAX })
   const { count, p50, p99, max } = lateness
   const notes = [`late in quiet times: p50 ${p50} ms, p99 ${p99} ms, at most ${max} ms, of ${count} messages`]
-  const tooEarly = story('messages came early', early)
-  const tooLate = story('messages came late', late)
+  const tooEarly = describeCases('messages came early', early)
+  const tooLate = describeCases('messages came late', late)
   return wasBusy ? { bad: tooEarly, doubts: tooLate, notes } : { bad: [...tooEarly, ...tooLate], notes }
 }

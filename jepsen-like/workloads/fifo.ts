@@ -8,8 +8,8 @@ import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
-import { Crew } from './crew.ts'
-import { judgeQueue, story } from './judges.ts'
+import { Workers } from './workers.ts'
+import { judgeQueue, describeCases } from './judges.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 export const FIFO_TOPIC = ownName('fifo')
@@ -40,14 +40,14 @@ export const FIFO_GROUPS: Workload = {
 }
 
 class FifoRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #consumers: Consumers
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    this.#crew = new Crew(setting)
-    const clients = Array.from({ length: LANES }, (_, n) => this.#crew.light(n))
-    this.#consumers = new Consumers(this.#crew, {
+    this.#workers = new Workers(setting)
+    const clients = Array.from({ length: LANES }, (_, n) => this.#workers.light(n))
+    this.#consumers = new Consumers(this.#workers, {
       topic: FIFO_TOPIC,
       group: GROUP,
       count: RECEIVERS,
@@ -56,12 +56,12 @@ class FifoRun implements RunningWorkload {
       isPaused: setting.groups?.areFifoConsumersPaused,
     })
     const broken = new Set<number>()
-    this.#crew.sends(LANES, setting.rate * SHARE, async (n, process, round) => {
+    this.#workers.sends(LANES, setting.rate * SHARE, async (n, process, round) => {
       // A lane stops after a failed send, which might still be stored after its successors.
       if (broken.has(n)) return
       const lane = `lane${n}`
       const message = { key: `${lane}:${round}`, messageId: newMessageId(), type: 'fifo', lane } as const
-      const answer = await this.#crew.untilKnown(process, { f: 'send', key: message.key }, async () => {
+      const answer = await this.#workers.untilKnown(process, { f: 'send', key: message.key }, async () => {
         await clients[n]?.send(FIFO_TOPIC, message)
         return {}
       })
@@ -71,15 +71,15 @@ class FifoRun implements RunningWorkload {
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#consumers.missing)
+    this.#drained = await this.#workers.drain(() => this.#consumers.missing)
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {
@@ -89,7 +89,7 @@ class FifoRun implements RunningWorkload {
       drained: this.#drained,
       inOrder: true,
     }
-    const bad = story('messages out of turn', outOfTurn(events))
+    const bad = describeCases('messages out of turn', outOfTurn(events))
     return [judgeQueue('fifo', events, rules, { bad, wasBusy, waitedMs: LEFT.length * INVISIBLE_MS })]
   }
 }

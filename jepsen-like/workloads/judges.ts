@@ -3,7 +3,7 @@ import type { LogFindings } from '../checkers/log.ts'
 import { checkQueue, type QueueRules } from '../../src/cli/verify/checkers/queue.ts'
 import { stuckIn } from '../checkers/stuck.ts'
 import type { HistoryEvent } from '../history.ts'
-import { type Judgement, verdictOfFew } from '../verdict.ts'
+import { type Judgement, verdictOfTooFewWrites } from '../verdict.ts'
 
 const EXAMPLES_MAX = 5
 /** A receive whose response is lost hides its messages for the invisibility period. This may happen twice in a row. */
@@ -31,24 +31,27 @@ export function judgeQueue(
   { bad: more = [], doubts: also = [], wasBusy = false, waitedMs = 0, notes = [] }: MoreFindings = {},
 ): Judgement {
   const found = checkQueue(history, rules)
-  const stuck = story('messages were stuck', stuckIn(history, STUCK_TIMES * rules.invisibleMs + waitedMs))
-  const few = fewOf('sends', found.acknowledged, found.failedSends + found.unknownSends, {
+  const stuck = describeCases(
+    'messages were stuck',
+    stuckIn(history, STUCK_TIMES * rules.invisibleMs + waitedMs),
+  )
+  const few = tooFewWritesOf('sends', found.acknowledged, found.failedSends + found.unknownSends, {
     ...rules,
     wasBusy,
   })
   const bad = [
-    ...story('acknowledged messages lost', found.lost),
-    ...story('messages from nowhere', found.phantom),
-    ...story('messages handed out twice at a time', found.doubled),
-    ...story('messages came again after their ack had succeeded', found.resurrected),
+    ...describeCases('acknowledged messages lost', found.lost),
+    ...describeCases('messages from nowhere', found.phantom),
+    ...describeCases('messages handed out twice at a time', found.doubled),
+    ...describeCases('messages came again after their ack had succeeded', found.resurrected),
     ...(wasBusy ? [] : stuck),
     ...few.bad,
     ...more,
   ]
-  if (bad.length > 0) return { judge, verdict: false, stories: bad }
+  if (bad.length > 0) return { judge, verdict: false, details: bad }
   const doubts = [...(wasBusy ? stuck : []), ...few.doubts, ...also]
   if (!rules.drained) doubts.push('not everything acknowledged was received before the run gave up')
-  return { judge, verdict: doubts.length === 0 || 'unknown', stories: [...doubts, ...notes] }
+  return { judge, verdict: doubts.length === 0 || 'unknown', details: [...doubts, ...notes] }
 }
 
 /** Judges the findings on a log's writes and reads. */
@@ -57,23 +60,23 @@ export function judgeLog(
   found: LogFindings,
   rules: { readonly acknowledgedMin: number; readonly readToEnd: boolean; readonly wasBusy: boolean },
 ): Judgement {
-  const few = fewOf('writes', found.acknowledged, found.failed + found.unknown, rules)
+  const few = tooFewWritesOf('writes', found.acknowledged, found.failed + found.unknown, rules)
   const bad = [
     ...few.bad,
-    ...story('acknowledged entries lost', found.lost),
-    ...story('entries from nowhere', found.phantom),
-    ...story('places or entries doubled', found.doubled),
-    ...story('entries out of order', found.reordered),
-    ...story('stale answers', found.stale),
+    ...describeCases('acknowledged entries lost', found.lost),
+    ...describeCases('entries from nowhere', found.phantom),
+    ...describeCases('places or entries doubled', found.doubled),
+    ...describeCases('entries out of order', found.reordered),
+    ...describeCases('stale answers', found.stale),
   ]
-  if (bad.length > 0) return { judge, verdict: false, stories: bad }
+  if (bad.length > 0) return { judge, verdict: false, details: bad }
   const doubts = [...few.doubts]
   if (!rules.readToEnd) doubts.push('not everything acknowledged was read before the run gave up')
-  return { judge, verdict: doubts.length === 0 || 'unknown', stories: doubts }
+  return { judge, verdict: doubts.length === 0 || 'unknown', details: doubts }
 }
 
 /** Reports too few acknowledged writes as a violation or a doubt. `others` counts failed and unknown writes. */
-function fewOf(
+function tooFewWritesOf(
   what: string,
   acknowledged: number,
   others: number,
@@ -81,12 +84,12 @@ function fewOf(
 ): { readonly bad: readonly string[]; readonly doubts: readonly string[] } {
   if (acknowledged >= acknowledgedMin) return { bad: [], doubts: [] }
   const words = [`only ${acknowledged} ${what} were acknowledged, ${others} were not`]
-  const isBad = verdictOfFew(acknowledged, others, { stoodStill: wasBusy }) === false
+  const isBad = verdictOfTooFewWrites(acknowledged, others, { wasStalled: wasBusy }) === false
   return isBad ? { bad: words, doubts: [] } : { bad: [], doubts: words }
 }
 
 /** Formats the number of cases and the first few. Returns an empty list if there are none. */
-export function story(what: string, cases: readonly string[]): string[] {
+export function describeCases(what: string, cases: readonly string[]): string[] {
   if (cases.length === 0) return []
   const more = cases.length > EXAMPLES_MAX ? ' ...' : ''
   return [`${cases.length} ${what}: ${cases.slice(0, EXAMPLES_MAX).join('; ')}${more}`]

@@ -5,12 +5,12 @@ import { openClient } from '../../src/rpc/client.ts'
 import { WhenFull } from '../../src/rpc/generated/dledger-enums.ts'
 import type { LedgerCalls } from '../../src/rpc/generated/ledger-types.ts'
 import { checkLog } from '../checkers/log.ts'
-import { RovingClient } from '../clients/roving.ts'
+import { FailoverClient } from '../clients/failover.ts'
 import type { SeenMessage } from '../history.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
-import { Crew } from './crew.ts'
+import { Workers } from './workers.ts'
 import { judgeLog } from './judges.ts'
 import { LogReader } from './log-reader.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
@@ -36,30 +36,30 @@ export const LEDGER_WORKLOAD: Workload = {
   },
 }
 
-type Client = RovingClient<LedgerCalls>
+type Client = FailoverClient<LedgerCalls>
 
 class LedgerRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #readers: LogReader[]
   /** The highest index acknowledged to any client, which compare-and-append expects. */
   #last = 0
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    const crew = new Crew(setting)
-    this.#crew = crew
+    const workers = new Workers(setting)
+    this.#workers = workers
     const client = (n: number): Client =>
-      crew.owned(new RovingClient<LedgerCalls>(SERVICE, setting.addresses, n, CALL_MS))
+      workers.owned(new FailoverClient<LedgerCalls>(SERVICE, setting.addresses, n, CALL_MS))
     this.#readers = Array.from({ length: READERS }, (_, n) => {
       const reading = client(n)
-      return new LogReader(crew, {
+      return new LogReader(workers, {
         first: 1,
         operation: (from) => ({ f: 'scan', from }),
         read: (from) => this.#read(reading, from),
       })
     })
     const appenders = Array.from({ length: APPENDERS }, (_, n) => client(n))
-    crew.sends(APPENDERS, setting.rate * SHARE, async (n, process, round) => {
+    workers.sends(APPENDERS, setting.rate * SHARE, async (n, process, round) => {
       const key = `a${n}-${round}`
       const appender = appenders[n]
       if (appender === undefined) return
@@ -68,8 +68,8 @@ class LedgerRun implements RunningWorkload {
       // Only an append with a key may be retried.
       const answer =
         round % 3 === 0
-          ? await crew.untilKnown(process, operation, () => this.#append(appender, key, undefined, key))
-          : await crew.once(process, operation, () => this.#append(appender, key, expected, ''))
+          ? await workers.untilKnown(process, operation, () => this.#append(appender, key, undefined, key))
+          : await workers.once(process, operation, () => this.#append(appender, key, expected, ''))
       if (answer instanceof BrokerError) return
       this.#last = Math.max(this.#last, answer.value)
       for (const reader of this.#readers) reader.expect(answer.value)
@@ -96,15 +96,17 @@ class LedgerRun implements RunningWorkload {
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#readers.reduce((sum, { missing }) => sum + missing, 0))
+    this.#drained = await this.#workers.drain(() =>
+      this.#readers.reduce((sum, { missing }) => sum + missing, 0),
+    )
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {

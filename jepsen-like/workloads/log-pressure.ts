@@ -62,11 +62,11 @@ export class LogPressure {
   judge(wasBusy: boolean): Judgement {
     const judge = 'retention'
     if (this.#isStuck) {
-      const story = `retention stopped: the log stayed above ${this.#log.retentionBytes} bytes for ${SHRINK_MS_MAX} ms without a fault`
-      return { judge, verdict: wasBusy && 'unknown', stories: [story] }
+      const detail = `retention stopped: the log stayed above ${this.#log.retentionBytes} bytes for ${SHRINK_MS_MAX} ms without a fault`
+      return { judge, verdict: wasBusy && 'unknown', details: [detail] }
     }
-    const stories = [`${this.#deletedBytes / this.#log.segmentBytes} segments were deleted`]
-    return { judge, verdict: this.#deletedBytes > 0 || 'unknown', stories }
+    const details = [`${this.#deletedBytes / this.#log.segmentBytes} segments were deleted`]
+    return { judge, verdict: this.#deletedBytes > 0 || 'unknown', details }
   }
 
   get #logBytes(): number {

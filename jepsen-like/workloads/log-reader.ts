@@ -1,7 +1,7 @@
 /** Reads a log continuously from its start, so that every acknowledged write is eventually read. */
 import { BrokerError } from '../../src/base/errors.ts'
 import type { Operation, SeenMessage } from '../history.ts'
-import type { Crew } from './crew.ts'
+import type { Workers } from './workers.ts'
 
 export interface LogReaderOptions {
   /** The offset or index of the first entry. */
@@ -15,12 +15,12 @@ export class LogReader {
   #next: number
   #acknowledged: number
 
-  constructor(crew: Crew, options: LogReaderOptions) {
+  constructor(workers: Workers, options: LogReaderOptions) {
     this.#next = options.first
     this.#acknowledged = options.first - 1
-    crew.receives(1, async (_, process) => {
+    workers.receives(1, async (_, process) => {
       const from = this.#next
-      const answer = await crew.once(process, options.operation(from), async () => ({
+      const answer = await workers.once(process, options.operation(from), async () => ({
         seen: await options.read(from),
       }))
       if (answer instanceof BrokerError) return false

@@ -1,7 +1,7 @@
 /** Wrappers around the official Node client for tests with real processes. */
 import { type BaseClientOptions, Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import { sleep } from '../../harness/wait.ts'
-import { hadNoConnection } from '../clients/roving.ts'
+import { hadNoConnection } from '../clients/failover.ts'
 import { History } from '../history.ts'
 import { workloadNamespace, workloadSecurity } from '../security.ts'
 

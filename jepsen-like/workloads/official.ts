@@ -6,10 +6,10 @@ import { createFifoGroup, createTopic } from '../clients/admin.ts'
 import type { HistoryEvent, Operation } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
-import { drained } from './crew.ts'
+import { drained } from './workers.ts'
 import { judgeQueue } from './judges.ts'
 import { DrainingConsumer, startProducer } from './official-client.ts'
-import { fateOf, SORTS, type Sort } from './official-sorts.ts'
+import { fateOf, MESSAGE_KINDS, type MessageKind } from './official-kinds.ts'
 import { answerOf } from './transactions.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
@@ -23,15 +23,15 @@ const PAUSE_MS = 1_500
 /** The first logical process number of the senders, above those of the consumer. */
 const PROCESS = 10_000_000
 
-export const OFFICIAL_WORKLOADS: readonly Workload[] = SORTS.map((sort) => ({
-  name: sort.name,
-  about: sort.about,
+export const OFFICIAL_WORKLOADS: readonly Workload[] = MESSAGE_KINDS.map((kind) => ({
+  name: kind.name,
+  about: kind.about,
   async start(setting) {
     const address = setting.addresses[0] ?? ''
-    const [topic, group] = [ownName(sort.name), ownName(`${sort.name}-readers`)]
-    await createTopic(address, topic, sort.messageType)
-    if (sort.messageType === FIFO) await createFifoGroup(address, group)
-    const run = new OfficialRun(setting, sort, topic)
+    const [topic, group] = [ownName(kind.name), ownName(`${kind.name}-readers`)]
+    await createTopic(address, topic, kind.messageType)
+    if (kind.messageType === FIFO) await createFifoGroup(address, group)
+    const run = new OfficialRun(setting, kind, topic)
     await run.begin(group)
     return run
   },
@@ -39,7 +39,7 @@ export const OFFICIAL_WORKLOADS: readonly Workload[] = SORTS.map((sort) => ({
 
 class OfficialRun implements RunningWorkload {
   readonly #setting: WorkloadSetting
-  readonly #sort: Sort
+  readonly #kind: MessageKind
   readonly #topic: string
   readonly #producers: Producer[] = []
   /** Messages that are acknowledged but not known to be delivered. */
@@ -50,9 +50,9 @@ class OfficialRun implements RunningWorkload {
   #drained = false
   #nextProcess = PROCESS
 
-  constructor(setting: WorkloadSetting, sort: Sort, topic: string) {
+  constructor(setting: WorkloadSetting, kind: MessageKind, topic: string) {
     this.#setting = setting
-    this.#sort = sort
+    this.#kind = kind
     this.#topic = topic
   }
 
@@ -70,7 +70,7 @@ class OfficialRun implements RunningWorkload {
       INVISIBLE_MS,
       history,
     )
-    const { loopsEach, share } = this.#sort
+    const { loopsEach, share } = this.#kind
     const count = addresses.length * loopsEach
     const pauseMs = (count * 1_000) / (rate * share)
     this.#loops = Array.from({ length: count }, (_, n) => this.#send(n, pauseMs))
@@ -95,7 +95,7 @@ class OfficialRun implements RunningWorkload {
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {
-    const { name, acknowledgedMin, findings, asSends } = this.#sort
+    const { name, acknowledgedMin, findings, asSends } = this.#kind
     const rules = { invisibleMs: INVISIBLE_MS, acknowledgedMin, drained: this.#drained }
     return [judgeQueue(name, asSends?.(events) ?? events, rules, { ...findings(events, wasBusy), wasBusy })]
   }
@@ -127,7 +127,7 @@ class OfficialRun implements RunningWorkload {
       const due = performance.now() + pauseMs
       const lane = `o${n}.${failures}`
       const key = `${lane}:${number++}`
-      if (await this.#sort.send({ producer, lane, call }, this.#topic, key)) this.#missing.add(key)
+      if (await this.#kind.send({ producer, lane, call }, this.#topic, key)) this.#missing.add(key)
       await sleep(Math.max(0, due - performance.now()))
     }
   }

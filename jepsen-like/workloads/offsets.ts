@@ -10,7 +10,7 @@ import { LightClient, newMessageId } from '../clients/light.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
-import { Crew } from './crew.ts'
+import { Workers } from './workers.ts'
 import { judgeLog } from './judges.ts'
 import { LogReader } from './log-reader.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
@@ -44,16 +44,16 @@ export const OFFSETS: Workload = {
 }
 
 class OffsetsRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #reader: LogReader
   /** Successful register operations. Failures do not count, so that a register stays in use across an outage. */
   #answered = 0
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    this.#crew = new Crew(setting)
-    const puller = this.#crew.light(1)
-    this.#reader = new LogReader(this.#crew, {
+    this.#workers = new Workers(setting)
+    const puller = this.#workers.light(1)
+    this.#reader = new LogReader(this.#workers, {
       first: 0,
       operation: (from) => ({ f: 'pull', from }),
       read: (from) => puller.pull(TOPIC, READERS, from, PULL_BATCH, PULL_MS),
@@ -62,42 +62,44 @@ class OffsetsRun implements RunningWorkload {
 
   /** Sends the first messages, so that there are offsets to store. */
   async fill(): Promise<void> {
-    const client = this.#crew.light(0)
-    const process = this.#crew.process()
+    const client = this.#workers.light(0)
+    const process = this.#workers.process()
     for (let n = 0; n < VALUES; n++) {
       const message = { key: `v-${n}`, messageId: newMessageId() }
-      await this.#crew.untilKnown(process, { f: 'send', key: message.key }, () => client.send(TOPIC, message))
+      await this.#workers.untilKnown(process, { f: 'send', key: message.key }, () =>
+        client.send(TOPIC, message),
+      )
     }
   }
 
   start(): void {
-    const { rate } = this.#crew.setting
-    const senders = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
-    this.#crew.sends(SENDERS, rate * SHARE, async (n, process, round) => {
+    const { rate } = this.#workers.setting
+    const senders = Array.from({ length: SENDERS }, (_, n) => this.#workers.light(n))
+    this.#workers.sends(SENDERS, rate * SHARE, async (n, process, round) => {
       const client = senders[n]
       if (client === undefined) return
       const message = { key: `p${n}-${round}`, messageId: newMessageId() }
-      const sent = await this.#crew.untilKnown(process, { f: 'send', key: message.key }, () =>
+      const sent = await this.#workers.untilKnown(process, { f: 'send', key: message.key }, () =>
         client.send(TOPIC, message),
       )
       if (!(sent instanceof BrokerError)) this.#reader.expect(sent.value)
     })
     // One client is pinned to each member, so that a deposed leader is queried too.
-    const lookers = this.#crew.setting.addresses.map((address) =>
-      this.#crew.owned(new LightClient([address], 0)),
+    const offsetReaders = this.#workers.setting.addresses.map((address) =>
+      this.#workers.owned(new LightClient([address], 0)),
     )
-    this.#crew.sends(lookers.length, LENGTHS_PER_SECOND, async (n, process) => {
-      await this.#crew.once(process, { f: 'length' }, async () => ({
-        value: (await lookers[n]?.lengthOf(TOPIC)) ?? 0,
+    this.#workers.sends(offsetReaders.length, LENGTHS_PER_SECOND, async (n, process) => {
+      await this.#workers.once(process, { f: 'length' }, async () => ({
+        value: (await offsetReaders[n]?.lengthOf(TOPIC)) ?? 0,
       }))
     })
     this.#startRegisters()
   }
 
   #startRegisters(): void {
-    const clients = Array.from({ length: REGISTER_CLIENTS }, (_, n) => this.#crew.light(n))
+    const clients = Array.from({ length: REGISTER_CLIENTS }, (_, n) => this.#workers.light(n))
     let count = 0
-    this.#crew.sends(REGISTER_CLIENTS, REGISTER_OPERATIONS_PER_SECOND, async (n, process) => {
+    this.#workers.sends(REGISTER_CLIENTS, REGISTER_OPERATIONS_PER_SECOND, async (n, process) => {
       const client = clients[n]
       if (client === undefined) return
       const turn = count++
@@ -106,13 +108,13 @@ class OffsetsRun implements RunningWorkload {
         const value = 1 + (turn % (VALUES - 1))
         const write = { f: 'write', key: group, value } as const
         // No retries: a retry would be a second write.
-        await this.#crew.once(process, write, async () => {
+        await this.#workers.once(process, write, async () => {
           await client.updateOffset(TOPIC, group, value)
           this.#answered++
           return {}
         })
       } else {
-        await this.#crew.once(process, { f: 'read', key: group }, async () => {
+        await this.#workers.once(process, { f: 'read', key: group }, async () => {
           const value = await this.#stored(client, group)
           this.#answered++
           return { value }
@@ -128,17 +130,17 @@ class OffsetsRun implements RunningWorkload {
 
   /** Reads every register once more, because earlier ones are no longer read and must still hold their last write. */
   async #readAll(): Promise<void> {
-    const [client, process] = [this.#crew.light(0), this.#crew.process()]
+    const [client, process] = [this.#workers.light(0), this.#workers.process()]
     for (let number = 0; number * REGISTER_OPERATIONS <= this.#answered; number++) {
       const key = this.#register(number)
-      await this.#crew.untilKnown(process, { f: 'read', key }, async () => ({
+      await this.#workers.untilKnown(process, { f: 'read', key }, async () => ({
         value: await this.#stored(client, key),
       }))
     }
   }
 
   /** The group's stored offset, or 0 if there is none. */
-  async #stored(client: ReturnType<Crew['light']>, group: string): Promise<number> {
+  async #stored(client: ReturnType<Workers['light']>, group: string): Promise<number> {
     try {
       return await client.getOffset(TOPIC, group)
     } catch (error) {
@@ -153,16 +155,16 @@ class OffsetsRun implements RunningWorkload {
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
     await this.#readAll()
-    this.#drained = await this.#crew.drain(() => this.#reader.missing)
+    this.#drained = await this.#workers.drain(() => this.#reader.missing)
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {

@@ -6,7 +6,7 @@ import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
-import { Crew } from './crew.ts'
+import { Workers } from './workers.ts'
 import { judgeQueue } from './judges.ts'
 import { reread } from './reread.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
@@ -66,7 +66,7 @@ interface Flow {
 }
 
 class QueueRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #consumers: Consumers
   readonly #flow: Flow
   readonly #acknowledged: string[] = []
@@ -74,9 +74,9 @@ class QueueRun implements RunningWorkload {
 
   constructor(setting: WorkloadSetting, flow: Flow) {
     this.#flow = flow
-    this.#crew = new Crew(setting)
-    const clients = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
-    this.#consumers = new Consumers(this.#crew, {
+    this.#workers = new Workers(setting)
+    const clients = Array.from({ length: SENDERS }, (_, n) => this.#workers.light(n))
+    this.#consumers = new Consumers(this.#workers, {
       topic: flow.topic,
       group: flow.group,
       count: RECEIVERS,
@@ -84,9 +84,9 @@ class QueueRun implements RunningWorkload {
     })
     // With several groups, a retry may store a second copy in another group. Without retries, any duplicate is a bug.
     const method = setting.groups === undefined ? 'untilKnown' : 'once'
-    this.#crew.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
+    this.#workers.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
       const message = { key: `s${n}-${round}`, messageId: newMessageId() }
-      const answer = await this.#crew[method](process, { f: 'send', key: message.key }, async () => {
+      const answer = await this.#workers[method](process, { f: 'send', key: message.key }, async () => {
         await clients[n]?.send(flow.source, message)
         return {}
       })
@@ -97,20 +97,20 @@ class QueueRun implements RunningWorkload {
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#consumers.missing)
+    this.#drained = await this.#workers.drain(() => this.#consumers.missing)
   }
 
   reread(): Promise<Judgement> {
     const { name, topic } = this.#flow
-    return reread(this.#crew.setting, { judge: `${name} reread`, topic, keys: this.#acknowledged })
+    return reread(this.#workers.setting, { judge: `${name} reread`, topic, keys: this.#acknowledged })
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {

@@ -6,8 +6,8 @@ import { createGroup } from '../clients/admin.ts'
 import { History } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 import { Consumers } from './consumers.ts'
-import { Crew } from './crew.ts'
-import { story } from './judges.ts'
+import { Workers } from './workers.ts'
+import { describeCases } from './judges.ts'
 import type { WorkloadSetting } from './workload.ts'
 
 const RECEIVERS = 4
@@ -24,13 +24,13 @@ export async function reread(
   const group = `${topic}-auditors`
   await createGroup(setting.addresses[0] ?? '', { name: group, start: 'earliest' })
   // The workload's checker would take these deliveries for duplicates.
-  const crew = new Crew({ ...setting, history: new History(() => performance.now()) })
-  const consumers = new Consumers(crew, { topic, group, count: RECEIVERS, batch: BATCH })
+  const workers = new Workers({ ...setting, history: new History(() => performance.now()) })
+  const consumers = new Consumers(workers, { topic, group, count: RECEIVERS, batch: BATCH })
   for (const key of keys) consumers.expect(key)
-  const drained = await crew.drain(() => consumers.missing)
-  await crew.end()
-  if (!drained) return { judge, verdict: 'unknown', stories: ['the topic was not read to its end in time'] }
-  const lost = story('acknowledged messages lost by the restore', consumers.missingKeys)
-  if (lost.length > 0) return { judge, verdict: false, stories: lost }
-  return { judge, verdict: true, stories: [`all ${keys.length} acknowledged messages were read again`] }
+  const drained = await workers.drain(() => consumers.missing)
+  await workers.end()
+  if (!drained) return { judge, verdict: 'unknown', details: ['the topic was not read to its end in time'] }
+  const lost = describeCases('acknowledged messages lost by the restore', consumers.missingKeys)
+  if (lost.length > 0) return { judge, verdict: false, details: lost }
+  return { judge, verdict: true, details: [`all ${keys.length} acknowledged messages were read again`] }
 }

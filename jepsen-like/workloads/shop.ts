@@ -11,8 +11,8 @@ import { type LightClient, newMessageId } from '../clients/light.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { INVISIBLE_MS } from './consumers.ts'
-import { Crew, type Process } from './crew.ts'
-import { story } from './judges.ts'
+import { Workers, type Process } from './workers.ts'
+import { describeCases } from './judges.ts'
 import { COMMIT, ROLLBACK, startProducer } from './official-client.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
@@ -46,7 +46,7 @@ export const SHOP: Workload = {
 }
 
 class ShopRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #shop = new Shop()
   readonly #producers: Producer[] = []
   /** The message id of each order's shipment, which is reused for every resend. */
@@ -54,11 +54,11 @@ class ShopRun implements RunningWorkload {
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    this.#crew = new Crew(setting)
+    this.#workers = new Workers(setting)
   }
 
   async open(): Promise<void> {
-    const { addresses, rate } = this.#crew.setting
+    const { addresses, rate } = this.#workers.setting
     const check = (order: string): number => (this.#shop.decide(order, false) ? COMMIT : ROLLBACK)
     for (const address of addresses) this.#producers.push(await startProducer(address, ORDERS, check))
     this.#consume(ORDERS, STORE, async (order, client) => {
@@ -71,8 +71,8 @@ class ShopRun implements RunningWorkload {
       this.#shop.book(order)
       return Promise.resolve()
     })
-    const clients = Array.from({ length: SELLERS }, (_, n) => this.#crew.light(n))
-    this.#crew.sends(SELLERS, rate * SHARE, async (n, process, round) => {
+    const clients = Array.from({ length: SELLERS }, (_, n) => this.#workers.light(n))
+    this.#workers.sends(SELLERS, rate * SHARE, async (n, process, round) => {
       const client = clients[n]
       if (client !== undefined) await this.#sell(client, process, n + round * SELLERS)
     })
@@ -82,13 +82,13 @@ class ShopRun implements RunningWorkload {
   async #sell(client: LightClient, process: Process, number: number): Promise<void> {
     const order = `order-${number}:${1 + (number % 97)}`
     const message = { key: order, messageId: newMessageId(), type: 'transaction' } as const
-    const half = await this.#crew.untilKnown(process, { f: 'half', key: order, fate: 'commit' }, () =>
+    const half = await this.#workers.untilKnown(process, { f: 'half', key: order, fate: 'commit' }, () =>
       client.send(ORDERS, message),
     )
     if (half instanceof BrokerError) return
     const commit = this.#shop.decide(order, number % REFUSED !== 0)
     if (number % SILENT === 0) return
-    await this.#crew.untilKnown(process, { f: 'end', key: order, commit }, async () => {
+    await this.#workers.untilKnown(process, { f: 'end', key: order, commit }, async () => {
       await client.end(ORDERS, message, half.transactionId, commit)
       return {}
     })
@@ -96,8 +96,8 @@ class ShopRun implements RunningWorkload {
 
   /** Acks each message only after `work` succeeds, so that it is otherwise redelivered. */
   #consume(topic: string, group: string, work: (order: string, client: LightClient) => Promise<void>): void {
-    const clients = Array.from({ length: WORKERS }, (_, n) => this.#crew.light(n))
-    this.#crew.receives(WORKERS, async (n) => {
+    const clients = Array.from({ length: WORKERS }, (_, n) => this.#workers.light(n))
+    this.#workers.receives(WORKERS, async (n) => {
       const client = clients[n]
       if (client === undefined) return false
       try {
@@ -115,15 +115,15 @@ class ShopRun implements RunningWorkload {
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#shop.open)
+    this.#drained = await this.#workers.drain(() => this.#shop.open)
   }
 
   async end(): Promise<void> {
-    await this.#crew.end()
+    await this.#workers.end()
     for (const producer of this.#producers) await producer.shutdown().catch(() => undefined)
   }
 
@@ -131,11 +131,11 @@ class ShopRun implements RunningWorkload {
     const { orders, paid, shipped, booked, income, revenue, lost, fromNowhere } = this.#shop.balance()
     const books = `${orders} orders: ${paid} paid, ${shipped} shipped, ${booked} booked; ${income} taken, ${revenue} in the books`
     const bad = [
-      ...story('paid orders were lost on their way', this.#drained ? lost : []),
-      ...story('orders were shipped or booked that nobody paid', fromNowhere),
+      ...describeCases('paid orders were lost on their way', this.#drained ? lost : []),
+      ...describeCases('orders were shipped or booked that nobody paid', fromNowhere),
     ]
-    if (bad.length > 0) return [{ judge: 'shop', verdict: false, stories: [books, ...bad] }]
+    if (bad.length > 0) return [{ judge: 'shop', verdict: false, details: [books, ...bad] }]
     const isEnough = this.#drained && paid >= PAID_MIN
-    return [{ judge: 'shop', verdict: isEnough || 'unknown', stories: [books] }]
+    return [{ judge: 'shop', verdict: isEnough || 'unknown', details: [books] }]
   }
 }

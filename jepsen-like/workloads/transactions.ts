@@ -11,8 +11,8 @@ import type { Fate, History, HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
-import { Crew } from './crew.ts'
-import { judgeQueue, type MoreFindings, story } from './judges.ts'
+import { Workers } from './workers.ts'
+import { judgeQueue, type MoreFindings, describeCases } from './judges.ts'
 import { COMMIT, ROLLBACK, startProducer } from './official-client.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
@@ -47,15 +47,15 @@ export const TRANSACTIONS: Workload = {
 }
 
 class TransactionsRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #consumers: Consumers
   readonly #fates = new Map<string, Fate>()
   readonly #producers: Producer[] = []
   #drained = false
 
   constructor(setting: WorkloadSetting) {
-    this.#crew = new Crew(setting)
-    this.#consumers = new Consumers(this.#crew, {
+    this.#workers = new Workers(setting)
+    this.#consumers = new Consumers(this.#workers, {
       topic: TOPIC,
       group: GROUP,
       count: RECEIVERS,
@@ -65,18 +65,18 @@ class TransactionsRun implements RunningWorkload {
 
   /** The broker checks only with connected producers, so they start before the first half message. */
   async startCheckers(): Promise<void> {
-    const { addresses, rate } = this.#crew.setting
+    const { addresses, rate } = this.#workers.setting
     for (const address of addresses) {
       this.#producers.push(await startProducer(address, TOPIC, (key) => this.#check(key)))
     }
-    const clients = Array.from({ length: SENDERS }, (_, n) => this.#crew.light(n))
-    this.#crew.sends(SENDERS, rate * SHARE, async (n, process, round) => {
+    const clients = Array.from({ length: SENDERS }, (_, n) => this.#workers.light(n))
+    this.#workers.sends(SENDERS, rate * SHARE, async (n, process, round) => {
       const client = clients[n]
       const fate = FATES[(n + round) % FATES.length] ?? 'commit'
       const message = { key: `t${n}-${round}`, messageId: newMessageId(), type: 'transaction' } as const
       this.#fates.set(message.key, fate)
       if (client === undefined) return
-      const half = await this.#crew.untilKnown(process, { f: 'half', key: message.key, fate }, () =>
+      const half = await this.#workers.untilKnown(process, { f: 'half', key: message.key, fate }, () =>
         client.send(TOPIC, message),
       )
       if (half instanceof BrokerError) return
@@ -84,7 +84,7 @@ class TransactionsRun implements RunningWorkload {
       if (fate.startsWith('check')) return
       const commit = fate === 'commit'
       const end = { f: 'end', key: message.key, commit } as const
-      const ended = await this.#crew.untilKnown(process, end, async () => {
+      const ended = await this.#workers.untilKnown(process, end, async () => {
         await client.end(TOPIC, message, half.transactionId, commit)
         return {}
       })
@@ -93,19 +93,19 @@ class TransactionsRun implements RunningWorkload {
   }
 
   #check(key: string): number {
-    return answerOf(this.#crew.setting.history, this.#crew.process().number, key, this.#fates.get(key))
+    return answerOf(this.#workers.setting.history, this.#workers.process().number, key, this.#fates.get(key))
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#consumers.missing)
+    this.#drained = await this.#workers.drain(() => this.#consumers.missing)
   }
 
   async end(): Promise<void> {
-    await this.#crew.end()
+    await this.#workers.end()
     for (const producer of this.#producers) await producer.shutdown().catch(() => undefined)
   }
 
@@ -127,7 +127,7 @@ export function answerOf(history: History, process: number, key: string, fate?: 
 export function transactionFindings(events: readonly HistoryEvent[]): MoreFindings {
   const checks = events.filter((event) => event.t === 'invoke' && event.v.f === 'check').length
   return {
-    bad: story('half messages seen', seenTooSoon(events)),
+    bad: describeCases('half messages seen', seenTooSoon(events)),
     notes: [`${checks} checks were answered`],
   }
 }

@@ -58,7 +58,7 @@ possible('a disk that fails refuses everything, and has what was synced when it 
   expect(() => fsyncSync(log)).toThrow('EIO')
   expect(() => openSync(join(place, 'other'), 'a')).toThrow('EIO')
   closeSync(log)
-  disks.mend(1)
+  disks.repair(1)
   expect(readFileSync(join(place, 'log'), 'utf8')).toBe('synced.')
 })
 

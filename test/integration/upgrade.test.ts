@@ -83,8 +83,8 @@ test.for(RELEASES)(
       // Judged as on a busy machine, where lateness is no violation. An incomplete drain is one here.
       const violations = run
         .judge(history.events, true)
-        .flatMap(({ verdict, stories }) =>
-          stories.filter((story) => verdict === false || INCOMPLETE.test(story)),
+        .flatMap(({ verdict, details }) =>
+          details.filter((detail) => verdict === false || INCOMPLETE.test(detail)),
         )
       expect(violations, name).toEqual([])
     }
@@ -164,7 +164,7 @@ async function digestsAgree(): Promise<void> {
     }
     return checkDigests(members).verdict !== 'unknown'
   })
-  expect(checkDigests(members)).toMatchObject({ verdict: true, stories: [] })
+  expect(checkDigests(members)).toMatchObject({ verdict: true, details: [] })
 }
 
 function statuses(): Promise<Status[]> {

@@ -4,11 +4,11 @@ import { checkAvailability } from '../../jepsen-like/checkers/availability.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { secondsOf } from '../../jepsen-like/report/series.ts'
 
-const STEADY = { stoodStill: false, isShared: false }
+const STEADY = { wasStalled: false, isShared: false }
 const RULES = { pauseMsMax: new Map([['kill', 1_000]]), backMsMax: 5_000, stalls: [], machine: STEADY }
 
 /** A history whose clock the test sets. */
-class Story {
+class HistoryBuilder {
   time = 0
   readonly history = new History(() => this.time)
 
@@ -39,76 +39,96 @@ test('the longest pause counts from the fault on, to the ack after it', () => {
 })
 
 test('a pause within the bound of its kind is true, and is told by kind', () => {
-  const story = new Story()
+  const builder = new HistoryBuilder()
     .acks(0)
     .fault('begin', 10)
     .acks(900)
     .fault('end', 950)
     .fault('healed', 960)
     .acks(970)
-  expect(story.judge()).toMatchObject({
+  expect(builder.judge()).toMatchObject({
     verdict: true,
     kinds: [{ fault: 'kill', count: 1, alone: 1, pauseMs: 890, pauseMsMax: 1_000 }],
   })
 })
 
 test('a pause beyond the bound is false and says when and to whom', () => {
-  const story = new Story().acks(0).fault('begin', 10).acks(1_500).fault('healed', 1_600).acks(1_700)
-  expect(story.judge()).toMatchObject({
+  const builder = new HistoryBuilder()
+    .acks(0)
+    .fault('begin', 10)
+    .acks(1_500)
+    .fault('healed', 1_600)
+    .acks(1_700)
+  expect(builder.judge()).toMatchObject({
     verdict: false,
-    stories: ['kill at 0 s (member 1): no write was acknowledged for 1490 ms'],
+    details: ['kill at 0 s (member 1): no write was acknowledged for 1490 ms'],
   })
 })
 
 test('time in which the harness itself stood still is not held against the group', () => {
-  const story = new Story().acks(0).fault('begin', 10).acks(1_500).fault('healed', 1_600).acks(1_700)
-  expect(story.judge([{ begin: 200, end: 800 }])).toMatchObject({ verdict: true })
+  const builder = new HistoryBuilder()
+    .acks(0)
+    .fault('begin', 10)
+    .acks(1_500)
+    .fault('healed', 1_600)
+    .acks(1_700)
+  expect(builder.judge([{ begin: 200, end: 800 }])).toMatchObject({ verdict: true })
 })
 
 test('faults at the same time are not held against the bound of one, but writes must come back', () => {
-  const together = new Story().acks(0).fault('begin', 10).fault('begin', 20, 'cut').acks(4_000)
+  const together = new HistoryBuilder().acks(0).fault('begin', 10).fault('begin', 20, 'cut').acks(4_000)
   together.fault('healed', 4_100).fault('healed', 4_100, 'cut').acks(4_200)
   expect(together.judge()).toMatchObject({ verdict: true })
-  const never = new Story().acks(0).fault('begin', 10, 'cut').fault('end', 20, 'cut').acks(5_100)
+  const never = new HistoryBuilder().acks(0).fault('begin', 10, 'cut').fault('end', 20, 'cut').acks(5_100)
   expect(never.judge()).toMatchObject({
     verdict: false,
-    stories: ['writes were not back 5000 ms after the end of cut (member 1)'],
+    details: ['writes were not back 5000 ms after the end of cut (member 1)'],
   })
 })
 
 test('writes must be back in time after the end of a fault, however long the group takes to heal', () => {
-  const story = new Story().acks(0).fault('begin', 10, 'cut').fault('end', 1_000, 'cut')
-  expect(story.fault('healed', 7_000, 'cut').acks(7_100).judge()).toMatchObject({ verdict: false })
+  const builder = new HistoryBuilder().acks(0).fault('begin', 10, 'cut').fault('end', 1_000, 'cut')
+  expect(builder.fault('healed', 7_000, 'cut').acks(7_100).judge()).toMatchObject({ verdict: false })
 })
 
 test('a shared machine excuses a pause, and not that writes did not come back', () => {
   const machine = { ...STEADY, isShared: true }
-  const paused = new Story().acks(0).fault('begin', 10).acks(1_500).fault('healed', 1_600).acks(1_700)
+  const paused = new HistoryBuilder()
+    .acks(0)
+    .fault('begin', 10)
+    .acks(1_500)
+    .fault('healed', 1_600)
+    .acks(1_700)
   expect(checkAvailability(paused.history.events, { ...RULES, machine }).verdict).toBe('unknown')
-  const away = new Story().acks(0).fault('begin', 10).fault('end', 1_000).fault('healed', 7_000).acks(7_100)
+  const away = new HistoryBuilder()
+    .acks(0)
+    .fault('begin', 10)
+    .fault('end', 1_000)
+    .fault('healed', 7_000)
+    .acks(7_100)
   expect(checkAvailability(away.history.events, { ...RULES, machine }).verdict).toBe(false)
 })
 
 test('when clients stopped writing with the last fault, nobody waited in vain', () => {
-  const story = new Story().acks(0, 900).fault('begin', 910, 'cut').fault('end', 1_000, 'cut')
-  story.time = 20_000
-  story.history.ok(2, story.history.invoke(2, { f: 'receive' }))
-  expect(story.judge()).toMatchObject({ verdict: true })
+  const builder = new HistoryBuilder().acks(0, 900).fault('begin', 910, 'cut').fault('end', 1_000, 'cut')
+  builder.time = 20_000
+  builder.history.ok(2, builder.history.invoke(2, { f: 'receive' }))
+  expect(builder.judge()).toMatchObject({ verdict: true })
 })
 
 test('a write that was given up long after the end of a fault shows that writes did not come back', () => {
-  const story = new Story().acks(0).fault('begin', 10, 'cut').fault('end', 1_000, 'cut')
-  const ref = story.history.invoke(1, { f: 'send', key: 'a' })
-  story.time = 16_000
-  story.history.info(1, ref, 'nobody knows')
-  expect(story.judge()).toMatchObject({ verdict: false })
+  const builder = new HistoryBuilder().acks(0).fault('begin', 10, 'cut').fault('end', 1_000, 'cut')
+  const ref = builder.history.invoke(1, { f: 'send', key: 'a' })
+  builder.time = 16_000
+  builder.history.info(1, ref, 'nobody knows')
+  expect(builder.judge()).toMatchObject({ verdict: false })
 })
 
 test('a run without a fault says nothing', () => {
-  expect(new Story().acks(0, 100).judge()).toMatchObject({ verdict: 'unknown' })
+  expect(new HistoryBuilder().acks(0, 100).judge()).toMatchObject({ verdict: 'unknown' })
 })
 
 test('the drawn seconds count a send where it was acknowledged, with its latency', () => {
-  const { history } = new Story().acks(100, 200, 2_100)
+  const { history } = new HistoryBuilder().acks(100, 200, 2_100)
   expect(secondsOf(history.events, 0).map((one) => one.acknowledged)).toEqual([2, 0, 1])
 })

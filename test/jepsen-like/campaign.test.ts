@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { aimsOf } from '../../jepsen-like/campaign/numbers.ts'
-import { dealt, sampleOf, secureOf } from '../../jepsen-like/campaign/plan.ts'
+import { coverageTargetsOf } from '../../jepsen-like/campaign/coverage-targets.ts'
+import { distribute, sampleOf, secureOf } from '../../jepsen-like/campaign/plan.ts'
 import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
 import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
 import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
@@ -13,7 +13,7 @@ const LEADER_KINDS = FAULTS.filter(({ target }) => target === 'leader').map(({ n
 
 /** What the runs of a plan tell when every fault of it was injected. */
 function summariesOf(seed: number): Summary[] {
-  return dealt(new Prng(seed), FAULTS, RUNS).map(({ faults }) => ({
+  return distribute(new Prng(seed), FAULTS, RUNS).map(({ faults }) => ({
     verdict: true,
     judgements: [],
     operations: 4_000,
@@ -30,13 +30,13 @@ function summariesOf(seed: number): Summary[] {
 
 test('whatever the seed, the faults of 25 runs reach every number', () => {
   for (let seed = 1; seed < 20; seed++) {
-    const missed = aimsOf(summariesOf(seed), RUNS, LEADER_KINDS, 10).filter(({ isMet }) => !isMet)
+    const missed = coverageTargetsOf(summariesOf(seed), RUNS, LEADER_KINDS, 10).filter(({ isMet }) => !isMet)
     expect(missed).toEqual([])
   }
 })
 
 test('a sample is a fixed part of the plan with one storage scenario', () => {
-  const plan = dealt(new Prng(1), FAULTS, RUNS)
+  const plan = distribute(new Prng(1), FAULTS, RUNS)
   const sample = sampleOf(plan, 4)
   expect(sample.map((scenario) => plan.indexOf(scenario))).toEqual([0, 7, 13, 19])
   expect(sample.filter(({ startNear }) => startNear !== '')).toHaveLength(1)
@@ -45,8 +45,8 @@ test('a sample is a fixed part of the plan with one storage scenario', () => {
 })
 
 test('a run that is missing, too few operations and too long a time are told', () => {
-  const aims = aimsOf(summariesOf(1).slice(1), RUNS, LEADER_KINDS, 13)
-  expect(aims.filter(({ isMet }) => !isMet).map(({ what }) => what)).toEqual(
+  const targets = coverageTargetsOf(summariesOf(1).slice(1), RUNS, LEADER_KINDS, 13)
+  expect(targets.filter(({ isMet }) => !isMet).map(({ what }) => what)).toEqual(
     expect.arrayContaining(['runs that were judged', 'operations acknowledged', 'minutes']),
   )
 })
@@ -55,7 +55,7 @@ test('what a run of unknown verdict did does not count', () => {
   const runs = summariesOf(1)
   const doubtful = runs.map((run): Summary => ({ ...run, verdict: 'unknown' }))
   const valueOf = (of: readonly Summary[], what: string): number | undefined =>
-    aimsOf(of, RUNS, LEADER_KINDS, 10).find((aim) => aim.what === what)?.value
+    coverageTargetsOf(of, RUNS, LEADER_KINDS, 10).find((aim) => aim.what === what)?.value
   for (const what of [
     'runs that were judged',
     'faults',
@@ -69,7 +69,7 @@ test('what a run of unknown verdict did does not count', () => {
 })
 
 test('every run has the first workload and another one, and all workloads have their turn', () => {
-  const workloads = dealt(new Prng(3), FAULTS, RUNS).map((scenario) => scenario.workloads)
+  const workloads = distribute(new Prng(3), FAULTS, RUNS).map((scenario) => scenario.workloads)
   expect(workloads.every(([first]) => first === 'queue')).toBe(true)
   expect(new Set(workloads.flat())).toEqual(
     new Set(WORKLOADS.filter(({ isClassic }) => isClassic !== true).map(({ name }) => name)),
@@ -77,18 +77,18 @@ test('every run has the first workload and another one, and all workloads have t
 })
 
 test('every storage fault meets an old group under retention pressure, and every fault is dealt in a short campaign too', () => {
-  const aged = dealt(new Prng(1), FAULTS, RUNS).filter(({ startNear }) => startNear !== '')
+  const aged = distribute(new Prng(1), FAULTS, RUNS).filter(({ startNear }) => startNear !== '')
   expect(new Set(aged.flatMap(({ faults }) => faults))).toEqual(
     new Set(STORAGE_FAULTS.map(({ name }) => name)),
   )
   expect(new Set(aged.map(({ startNear }) => startNear))).toEqual(new Set(BOUNDARIES.keys()))
-  const short = dealt(new Prng(1), FAULTS, 3).flatMap(({ faults }) => faults)
+  const short = distribute(new Prng(1), FAULTS, 3).flatMap(({ faults }) => faults)
   expect(new Set(short)).toEqual(new Set(FAULTS.map(({ name }) => name)))
 })
 
 test('a sample of four has one secure run, and a rolling upgrade is never secure', () => {
   for (let seed = 1; seed <= 20; seed++) {
-    const plan = dealt(new Prng(seed), FAULTS, RUNS)
+    const plan = distribute(new Prng(seed), FAULTS, RUNS)
     expect(secureOf(sampleOf(plan, 4), false).size).toBe(1)
     const secure = secureOf(plan, true)
     expect(plan.filter((run) => !secure.has(run))).toEqual(

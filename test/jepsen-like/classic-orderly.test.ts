@@ -22,7 +22,7 @@ function judged(...lines: (readonly string[])[]): Judgement {
 test('a new owner of a queue may repeat messages', () => {
   expect(judged(consumed(1, NUMBERS.slice(0, 30)), consumed(2, NUMBERS.slice(20)))).toMatchObject({
     verdict: true,
-    stories: ['60 messages acknowledged, 10 deliveries repeated'],
+    details: ['60 messages acknowledged, 10 deliveries repeated'],
   })
 })
 
@@ -32,5 +32,5 @@ test.each([
   ['another consumer', ['begin 2 lane0:0 0@0', ...consumed(1, NUMBERS)]],
   ['two messages', [...consumed(1, NUMBERS), 'begin 1 lane0:5 0@6']],
 ])('a violation is reported: %s', (words, lines) => {
-  expect(judged(lines)).toMatchObject({ verdict: false, stories: [expect.stringContaining(words)] })
+  expect(judged(lines)).toMatchObject({ verdict: false, details: [expect.stringContaining(words)] })
 })

@@ -39,7 +39,7 @@ test('delivery to one group does not excuse another', () => {
   const subscriptions = [GROUP, { ...GROUP, group: 'h' }]
   expect(check({ subscriptions, deliveries: [{ key: 'm', group: 'g' }] })).toMatchObject({
     verdict: false,
-    lost: [{ key: 'm', group: 'h', story: 'm of t never reached h: it is still in the log' }],
+    lost: [{ key: 'm', group: 'h', description: 'm of t never reached h: it is still in the log' }],
   })
 })
 
@@ -51,7 +51,7 @@ test('a group is owed only its own topic, from its start on', () => {
 
 test('a message has expired if it left the log no earlier than the retention time allows', () => {
   expect(check(removedAt(1_100))).toMatchObject({ verdict: true, expired: 1 })
-  expect(check(removedAt(1_099)).lost[0]?.story).toContain('gone at an age of 999 ms')
+  expect(check(removedAt(1_099)).lost[0]?.description).toContain('gone at an age of 999 ms')
   expect(check(removedAt(1_099), { clockErrorMs: 1 }).verdict).toBe(true)
 })
 
@@ -76,7 +76,7 @@ test('a young message has expired if the log was over its size limit', () => {
 test('a message that a drain missed while it was young is lost, even if it expires later', () => {
   const subscriptions = [{ ...GROUP, drains: [...GROUP.drains, { startMs: 200, endMs: 500 }] }]
   const findings = check({ subscriptions, ...removedAt(4_000, 9_000) }, { retentionBytes: 4_096 })
-  expect(findings.lost[0]?.story).toContain('while the log still held it')
+  expect(findings.lost[0]?.description).toContain('while the log still held it')
 })
 
 test('a message in a segment that is over the size limit but not yet deleted has expired', () => {

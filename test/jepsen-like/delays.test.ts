@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { checkDelays } from '../../jepsen-like/checkers/delays.ts'
-import { Story } from './story.ts'
+import { HistoryBuilder } from './history-builder.ts'
 
 const RULES = { earlyMsMax: 20, lateMsMax: 1_000 }
 
-function sent(due: number): Story {
-  return new Story().ok({ f: 'send', key: 'a', due })
+function sent(due: number): HistoryBuilder {
+  return new HistoryBuilder().ok({ f: 'send', key: 'a', due })
 }
 
 test('a message that comes soon after it is due is on time, and how late is told', () => {
@@ -38,6 +38,6 @@ test('a fault that was healed before excuses nothing', () => {
 })
 
 test('what is stored after it was due is late from then on', () => {
-  const story = new Story().at(2_000).ok({ f: 'send', key: 'a', due: 500 }).at(2_100).receives('a')
-  expect(checkDelays(story.events, RULES).lateness.max).toBe(100)
+  const builder = new HistoryBuilder().at(2_000).ok({ f: 'send', key: 'a', due: 500 }).at(2_100).receives('a')
+  expect(checkDelays(builder.events, RULES).lateness.max).toBe(100)
 })

@@ -15,7 +15,7 @@ test('two digests at one index are a divergence, also when others agree at a lat
   const members = [member(1, [10, 'a'], [20, 'b']), member(2, [10, 'x'], [20, 'b']), member(3, [20, 'b'])]
   expect(checkDigests(members)).toMatchObject({
     verdict: false,
-    stories: ['the states differ at entry 10: member 1 has a, member 2 has x'],
+    details: ['the states differ at entry 10: member 1 has a, member 2 has x'],
   })
 })
 

@@ -34,7 +34,7 @@ test('retention excuses an old message, but neither a young one nor one that its
   expect(accounts.judge('conservation', DRAINS)).toEqual({
     judge: 'conservation',
     verdict: false,
-    stories: [
+    details: [
       '2 acknowledged messages lost to g: parked (held); young (not expired)',
       '0 delivered, 1 dead-lettered, 1 expired, 0 not drained',
     ],

@@ -5,8 +5,8 @@ import { misplacedIn } from '../../jepsen-like/checkers/classic-places.ts'
 import { beforeFinalRestore, finalRestore } from '../../jepsen-like/final-restore.ts'
 import { History } from '../../jepsen-like/history.ts'
 
-function restoring(restore: () => Promise<string>, history: History, stoodStill = false) {
-  const machine = () => ({ stoodStill, isShared: false })
+function restoring(restore: () => Promise<string>, history: History, wasStalled = false) {
+  const machine = () => ({ wasStalled, isShared: false })
   return finalRestore({ clusters: [], restore, histories: [history], machine })
 }
 
@@ -19,12 +19,12 @@ test('the final restore is a fault of the history, but availability is judged wi
 })
 
 test.each([
-  { error: new Error('refused'), stoodStill: true, verdict: false },
-  { error: new GroupTimeout('slow'), stoodStill: false, verdict: false },
-  { error: new GroupTimeout('slow'), stoodStill: true, verdict: 'unknown' },
-])('a restore that fails with $error gives $verdict', async ({ error, stoodStill, verdict }) => {
-  const judgement = await restoring(() => Promise.reject(error), new History(() => 0), stoodStill)
-  expect(judgement).toMatchObject({ verdict, stories: [error.message] })
+  { error: new Error('refused'), wasStalled: true, verdict: false },
+  { error: new GroupTimeout('slow'), wasStalled: false, verdict: false },
+  { error: new GroupTimeout('slow'), wasStalled: true, verdict: 'unknown' },
+])('a restore that fails with $error gives $verdict', async ({ error, wasStalled, verdict }) => {
+  const judgement = await restoring(() => Promise.reject(error), new History(() => 0), wasStalled)
+  expect(judgement).toMatchObject({ verdict, details: [error.message] })
 })
 
 test('a classic message may come again, but not at another place or in place of another', () => {

@@ -6,7 +6,7 @@ import { History, type HistoryEvent } from '../../jepsen-like/history.ts'
 import { commandLineOfGroups, commandOf } from '../../jepsen-like/options.ts'
 import { Prng } from '../../src/base/prng.ts'
 
-const machine = { stoodStill: false, isShared: false }
+const machine = { wasStalled: false, isShared: false }
 const rules = { detectionMs: 2_000, failedShareMax: 0.05, machine }
 
 /** A group is down for ten seconds, with a send and a receive every 100 ms. */
@@ -43,7 +43,7 @@ describe('the failover checker', () => {
       ),
     ).toMatchObject({
       verdict: false,
-      stories: [expect.stringContaining('kill-group (broker-b): 40 of 80 sends failed')],
+      details: [expect.stringContaining('kill-group (broker-b): 40 of 80 sends failed')],
     })
   })
 

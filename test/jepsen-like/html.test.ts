@@ -3,15 +3,15 @@ import { checkAvailability } from '../../jepsen-like/checkers/availability.ts'
 import { changesIn, checkKnown } from '../../jepsen-like/checkers/known.ts'
 import { htmlReport } from '../../jepsen-like/report/html.ts'
 import { type RunReport, textReport } from '../../jepsen-like/report/text.ts'
-import { Story } from './story.ts'
+import { HistoryBuilder } from './history-builder.ts'
 
 /** A run of ten seconds with a send each second, and a leader that was away from 2 to 4 s. */
 function reportOf(sends: readonly number[]): RunReport {
-  const story = new Story()
-  for (const second of sends) story.at(second * 1_000).ok({ f: 'send', key: `m${second}` })
-  story.fault('kill-leader', 2_000, 4_000)
-  const history = story.at(10_000).ok({ f: 'receive' }).events
-  const machine = { stoodStill: false, isShared: false }
+  const builder = new HistoryBuilder()
+  for (const second of sends) builder.at(second * 1_000).ok({ f: 'send', key: `m${second}` })
+  builder.fault('kill-leader', 2_000, 4_000)
+  const history = builder.at(10_000).ok({ f: 'receive' }).events
+  const machine = { wasStalled: false, isShared: false }
   const rules = { pauseMsMax: new Map([['kill-leader', 1_500]]), backMsMax: 10_000, stalls: [], machine }
   const availability = checkAvailability(history, rules)
   return {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { isLinearizable, type Timed } from '../../jepsen-like/checkers/linear.ts'
 import { checkRegisters } from '../../jepsen-like/checkers/registers.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { Story } from './story.ts'
+import { HistoryBuilder } from './history-builder.ts'
 
 type Op = { readonly write?: number; readonly read?: number }
 
@@ -83,32 +83,38 @@ describe('the judge of registers', () => {
   const read = { f: 'read', key: 'r' } as const
 
   test('finds a stale read and names its register', () => {
-    const story = new Story().ok(write(1)).ok(write(2)).ok(read, { value: 1 })
-    expect(checkRegisters(story.events, 0, 1)).toMatchObject({
+    const builder = new HistoryBuilder().ok(write(1)).ok(write(2)).ok(read, { value: 1 })
+    expect(checkRegisters(builder.events, 0, 1)).toMatchObject({
       verdict: false,
-      stories: ['register r is not linearizable: 3 operations'],
+      details: ['register r is not linearizable: 3 operations'],
     })
   })
 
   test('lets a write of unknown outcome happen or not, and one that failed not', () => {
-    expect(checkRegisters(new Story().info(write(7)).ok(read, { value: 7 }).events, 0, 1).verdict).toBe(true)
-    expect(checkRegisters(new Story().info(write(7)).ok(read, { value: 0 }).events, 0, 1).verdict).toBe(true)
-    expect(checkRegisters(new Story().fail(write(7)).ok(read, { value: 7 }).events, 0, 1).verdict).toBe(false)
+    expect(
+      checkRegisters(new HistoryBuilder().info(write(7)).ok(read, { value: 7 }).events, 0, 1).verdict,
+    ).toBe(true)
+    expect(
+      checkRegisters(new HistoryBuilder().info(write(7)).ok(read, { value: 0 }).events, 0, 1).verdict,
+    ).toBe(true)
+    expect(
+      checkRegisters(new HistoryBuilder().fail(write(7)).ok(read, { value: 7 }).events, 0, 1).verdict,
+    ).toBe(false)
   })
 
   test('is not kept from an answer by writes of unknown outcome that nobody read', () => {
-    const story = new Story()
-    for (let value = 10; value < 50; value++) story.info(write(value))
-    story.ok(write(1)).ok(write(2)).ok(read, { value: 1 })
-    expect(checkRegisters(story.events, 0, 1).verdict).toBe(false)
+    const builder = new HistoryBuilder()
+    for (let value = 10; value < 50; value++) builder.info(write(value))
+    builder.ok(write(1)).ok(write(2)).ok(read, { value: 1 })
+    expect(checkRegisters(builder.events, 0, 1).verdict).toBe(false)
   })
 
   test('judges each register by itself', () => {
-    const story = new Story().ok(write(1)).ok({ f: 'read', key: 'other' }, { value: 0 })
-    expect(checkRegisters(story.events, 0, 1).verdict).toBe(true)
+    const builder = new HistoryBuilder().ok(write(1)).ok({ f: 'read', key: 'other' }, { value: 0 })
+    expect(checkRegisters(builder.events, 0, 1).verdict).toBe(true)
   })
 
   test('says nothing after too few answers', () => {
-    expect(checkRegisters(new Story().ok(write(1)).events, 0, 2).verdict).toBe('unknown')
+    expect(checkRegisters(new HistoryBuilder().ok(write(1)).events, 0, 2).verdict).toBe('unknown')
   })
 })

@@ -20,9 +20,9 @@ test('a seed gives the same faults each time, another seed others', () => {
 test('faults follow each other without overlap, end before the run, and are of different groups', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 1e9 }), fc.integer({ min: 0, max: 300_000 }), (seed, runMs) => {
-      const strikes = schedule(new Prng(seed), KINDS, runMs)
-      for (const [n, { at, holdMs, names }] of strikes.entries()) {
-        expect(at + holdMs).toBeLessThan(strikes[n + 1]?.at ?? runMs)
+      const steps = schedule(new Prng(seed), KINDS, runMs)
+      for (const [n, { at, holdMs, names }] of steps.entries()) {
+        expect(at + holdMs).toBeLessThan(steps[n + 1]?.at ?? runMs)
         const groups = names.map((name) => KINDS.find((kind) => kind.name === name)?.group)
         expect(new Set(groups).size).toBe(names.length)
         expect(names.length).toBeGreaterThan(0)
@@ -33,7 +33,7 @@ test('faults follow each other without overlap, end before the run, and are of d
 
 test('every kind comes before any comes twice', () => {
   for (let seed = 1; seed < 50; seed++) {
-    const names = schedule(new Prng(seed), KINDS, 300_000).flatMap((strike) => strike.names)
+    const names = schedule(new Prng(seed), KINDS, 300_000).flatMap((step) => step.names)
     // A second fault at a time may wait for one of another group, so it can come a little earlier.
     expect(new Set(names.slice(0, 2 * KINDS.length)).size).toBe(KINDS.length)
   }
@@ -43,12 +43,12 @@ test('what comes first strikes once, before all others, however often it is aske
   const upgrade = { name: 'upgrade', group: 'processes', comesFirst: true }
   for (let seed = 1; seed < 50; seed++) {
     const prng = new Prng(seed)
-    for (const strikes of [
+    for (const steps of [
       schedule(prng, [...KINDS, upgrade], 300_000),
       eachOnce(prng, [upgrade, ...KINDS, upgrade]),
     ]) {
-      expect(strikes[0]?.names[0]).toBe('upgrade')
-      expect(strikes.flatMap(({ names }) => names).filter((name) => name === 'upgrade')).toHaveLength(1)
+      expect(steps[0]?.names[0]).toBe('upgrade')
+      expect(steps.flatMap(({ names }) => names).filter((name) => name === 'upgrade')).toHaveLength(1)
     }
   }
   expect(schedule(new Prng(1), [upgrade], 300_000)).toHaveLength(1)
@@ -82,10 +82,10 @@ test('each of a list strikes once, as often as it is there, and alone if it dist
     { name: 'kill+cut', group: EVERYTHING },
   ]
   for (let seed = 1; seed < 50; seed++) {
-    const strikes = eachOnce(new Prng(seed), kinds).map(({ names }) => names.join('+'))
-    expect(strikes.join('+').split('+').sort()).toEqual(kinds.flatMap(({ name }) => name.split('+')).sort())
-    expect(strikes).toContain('replace')
-    expect(strikes).toContain('kill+cut')
+    const steps = eachOnce(new Prng(seed), kinds).map(({ names }) => names.join('+'))
+    expect(steps.join('+').split('+').sort()).toEqual(kinds.flatMap(({ name }) => name.split('+')).sort())
+    expect(steps).toContain('replace')
+    expect(steps).toContain('kill+cut')
   }
 })
 

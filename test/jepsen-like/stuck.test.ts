@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { stuckIn } from '../../jepsen-like/checkers/stuck.ts'
-import { Story } from './story.ts'
+import { HistoryBuilder } from './history-builder.ts'
 
 const MAX = 1_000
 
-function sent(due = 0): Story {
-  return new Story().ok({ f: 'send', key: 'a', due })
+function sent(due = 0): HistoryBuilder {
+  return new HistoryBuilder().ok({ f: 'send', key: 'a', due })
 }
 
 test('a message that is handed out in time is not stuck', () => {
@@ -25,9 +25,9 @@ test('a delayed message waits for its time', () => {
 })
 
 test('faults excuse the time that they take, once, and not what is between them', () => {
-  const story = sent().fault('kill', 100, 1_000).fault('cut', 500, 1_500).fault('kill', 2_000, 2_900)
-  expect(stuckIn(story.at(3_300).receives('a').events, MAX)).toEqual([])
-  expect(stuckIn(story.at(3_700).receives('b').events, MAX)).toEqual([])
+  const builder = sent().fault('kill', 100, 1_000).fault('cut', 500, 1_500).fault('kill', 2_000, 2_900)
+  expect(stuckIn(builder.at(3_300).receives('a').events, MAX)).toEqual([])
+  expect(stuckIn(builder.at(3_700).receives('b').events, MAX)).toEqual([])
   const longer = sent().fault('kill', 100, 1_000).fault('cut', 2_000, 2_900)
   expect(stuckIn(longer.at(3_000).receives('a').events, MAX)).toEqual(['a came only after 1200 quiet ms'])
 })

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import { checkInjected } from '../../jepsen-like/checkers/injected.ts'
-import { verdictOfFew, verdictOfSlow } from '../../jepsen-like/verdict.ts'
+import { verdictOfTooFewWrites, verdictOfSlow } from '../../jepsen-like/verdict.ts'
 import { judgeQueue } from '../../jepsen-like/workloads/judges.ts'
-import { Story } from './story.ts'
+import { HistoryBuilder } from './history-builder.ts'
 
-const STEADY = { stoodStill: false, isShared: false }
-const SHARED = { stoodStill: false, isShared: true }
-const STALLED = { stoodStill: true, isShared: true }
+const STEADY = { wasStalled: false, isShared: false }
+const SHARED = { wasStalled: false, isShared: true }
+const STALLED = { wasStalled: true, isShared: true }
 const INJECTED = { begun: 3, wrong: [], slow: [], doubts: [] }
 
 test('a shared machine excuses a pause and no outage, one that stood still excuses both', () => {
@@ -40,18 +40,18 @@ test('faults that could do nothing, or none at all, say nothing', () => {
 })
 
 test('too few acknowledged writes are the fault of the group when most were not taken', () => {
-  expect(verdictOfFew(3, 12, SHARED)).toBe(false)
-  expect(verdictOfFew(3, 12, STALLED)).toBe('unknown')
-  expect(verdictOfFew(12, 3, SHARED)).toBe('unknown')
+  expect(verdictOfTooFewWrites(3, 12, SHARED)).toBe(false)
+  expect(verdictOfTooFewWrites(3, 12, STALLED)).toBe('unknown')
+  expect(verdictOfTooFewWrites(12, 3, SHARED)).toBe('unknown')
 })
 
 test('a queue that took hardly any send is false, and one that was hardly used is unknown', () => {
   const rules = { invisibleMs: 1_000, acknowledgedMin: 2, drained: true }
-  const used = new Story().ok({ f: 'send', key: 'a' }).receives('a')
+  const used = new HistoryBuilder().ok({ f: 'send', key: 'a' }).receives('a')
   expect(judgeQueue('queue', used.events, rules).verdict).toBe('unknown')
   const down = used.info({ f: 'send', key: 'b' }).fail({ f: 'send', key: 'c' })
   expect(judgeQueue('queue', down.events, rules)).toMatchObject({
     verdict: false,
-    stories: ['only 1 sends were acknowledged, 2 were not'],
+    details: ['only 1 sends were acknowledged, 2 were not'],
   })
 })

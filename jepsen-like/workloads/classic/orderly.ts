@@ -41,13 +41,13 @@ async function start({ addresses, history, rate, classic }: WorkloadSetting): Pr
   const pauseMs = Math.round((LANES * 1_000) / (rate * SHARE))
   const args = [classic.nameServer, topic, ownName(`${NAME}-readers`), `${LANES}`, `${pauseMs}`]
   const clients = startJava(classPath, home, [...SMALL_JVM, 'Orderly', ...args], (line) => recorder.add(line))
-  const lastWords = (): string => tailOf(join(home, 'java.log'), 10)
+  const logTails = (): string => tailOf(join(home, 'java.log'), 10)
   const until = async (isDone: () => boolean, msMax: number): Promise<void> => {
     const end = performance.now() + msMax
     while (!isDone() && clients.exitCode === null && performance.now() < end) await sleep(POLL_MS)
   }
   await until(() => recorder.hasBegun, START_MS_MAX)
-  if (!recorder.hasBegun) throw new Error(`the Java clients consumed nothing\n${lastWords()}`)
+  if (!recorder.hasBegun) throw new Error(`the Java clients consumed nothing\n${logTails()}`)
 
   let drained = false
   return {
@@ -63,8 +63,8 @@ async function start({ addresses, history, rate, classic }: WorkloadSetting): Pr
     judge(events, wasBusy) {
       const judgement = recorder.judge(NAME, events, drained, wasBusy)
       if (recorder.stoppedLanes === LANES && clients.exitCode === null) return [judgement]
-      const stories = [`the Java clients exited, or their last sends never succeeded\n${lastWords()}`]
-      return [judgement, { judge: `${NAME} clients`, verdict: wasBusy && 'unknown', stories }]
+      const details = [`the Java clients exited, or their last sends never succeeded\n${logTails()}`]
+      return [judgement, { judge: `${NAME} clients`, verdict: wasBusy && 'unknown', details }]
     },
   }
 }

@@ -8,8 +8,8 @@ import { ClassicClient, type ClassicQueue } from '../../clients/classic.ts'
 import type { HistoryEvent } from '../../history.ts'
 import { ownName } from '../../own-name.ts'
 import type { Judgement } from '../../verdict.ts'
-import { Crew, type Process } from '../crew.ts'
-import { story } from '../judges.ts'
+import { Workers, type Process } from '../workers.ts'
+import { describeCases } from '../judges.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from '../workload.ts'
 
 export const CLASSIC_TOPIC = ownName('classic')
@@ -37,7 +37,7 @@ export const CLASSIC_PULL: Workload = {
 }
 
 class PullRun implements RunningWorkload {
-  readonly #crew: Crew
+  readonly #workers: Workers
   readonly #producer: ClassicClient
   readonly #consumer: ClassicClient
   #queues: readonly ClassicQueue[] = []
@@ -49,24 +49,24 @@ class PullRun implements RunningWorkload {
   #drained = false
 
   constructor(setting: WorkloadSetting, nameServer: string) {
-    this.#crew = new Crew(setting)
-    this.#producer = this.#crew.owned(new ClassicClient(CLASSIC_TOPIC, GROUP))
-    this.#consumer = this.#crew.owned(new ClassicClient(CLASSIC_TOPIC, GROUP))
-    this.#crew.receives(1, () => this.#refresh(nameServer))
-    this.#crew.receives(RECEIVERS, (n, process) => this.#consume(n, process))
-    this.#crew.sends(SENDERS, setting.rate * SHARE, (n, process, round) => this.#send(n, process, round))
+    this.#workers = new Workers(setting)
+    this.#producer = this.#workers.owned(new ClassicClient(CLASSIC_TOPIC, GROUP))
+    this.#consumer = this.#workers.owned(new ClassicClient(CLASSIC_TOPIC, GROUP))
+    this.#workers.receives(1, () => this.#refresh(nameServer))
+    this.#workers.receives(RECEIVERS, (n, process) => this.#consume(n, process))
+    this.#workers.sends(SENDERS, setting.rate * SHARE, (n, process, round) => this.#send(n, process, round))
   }
 
   stopSending(): Promise<void> {
-    return this.#crew.stopSending()
+    return this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {
-    this.#drained = await this.#crew.drain(() => this.#missing.size)
+    this.#drained = await this.#workers.drain(() => this.#missing.size)
   }
 
   end(): Promise<void> {
-    return this.#crew.end()
+    return this.#workers.end()
   }
 
   judge(events: readonly HistoryEvent[]): readonly Judgement[] {
@@ -77,13 +77,13 @@ class PullRun implements RunningWorkload {
       drained: this.#drained,
     })
     const bad = [
-      ...story('acknowledged messages lost', found.lost),
-      ...story('messages from nowhere', found.phantom),
-      ...story('places or messages doubled', misplacedIn(events)),
+      ...describeCases('acknowledged messages lost', found.lost),
+      ...describeCases('messages from nowhere', found.phantom),
+      ...describeCases('places or messages doubled', misplacedIn(events)),
     ]
-    if (bad.length > 0) return [{ judge, verdict: false, stories: bad }]
-    const stories = [`${found.acknowledged} sends were acknowledged, and ${this.#missing.size} not received`]
-    return [{ judge, verdict: found.verdict, stories }]
+    if (bad.length > 0) return [{ judge, verdict: false, details: bad }]
+    const details = [`${found.acknowledged} sends were acknowledged, and ${this.#missing.size} not received`]
+    return [{ judge, verdict: found.verdict, details }]
   }
 
   /** A client keeps its route while the name server has none. */
@@ -105,7 +105,7 @@ class PullRun implements RunningWorkload {
     const queue = usable[(n + round) % usable.length]
     if (queue === undefined) return
     const key = `c${n}-${round}`
-    const answer = await this.#crew.once(process, { f: 'send', key }, async () => ({
+    const answer = await this.#workers.once(process, { f: 'send', key }, async () => ({
       value: await this.#producer.send(queue, key),
     }))
     if (answer instanceof BrokerError) this.#failedAt.set(queue.brokerName, performance.now())
@@ -116,7 +116,7 @@ class PullRun implements RunningWorkload {
     const queue = this.#queues[n]
     if (queue === undefined) return false
     const id = `${queue.brokerName}/${queue.queueId}`
-    const answer = await this.#crew.once(process, { f: 'receive' }, async () => {
+    const answer = await this.#workers.once(process, { f: 'receive' }, async () => {
       const offset = this.#offsets.get(id) ?? (await this.#consumer.storedOffset(queue))
       const { messages, nextOffset } = await this.#consumer.pull(queue, offset)
       return { id, value: nextOffset, seen: messages.map(({ key, offset: at }) => ({ key, at, attempt: 0 })) }

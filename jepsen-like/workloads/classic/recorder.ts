@@ -2,7 +2,7 @@
 import { orderViolations } from '../../../src/cli/verify/checkers/order.ts'
 import type { History, HistoryEvent } from '../../history.ts'
 import type { Judgement } from '../../verdict.ts'
-import { judgeQueue, story } from '../judges.ts'
+import { judgeQueue, describeCases } from '../judges.ts'
 
 const ACKNOWLEDGED_MIN = 50
 /** Consumers are numbered after the lanes. */
@@ -55,9 +55,9 @@ export class Recorder {
       type === 'overtaken' ? [text] : [],
     )
     const bad = [
-      ...story('messages out of order', overtaken),
-      ...story('messages processed while another consumer was in the same lane', this.#overlaps),
-      ...story('queue offsets with two messages', this.#conflicts),
+      ...describeCases('messages out of order', overtaken),
+      ...describeCases('messages processed while another consumer was in the same lane', this.#overlaps),
+      ...describeCases('queue offsets with two messages', this.#conflicts),
     ]
     const rules = { invisibleMs: 0, acknowledgedMin: ACKNOWLEDGED_MIN, drained, inOrder: true }
     const notes = [`${this.#acknowledged.size} messages acknowledged, ${this.#repeats} deliveries repeated`]

@@ -102,8 +102,8 @@ function newestOf({ members }: Cluster): { readonly index: number; readonly term
 function checkMessages(cluster: Cluster, clients: Clients): void {
   const { tally } = cluster
   const { verdict, lost, expiredByGroup, ...counts } = clients.judge()
-  const stories = lost.slice(0, 3).map(({ story }) => story)
-  assert(lost.length === 0, 'acknowledged messages are conserved', { lost: lost.length, stories })
+  const descriptions = lost.slice(0, 3).map(({ description }) => description)
+  assert(lost.length === 0, 'acknowledged messages are conserved', { lost: lost.length, descriptions })
   assert(verdict === true, 'the conservation check is conclusive', counts)
   tally.add('reached: message delivered', counts.delivered)
   tally.add('reached: message dead-lettered', counts.deadLettered)

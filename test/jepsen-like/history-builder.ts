@@ -1,7 +1,7 @@
 /** A made-up history, told operation by operation with a clock that the test sets. */
 import { type Answer, History, type Operation, type SeenMessage } from '../../jepsen-like/history.ts'
 
-export class Story {
+export class HistoryBuilder {
   #time = 0
   readonly history = new History(() => this.#time)
 

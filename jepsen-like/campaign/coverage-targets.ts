@@ -10,7 +10,7 @@ const MINUTES_MAX = 12
 const UNKNOWN_PERCENT_MAX = 1
 
 /** A measured value and its bound. */
-export interface Aim {
+export interface CoverageTarget {
   readonly what: string
   readonly value: number
   readonly bound: number
@@ -21,23 +21,23 @@ export interface Aim {
  * A run with an unknown verdict proves nothing and is not counted, except for its operations of unknown outcome, which
  * may be the cause. `runsMin` is the planned number of runs; `leaderKinds` are the faults that target leaders.
  */
-export function aimsOf(
+export function coverageTargetsOf(
   runs: readonly Summary[],
   runsMin: number,
   leaderKinds: readonly string[],
   minutes: number,
-): readonly Aim[] {
+): readonly CoverageTarget[] {
   const judged = runs.filter(({ verdict }) => verdict !== 'unknown')
   const faults = judged.flatMap((run) => run.faults)
   const timesOf = (name: string): number => faults.filter((fault) => fault.name === name).length
   const important = faults.filter(({ target }) => ['leader', 'majority', 'all'].includes(target)).length
-  const atLeast = (what: string, value: number, bound: number): Aim => ({
+  const atLeast = (what: string, value: number, bound: number): CoverageTarget => ({
     what,
     value,
     bound,
     isMet: value >= bound,
   })
-  const atMost = (what: string, value: number, bound: number): Aim => ({
+  const atMost = (what: string, value: number, bound: number): CoverageTarget => ({
     what,
     value,
     bound,

@@ -9,21 +9,21 @@ const FIRST_MAX = 5
 const LAST_MAX = 7
 
 /** If the verdict is false, appends to each violation the events of the keys that it names, one per line. */
-export function withTales(judgement: Judgement, history: readonly HistoryEvent[]): Judgement {
+export function withTimelines(judgement: Judgement, history: readonly HistoryEvent[]): Judgement {
   if (judgement.verdict !== false) return judgement
-  const words = new Set(judgement.stories.flatMap(namesIn))
+  const words = new Set(judgement.details.flatMap(namesIn))
   const lines = linesOf(history, words)
-  const stories = judgement.stories.map((story) => {
-    const keys = [...new Set(namesIn(story))].filter((word) => lines.has(word)).slice(0, KEYS_MAX)
-    return [story, ...keys.flatMap((key) => [`  ${key}`, ...shortened(lines.get(key) ?? [])])].join('\n  ')
+  const details = judgement.details.map((detail) => {
+    const keys = [...new Set(namesIn(detail))].filter((word) => lines.has(word)).slice(0, KEYS_MAX)
+    return [detail, ...keys.flatMap((key) => [`  ${key}`, ...shortened(lines.get(key) ?? [])])].join('\n  ')
   })
-  return { ...judgement, stories }
+  return { ...judgement, details }
 }
 
 /** Possible references to the history: `event 12`, and every word, because keys contain no spaces. */
-function namesIn(story: string): string[] {
-  const words = story.split(/\s+/).map((word) => word.replace(/[;:,.]+$/, ''))
-  return [...(story.match(/event \d+/g) ?? []), ...words]
+function namesIn(detail: string): string[] {
+  const words = detail.split(/\s+/).map((word) => word.replace(/[;:,.]+$/, ''))
+  return [...(detail.match(/event \d+/g) ?? []), ...words]
 }
 
 /** The event lines for each of the words that is a key or names an event. */
@@ -31,7 +31,7 @@ function linesOf(history: readonly HistoryEvent[], words: ReadonlySet<string>): 
   const windows = windowsOf(history)
   const operations = new Map<number, Operation>()
   const lines = new Map<string, string[]>()
-  const tell = (key: string, { ts, i }: HistoryEvent, what: string): void => {
+  const addLine = (key: string, { ts, i }: HistoryEvent, what: string): void => {
     const line = `    ${(ts / 1_000).toFixed(3).padStart(9)} s  ${what} (event ${i})${faultsAt(windows, ts)}`
     lines.set(key, [...(lines.get(key) ?? []), line])
   }
@@ -39,21 +39,21 @@ function linesOf(history: readonly HistoryEvent[], words: ReadonlySet<string>): 
     if (event.t === 'nemesis') continue
     const name = `event ${event.t === 'invoke' ? event.i : event.ref}`
     if (words.has(name))
-      tell(name, event, event.t === 'invoke' ? `${detailsOf(event.v)} begins` : endOf(event))
+      addLine(name, event, event.t === 'invoke' ? `${detailsOf(event.v)} begins` : endOf(event))
     if (event.t === 'invoke') {
       if (!('key' in event.v) || !words.has(event.v.key)) continue
       operations.set(event.i, event.v)
-      tell(event.v.key, event, `${detailsOf(event.v)} begins`)
+      addLine(event.v.key, event, `${detailsOf(event.v)} begins`)
       continue
     }
     const operation = operations.get(event.ref)
     if (operation !== undefined && 'key' in operation) {
-      tell(operation.key, event, `${operation.f} of event ${event.ref} ${endOf(event)}`)
+      addLine(operation.key, event, `${operation.f} of event ${event.ref} ${endOf(event)}`)
     }
     if (event.t !== 'ok') continue
     for (const { key, attempt, at } of event.seen ?? []) {
       if (!words.has(key)) continue
-      tell(key, event, attempt > 0 ? `comes, attempt ${attempt}` : `is read at ${at ?? '?'}`)
+      addLine(key, event, attempt > 0 ? `comes, attempt ${attempt}` : `is read at ${at ?? '?'}`)
     }
   }
   return lines

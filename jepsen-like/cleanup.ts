@@ -20,18 +20,18 @@ export function removeLeft(maker?: number): readonly string[] {
 }
 
 /**
- * Starts a process that cleans up if this one dies first (caretaker.ts). `hostsFile` lists the hosts whose network it
+ * Starts a process that cleans up if this one dies first (reaper.ts). `hostsFile` lists the hosts whose network it
  * must heal, and may be an empty string. Returns a function that stops it, to be called after a normal cleanup.
  */
-export function startCaretaker(hostsFile: string): () => void {
-  const program = fileURLToPath(new URL('./caretaker.js', import.meta.url))
-  const caretaker = spawn(process.execPath, [program, String(process.pid), hostsFile], {
+export function startReaper(hostsFile: string): () => void {
+  const program = fileURLToPath(new URL('./reaper.js', import.meta.url))
+  const reaper = spawn(process.execPath, [program, String(process.pid), hostsFile], {
     stdio: ['pipe', 'ignore', 'ignore'],
     env: unmarked(),
     // Ctrl-C does not reach it.
     detached: true,
   })
-  caretaker.unref()
-  caretaker.stdin.on('error', () => undefined)
-  return () => void caretaker.kill('SIGKILL')
+  reaper.unref()
+  reaper.stdin.on('error', () => undefined)
+  return () => void reaper.kill('SIGKILL')
 }

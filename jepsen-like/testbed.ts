@@ -16,7 +16,7 @@ import { SWITCH_PORT } from './cluster/namespaces.ts'
 import { Programs } from './cluster/programs.ts'
 import { Throttle } from './cluster/throttle.ts'
 import type { Fault, Need } from './nemesis/fault.ts'
-import { Scene } from './nemesis/scene.ts'
+import { FaultContext } from './nemesis/fault-context.ts'
 import type { RunOptions } from './options.ts'
 import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
@@ -51,21 +51,21 @@ export function configOf({ seconds }: Pick<RunOptions, 'seconds'>): Readonly<Rec
   }
 }
 
-export class Stage {
-  readonly scene: Scene
+export class Testbed {
+  readonly context: FaultContext
   readonly #lineSwitch: ChildProcess | undefined
   readonly #can: ReadonlySet<Need>
 
-  private constructor(scene: Scene, lineSwitch: ChildProcess | undefined, can: readonly Need[]) {
-    this.scene = scene
+  private constructor(context: FaultContext, lineSwitch: ChildProcess | undefined, can: readonly Need[]) {
+    this.context = context
     this.#lineSwitch = lineSwitch
     this.#can = new Set(can)
   }
 
   /** Starts everything, or connects to an existing group, and waits until the group is healthy. */
-  static async set(place: RunPlace): Promise<Stage> {
+  static async set(place: RunPlace): Promise<Testbed> {
     const { members, nodesFile, clientHost, folder, options, secureConfig } = place
-    if (options.nodes !== '') return Stage.#elsewhere(place)
+    if (options.nodes !== '') return Testbed.#elsewhere(place)
     const spaces = members !== undefined
     const older = olderBuild(folder, options.upgradeFrom)
     const programs = new Programs(folder, options.build, older)
@@ -101,10 +101,10 @@ export class Stage {
         return join(disks.folder(id), 'data')
       },
     })
-    const scene = new Scene({ cluster, nodesFile, disks, nameServer, programs, throttle })
-    await age(scene, options)
+    const context = new FaultContext({ cluster, nodesFile, disks, nameServer, programs, throttle })
+    await age(context, options)
     if (options.secure) await secureWorkloads(cluster.endpoints[0] ?? '')
-    return new Stage(scene, lineSwitch, [
+    return new Testbed(context, lineSwitch, [
       'nothing',
       'own members',
       ...(spaces ? (['hosts', 'slow ways', 'disks', 'name server'] as const) : []),
@@ -113,13 +113,13 @@ export class Stage {
     ])
   }
 
-  static async #elsewhere({ nodesFile, folder }: RunPlace): Promise<Stage> {
+  static async #elsewhere({ nodesFile, folder }: RunPlace): Promise<Testbed> {
     const cluster = await remoteCluster(nodesFile)
     const parts = { programs: new Programs(folder, '', ''), throttle: new Throttle(process.ppid) }
     const none = { disks: undefined, nameServer: undefined }
-    const scene = new Scene({ cluster, nodesFile, ...parts, ...none })
+    const context = new FaultContext({ cluster, nodesFile, ...parts, ...none })
     const ways = (await haveNetem(nodesFile)) ? (['slow ways'] as const) : []
-    return new Stage(scene, undefined, ['nothing', 'hosts', ...ways])
+    return new Testbed(context, undefined, ['nothing', 'hosts', ...ways])
   }
 
   /** Whether this host has what the fault needs. */
@@ -134,25 +134,25 @@ export class Stage {
       segmentBytes: SEGMENT_BYTES,
       retentionBytes: RETENTION_BYTES,
       retentionMs: RETENTION_HOURS_DEFAULT * 3_600_000,
-      dataFolders: () => this.scene.cluster.members.map(({ dataFolder }) => dataFolder),
+      dataFolders: () => this.context.cluster.members.map(({ dataFolder }) => dataFolder),
     }
   }
 
   /** Reports failures of the test infrastructure itself. */
   judge(): readonly Judgement[] {
     if (this.#lineSwitch === undefined || isAlive(this.#lineSwitch)) return []
-    const stories = ['the switch for slow and flaky ways ended: see switch.log']
-    return [{ judge: 'switch', verdict: 'unknown', stories }]
+    const details = ['the switch for slow and flaky ways ended: see switch.log']
+    return [{ judge: 'switch', verdict: 'unknown', details }]
   }
 
   async close(): Promise<void> {
-    await this.scene.cluster.close()
-    this.scene.disks?.close()
+    await this.context.cluster.close()
+    this.context.disks?.close()
   }
 }
 
 /** With `--start-near`, restarts the new group with its counters just below the boundary. */
-async function age({ cluster }: Scene, { startNear, workloads, secure }: RunOptions): Promise<void> {
+async function age({ cluster }: FaultContext, { startNear, workloads, secure }: RunOptions): Promise<void> {
   const boundary = BOUNDARIES.get(startNear)
   if (boundary === undefined) return
   const topics = WORKLOADS.flatMap(({ name, topics: own = [] }) => (workloads.includes(name) ? own : [])).map(

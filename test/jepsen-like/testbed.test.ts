@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { configOf } from '../../jepsen-like/stage.ts'
+import { configOf } from '../../jepsen-like/testbed.ts'
 
 test('members are told whole milliseconds, however long a run is', () => {
   const periods = [60, 200, 3_600].map((seconds) => configOf({ seconds })['log'])

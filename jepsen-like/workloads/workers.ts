@@ -14,7 +14,7 @@ const REPEAT_MS_MAX = 60_000
 /** The shorter retry limit after sending has stopped. */
 const LAST_REPEATS_MS = 15_000
 /** Missing messages count as lost after this long without a delivery. A claim hides a message for ten seconds. */
-const NOTHING_CAME_MS = 30_000
+const IDLE_MS_MAX = 30_000
 const DRAIN_MS_MAX = 90_000
 
 /** A process runs one operation at a time. After an unknown outcome it takes a new number. */
@@ -22,7 +22,7 @@ export interface Process {
   number: number
 }
 
-export class Crew {
+export class Workers {
   readonly setting: WorkloadSetting
   readonly #closables: { close(): void }[] = []
   readonly #senders: Promise<void>[] = []
@@ -195,7 +195,7 @@ function isRetryable({ outcome, code }: BrokerError): boolean {
 export async function drained(missing: () => number): Promise<boolean> {
   const end = performance.now() + DRAIN_MS_MAX
   let [left, since] = [missing(), performance.now()]
-  while (left > 0 && performance.now() - since < NOTHING_CAME_MS) {
+  while (left > 0 && performance.now() - since < IDLE_MS_MAX) {
     if (performance.now() > end) return false
     await sleep(PAUSE_MS)
     if (missing() !== left) [left, since] = [missing(), performance.now()]

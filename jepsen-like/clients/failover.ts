@@ -16,9 +16,9 @@ const METADATA = {
   'x-mq-protocol': 'v2',
 }
 
-let clientsMade = 0
+let clientsCreated = 0
 
-export class RovingClient<Calls extends CallTypes> {
+export class FailoverClient<Calls extends CallTypes> {
   readonly #service: string
   readonly #addresses: readonly string[]
   readonly #callMs: number
@@ -35,7 +35,7 @@ export class RovingClient<Calls extends CallTypes> {
     addresses: readonly string[],
     first: number,
     callMs: number,
-    clientId = `jepsen@${process.pid}@${clientsMade++}`,
+    clientId = `jepsen@${process.pid}@${clientsCreated++}`,
   ) {
     this.#metadata = { ...METADATA, 'x-mq-client-id': clientId, 'x-mq-namespace': workloadNamespace() }
     this.#service = service

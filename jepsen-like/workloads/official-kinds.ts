@@ -4,7 +4,7 @@ import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
 import { asSends } from '../checkers/transactions.ts'
 import type { Fate, HistoryEvent, Operation } from '../history.ts'
 import { DELAYS_MS, delayFindings } from './delay.ts'
-import { type MoreFindings, story } from './judges.ts'
+import { type MoreFindings, describeCases } from './judges.ts'
 import { FATES, transactionFindings } from './transactions.ts'
 
 /** One sender loop. */
@@ -16,7 +16,7 @@ export interface Sender {
   readonly call: <T>(operation: Operation, attempt: () => Promise<T>) => Promise<T | undefined>
 }
 
-export interface Sort {
+export interface MessageKind {
   readonly name: string
   readonly about: string
   /** As in apache.rocketmq.v2.MessageType. */
@@ -33,9 +33,9 @@ export interface Sort {
   readonly asSends?: (events: readonly HistoryEvent[]) => readonly HistoryEvent[]
 }
 
-const FEW = { loopsEach: 2, share: 0.1, acknowledgedMin: 30 } as const
+const LIGHT_LOAD = { loopsEach: 2, share: 0.1, acknowledgedMin: 30 } as const
 
-export const SORTS: readonly Sort[] = [
+export const MESSAGE_KINDS: readonly MessageKind[] = [
   {
     name: 'official',
     about: 'the official Node client sends, receives and acknowledges',
@@ -50,7 +50,7 @@ export const SORTS: readonly Sort[] = [
     findings: () => ({}),
   },
   {
-    ...FEW,
+    ...LIGHT_LOAD,
     name: 'official-fifo',
     about: 'the official Node client with message groups',
     messageType: 2,
@@ -58,10 +58,10 @@ export const SORTS: readonly Sort[] = [
       const message = { topic, body: Buffer.from(key), messageGroup: lane }
       return (await call({ f: 'send', key }, () => producer.send(message))) !== undefined
     },
-    findings: (events) => ({ bad: story('messages out of turn', outOfTurn(events)) }),
+    findings: (events) => ({ bad: describeCases('messages out of turn', outOfTurn(events)) }),
   },
   {
-    ...FEW,
+    ...LIGHT_LOAD,
     name: 'official-delay',
     about: 'the official Node client with delayed messages',
     messageType: 3,
@@ -74,7 +74,7 @@ export const SORTS: readonly Sort[] = [
     findings: delayFindings,
   },
   {
-    ...FEW,
+    ...LIGHT_LOAD,
     name: 'official-transactions',
     about: 'the official Node client with transactions',
     messageType: 4,

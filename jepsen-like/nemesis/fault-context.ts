@@ -12,7 +12,7 @@ import { runScript } from '../scripts.ts'
 const POLL_MS = 50
 const END_MS_MAX = 10_000
 
-export interface SceneParts {
+export interface FaultContextParts {
   readonly cluster: Group
   /** The file that the fault scripts read; empty without namespaces. */
   readonly nodesFile: string
@@ -22,7 +22,7 @@ export interface SceneParts {
   readonly throttle: Throttle
 }
 
-export class Scene {
+export class FaultContext {
   readonly cluster: Group
   readonly disks: ImageDisks | undefined
   readonly nameServer: NameServerProcess | undefined
@@ -30,7 +30,7 @@ export class Scene {
   readonly throttle: Throttle
   readonly #nodesFile: string
 
-  constructor(parts: SceneParts) {
+  constructor(parts: FaultContextParts) {
     this.cluster = parts.cluster
     this.disks = parts.disks
     this.nameServer = parts.nameServer

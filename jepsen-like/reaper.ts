@@ -1,10 +1,10 @@
 /**
  * Cleans up after its parent process, however that ends. It detects the end when its standard input closes.
  *
- *   node caretaker.js PID HOSTS_FILE
+ *   node reaper.js PID HOSTS_FILE
  */
 import { existsSync } from 'node:fs'
-import { removeLeft } from './left-behind.ts'
+import { removeLeft } from './cleanup.ts'
 import { healNow } from './scripts.ts'
 
 const [maker = '', hostsFile = ''] = process.argv.slice(2)
