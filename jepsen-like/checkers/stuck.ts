@@ -29,7 +29,7 @@ export function stuckIn(history: readonly HistoryEvent[], msMax: number): string
     if (to - from <= msMax) return []
     const ms = quietMs(from, to, disturbed)
     if (ms <= msMax) return []
-    return [`${key} ${seen.has(key) ? 'came only' : 'had not come'} after ${Math.round(ms)} quiet ms`]
+    return [`${key} ${seen.has(key) ? 'was delivered only' : 'was still undelivered'} after ${Math.round(ms)} fault-free ms`]
   })
 }
 

@@ -43,7 +43,7 @@ export function endChange(core: Core, leading: Leading): void {
   if (latest.index > core.commitIndex || isJoint(current)) return
   followMembership(core, leading)
   if (leading.change !== null) {
-    assert(isSame(current, leading.change), 'a change leads where it was to lead')
+    assert(isSame(current, leading.change), 'a change results in the requested configuration')
     core.out.changeEnded({ type: 'changed', configuration: current })
     leading.change = null
   }

@@ -140,8 +140,8 @@ export class Core {
     this.durability = new Durability(recovered.lastIndex, 0)
     this.#writtenLast = recovered.lastIndex
     this.#commitIndex = recovered.appliedIndex
-    assert(recovered.appliedIndex <= recovered.lastIndex, 'what was applied is in the log')
-    assert(recovered.appliedIndex >= this.log.base.index, 'what is forgotten was applied')
+    assert(recovered.appliedIndex <= recovered.lastIndex, 'applied entries are in the log')
+    assert(recovered.appliedIndex >= this.log.base.index, 'compacted entries were applied')
     this.doubtTerm = recovered.doubtTerm ?? null
     this.#term = recovered.hardState.term
     this.#votedFor = recovered.hardState.votedFor
@@ -204,7 +204,7 @@ export class Core {
 
   /** Casts the only vote of this term (thesis 3.4). */
   voteFor(candidate: NodeId): void {
-    assert(this.#votedFor === 0, 'one vote a term', { votedFor: this.#votedFor, candidate })
+    assert(this.#votedFor === 0, 'a node votes once per term', { votedFor: this.#votedFor, candidate })
     assert(this.role === 'follower', 'only a follower votes for another')
     this.#setHardState(this.#term, candidate)
   }
@@ -216,7 +216,7 @@ export class Core {
     const before = `${this.role} ${this.#term} ${this.leader}`
     if (newTerm > this.#term) this.enterTerm(newTerm, 0)
     assert(newTerm === this.#term, 'terms only grow', { newTerm, term: this.#term })
-    assert(leader !== this.id, 'nobody follows itself')
+    assert(leader !== this.id, 'a follower is not its own leader')
     this.role = 'follower'
     this.leader = leader
     this.leading = null
@@ -268,8 +268,8 @@ export class Core {
   /** Removes entries that conflict with the leader's log. A leader never truncates (thesis 3.5). */
   truncateFrom(index: LogIndex): void {
     assert(this.role !== 'leader', 'a leader only appends')
-    assert(index > this.#commitIndex, 'what is committed stays', { index, commit: this.#commitIndex })
-    assert(index > this.following.verifiedIndex, 'what the leader verified stays', { index })
+    assert(index > this.#commitIndex, 'committed entries are never removed', { index, commit: this.#commitIndex })
+    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', { index })
     this.log.truncateFrom(index)
     this.membership.truncateFrom(index)
     this.durability.cut(this.log.lastIndex, this.log.lastTerm)
@@ -279,7 +279,7 @@ export class Core {
 
   /** Compacts applied entries, so that the log starts after `index`. */
   forgetTo(index: LogIndex): void {
-    assert(index <= this.applyTo, 'only what was applied is forgotten', { index, applyTo: this.applyTo })
+    assert(index <= this.applyTo, 'only applied entries are compacted', { index, applyTo: this.applyTo })
     if (index <= this.log.base.index) return
     this.log.forgetTo(index)
     this.membership.forgetTo(index)
@@ -289,20 +289,20 @@ export class Core {
   restore(mark: SnapshotMark): void {
     const { index, configuration } = mark
     assert(this.role === 'follower', 'a leader and a candidate have their own log')
-    assert(index > this.#commitIndex, 'a state is taken only if it is ahead', { index })
-    assert(index > this.following.verifiedIndex, 'what the leader verified stays', { index })
+    assert(index > this.#commitIndex, 'a snapshot is installed only if it is ahead', { index })
+    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', { index })
     this.durability.restore(this.applyTo)
     this.log.reset(mark)
     this.membership.reset({ index, configuration })
     this.out.restore(mark)
     this.#writtenLast = index
     this.#commitIndex = index
-    assert(this.applyTo < index, 'a state counts once it is durable')
+    assert(this.applyTo < index, 'a snapshot takes effect only once it is durable')
   }
 
   commitTo(index: LogIndex): void {
     assert(index > this.#commitIndex, 'the commit index moves forward', { index })
-    assert(index <= this.log.lastIndex, 'what is committed is in the log', { index })
+    assert(index <= this.log.lastIndex, 'committed entries are in the log', { index })
     this.#commitIndex = index
   }
 

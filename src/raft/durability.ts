@@ -73,7 +73,7 @@ export class Durability {
    * confirms the snapshot.
    */
   restore(floor: LogIndex): void {
-    assert(floor <= this.#durableIndex, 'what counts stays durable', { floor })
+    assert(floor <= this.#durableIndex, 'durable entries that count stay durable', { floor })
     this.#durableIndex = floor
     for (const write of this.#pending) write.confirms = floor
   }
@@ -90,7 +90,7 @@ export class Durability {
       assert(write.confirms >= this.#durableIndex, 'the durable index grows by completions', { id })
       if (write.confirms > this.#durableIndex) {
         const isSame = termAt(write.confirms) === write.confirmsTerm
-        assert(isSame, 'what is confirmed was not rewritten', { id })
+        assert(isSame, 'a confirmed entry was not overwritten', { id })
         this.#durableIndex = write.confirms
       }
       this.#hardVersion = write.hardVersion

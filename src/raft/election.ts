@@ -115,7 +115,7 @@ function startPreVote(core: Core): void {
 
 /** Starts an election without a pre-vote, at the leader's request (thesis 3.10). */
 export function startTransferVote(core: Core): void {
-  assert(core.role === 'follower' && core.leader !== 0, 'a follower is asked by its leader')
+  assert(core.role === 'follower' && core.leader !== 0, 'a follower accepts requests only from its leader')
   startVote(core, true, 'the leader hands over to this node')
 }
 
@@ -145,7 +145,7 @@ function answer(core: Core, granted: boolean): Pick<VoteReply, 'granted' | 'inDo
 
 function countVote(core: Core, voter: NodeId, vote: Pick<VoteReply, 'granted' | 'inDoubt'>): void {
   const { ballot } = core
-  assert(ballot !== null, 'who asks for votes counts them')
+  assert(ballot !== null, 'a candidate has a ballot')
   ballot.count(voter, vote.granted, vote.inDoubt === true)
   if (ballot.tally === 'open') return
   if (ballot.tally === 'lost') core.becomeFollower(core.term, 0, 'a majority refused')

@@ -16,7 +16,7 @@ export class Inflights {
   #bytes = 0
 
   constructor(countMax: number, bytesMax: number) {
-    assert(countMax >= 1 && bytesMax >= 1, 'a window lets something through', { countMax, bytesMax })
+    assert(countMax >= 1 && bytesMax >= 1, 'the in-flight limits are positive', { countMax, bytesMax })
     this.#countMax = countMax
     this.#bytesMax = bytesMax
     this.#lasts = new Float64Array(countMax)
@@ -40,7 +40,7 @@ export class Inflights {
   /** Records a sent append that ends at `last`. */
   add(last: LogIndex, bytes: number): void {
     assert(this.hasRoom(bytes), 'the window has room', { count: this.#count, bytes: this.#bytes })
-    assert(this.#count === 0 || this.#lastAt(this.#count - 1) < last, 'appends go out in order', { last })
+    assert(this.#count === 0 || this.#lastAt(this.#count - 1) < last, 'appends are sent in order', { last })
     const slot = (this.#start + this.#count) % this.#countMax
     this.#lasts[slot] = last
     this.#sizes[slot] = bytes

@@ -21,15 +21,15 @@ export function markOf(core: Core): Mark {
 export function checkInvariants(core: Core, before: Mark): void {
   const { log, durability, commitIndex } = core
   const durableIndex = durability.durableIndex
-  assert(core.term >= before.term, 'the term never goes back', { term: core.term, before: before.term })
-  assert(commitIndex >= before.commitIndex, 'the commit index never goes back', { commitIndex })
-  assert(core.applyTo >= before.applyTo, 'what may be applied never goes back', { applyTo: core.applyTo })
-  assert(commitIndex <= log.lastIndex, 'what is committed is in the log', { commitIndex })
-  assert(log.base.index <= commitIndex, 'what is forgotten is committed', { base: log.base.index })
-  assert(durableIndex <= log.lastIndex, 'what is durable is in the log', { durableIndex })
+  assert(core.term >= before.term, 'the term never decreases', { term: core.term, before: before.term })
+  assert(commitIndex >= before.commitIndex, 'the commit index never decreases', { commitIndex })
+  assert(core.applyTo >= before.applyTo, 'the index up to which entries may be applied never decreases', { applyTo: core.applyTo })
+  assert(commitIndex <= log.lastIndex, 'committed entries are in the log', { commitIndex })
+  assert(log.base.index <= commitIndex, 'compacted entries are committed', { base: log.base.index })
+  assert(durableIndex <= log.lastIndex, 'durable entries are in the log', { durableIndex })
   assert(log.lastTerm <= core.term, 'no entry is of a later term', { lastTerm: log.lastTerm })
   if (core.term === before.term && before.votedFor !== 0) {
-    assert(core.votedFor === before.votedFor, 'a vote stands for its term', { votedFor: core.votedFor })
+    assert(core.votedFor === before.votedFor, 'a vote does not change within its term', { votedFor: core.votedFor })
   }
   assert(core.membership.latest.index <= log.lastIndex, 'the configuration is in the log')
   checkRole(core)
@@ -37,15 +37,15 @@ export function checkInvariants(core: Core, before: Mark): void {
 
 function checkRole(core: Core): void {
   const asks = core.role === 'preCandidate' || core.role === 'candidate'
-  assert((core.ballot !== null) === asks, 'votes are counted by who asks for them', { role: core.role })
-  assert((core.leading !== null) === (core.role === 'leader'), 'who leads keeps progress', {
+  assert((core.ballot !== null) === asks, 'only a candidate counts votes', { role: core.role })
+  assert((core.leading !== null) === (core.role === 'leader'), 'a leader tracks replication progress', {
     role: core.role,
   })
   if (core.role === 'follower') {
-    assert(core.leader !== core.id, 'nobody follows itself')
-    assert(core.following.verifiedIndex <= core.log.lastIndex, 'what was verified is in the log')
+    assert(core.leader !== core.id, 'a follower is not its own leader')
+    assert(core.following.verifiedIndex <= core.log.lastIndex, 'verified entries are in the log')
   }
-  if (asks) assert(core.leader === 0, 'who asks for votes knows no leader', { leader: core.leader })
+  if (asks) assert(core.leader === 0, 'a candidate knows no leader', { leader: core.leader })
   if (core.role === 'candidate') assert(core.votedFor === core.id, 'a candidate votes for itself')
   if (core.votes !== null) {
     assert(core.votedFor === core.id, 'a node collects votes only in a term in which it voted for itself')
@@ -56,19 +56,19 @@ function checkRole(core: Core): void {
 
 function checkLeader(core: Core, leading: NonNullable<Core['leading']>): void {
   assert(core.leader === core.id && core.votedFor === core.id, 'a leader voted for itself')
-  assert(core.hardStateDurable, 'a leader has its term on the disk')
+  assert(core.hardStateDurable, 'the term of a leader is durable')
   assert(core.log.lastTerm === core.term, 'a leader has an entry of its term')
   for (const voter of votersOf(core.membership.current)) {
     assert(voter === core.id || leading.progress.has(voter), 'every voter gets the log', { voter })
   }
-  assert(leading.transfer?.to !== core.id, 'nobody hands over to itself')
-  assert(!leading.progress.has(core.id), 'nobody replicates to itself')
+  assert(leading.transfer?.to !== core.id, 'a leader does not transfer leadership to itself')
+  assert(!leading.progress.has(core.id), 'a leader does not replicate to itself')
   for (const progress of leading.progress.values()) {
     const { matchIndex, nextIndex, peer } = progress
     assert(matchIndex < nextIndex, 'match is before next', { peer, matchIndex, nextIndex })
-    assert(nextIndex > core.log.base.index, 'what is forgotten is not sent', { peer, nextIndex })
+    assert(nextIndex > core.log.base.index, 'compacted entries are not sent', { peer, nextIndex })
     assert(nextIndex <= core.log.lastIndex + 1, 'next is at most one after the log', { peer, nextIndex })
     assert(progress.state === 'replicate' || progress.inflightCount === 0, 'a probe has no window', { peer })
-    assert(progress.heardRound <= leading.rounds.current, 'answers are to past rounds', { peer })
+    assert(progress.heardRound <= leading.rounds.current, 'a reply belongs to a round that has begun', { peer })
   }
 }

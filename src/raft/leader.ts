@@ -20,7 +20,7 @@ const CAMPAIGN_BLOCK_TIMEOUTS = 4
 /** Takes office and appends a no-op, whose commit also commits the entries of earlier terms (thesis 6.4). */
 export function becomeLeader(core: Core): void {
   assert(core.role === 'candidate' && core.votedFor === core.id, 'a leader was a candidate')
-  assert(core.hardStateDurable, 'a leader has its term on the disk')
+  assert(core.hardStateDurable, 'the term of a leader is durable')
   core.role = 'leader'
   core.leader = core.id
   core.ballot = null

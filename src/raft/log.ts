@@ -100,7 +100,7 @@ export class Log {
 
   /** Removes the entry at `index` and all after it. */
   truncateFrom(index: LogIndex): void {
-    assert(index > this.base.index && index <= this.#lastIndex, 'a cut removes something', { index })
+    assert(index > this.base.index && index <= this.#lastIndex, 'a truncation removes at least one entry', { index })
     this.#runs.truncateFrom(index)
     if (index > this.#sizes.start) this.#sizes.truncate(index - 1)
     else this.#sizes = new RecordSizes(index - 1)
@@ -109,7 +109,7 @@ export class Log {
 
   /** Compacts the log up to and including `index`. */
   forgetTo(index: LogIndex): void {
-    assert(index <= this.#lastIndex, 'what is forgotten was held', { index })
+    assert(index <= this.#lastIndex, 'only held entries are discarded', { index })
     this.#runs.forgetTo(index)
   }
 

@@ -72,12 +72,12 @@ export class Membership {
   /** The configuration in effect at an entry of the log. */
   at(index: LogIndex): Configuration {
     const at = this.#known.findLast((known) => known.index <= index)
-    assert(at !== undefined, 'the configuration is not forgotten', { index })
+    assert(at !== undefined, 'the configuration is not compacted', { index })
     return at.configuration
   }
 
   append(at: ConfigurationAt): void {
-    assert(isWhole(at.configuration), 'a configuration makes sense', { index: at.index })
+    assert(isWhole(at.configuration), 'a configuration is valid', { index: at.index })
     const last = this.#known.at(-1)
     assert(last === undefined || at.index > last.index, 'configurations follow one another', {
       index: at.index,
@@ -88,7 +88,7 @@ export class Membership {
   /** Drops the configurations at or after `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.latest.index >= index) {
-      assert(this.#known.length > 1, 'the first configuration is never cut', { index })
+      assert(this.#known.length > 1, 'the first configuration is never truncated', { index })
       this.#known.pop()
     }
   }

@@ -70,7 +70,7 @@ export class Progress {
 
   /** Records that an append or a heartbeat carried this commit index. */
   sentCommit(index: LogIndex): void {
-    assert(index >= this.#commitSent, 'a leader tells of more and more', { index, sent: this.#commitSent })
+    assert(index >= this.#commitSent, 'the commit index sent to a peer never decreases', { index, sent: this.#commitSent })
     this.#commitSent = index
   }
 
@@ -82,7 +82,7 @@ export class Progress {
 
   /** Records a sent append with entries up to `last`. */
   sent(last: LogIndex, bytes: number): void {
-    assert(last >= this.#nextIndex, 'entries go out in order', { last, next: this.#nextIndex })
+    assert(last >= this.#nextIndex, 'entries are sent in order', { last, next: this.#nextIndex })
     if (this.#state === 'probe') {
       this.#paused = true
       return
@@ -132,7 +132,7 @@ export class Progress {
   rejected(index: LogIndex, matchHint: LogIndex): boolean {
     if (index <= this.#matchIndex || this.#state === 'snapshot') return false
     if (this.#state === 'probe' && index !== this.#nextIndex - 1) return false
-    assert(matchHint < index, 'a refusal leads back', { index, matchHint })
+    assert(matchHint < index, 'a rejection lowers the next index', { index, matchHint })
     this.#toProbe(logIndex(Math.max(matchHint, this.#matchIndex) + 1))
     return true
   }
@@ -142,7 +142,7 @@ export class Progress {
    * a transfer or a probe is already pending.
    */
   mustRestore(baseIndex: LogIndex): boolean {
-    assert(this.#nextIndex <= baseIndex, 'a state is needed for what is forgotten', { baseIndex })
+    assert(this.#nextIndex <= baseIndex, 'a snapshot is needed only for compacted entries', { baseIndex })
     const after = logIndex(baseIndex + 1)
     if (this.#state === 'snapshot' || this.#paused) {
       this.#nextIndex = after

@@ -199,5 +199,5 @@ function takePersisted(core: Core, write: number): void {
   core.durability.complete(write, (index) => core.log.termAt(index))
   if (!wasDurable && core.hardStateDurable) onHardStateDurable(core)
   onFollowerPersisted(core)
-  assert(core.applyTo <= core.commitIndex, 'only what is committed is applied')
+  assert(core.applyTo <= core.commitIndex, 'only committed entries are applied')
 }

@@ -52,14 +52,14 @@ export class RecordSizes {
 
   /** Drops the sizes at or after `count`. */
   truncate(count: number): void {
-    assert(count >= this.#start && count <= this.#count, 'a cut shortens', { count, was: this.#count })
+    assert(count >= this.#start && count <= this.#count, 'a truncation shortens the log', { count, was: this.#count })
     this.#count = count
     this.#chunks.length = Math.ceil(count / CHUNK_LENGTH) - this.#firstChunk
   }
 
   /** Drops the sizes before `start`, and frees whole chunks. */
   forgetTo(start: number): void {
-    assert(start >= this.#start && start <= this.#count, 'what is forgotten was held', { start })
+    assert(start >= this.#start && start <= this.#count, 'only held entries are discarded', { start })
     this.#start = start
     const firstChunk = Math.floor(start / CHUNK_LENGTH)
     this.#chunks.splice(0, firstChunk - this.#firstChunk)

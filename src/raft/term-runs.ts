@@ -31,7 +31,7 @@ export class TermRuns {
   extend(index: LogIndex, entryTerm: Term): void {
     const last = this.lastTerm
     assert(entryTerm >= 1, 'an entry has a term')
-    assert(entryTerm >= last, 'terms never shrink along the log', { index, entryTerm, last })
+    assert(entryTerm >= last, 'terms never decrease along the log', { index, entryTerm, last })
     if (entryTerm === last) return
     assert(index > (this.#firsts.at(-1) ?? this.#base.index), 'runs follow one another', { index })
     this.#firsts.push(index)
@@ -58,7 +58,7 @@ export class TermRuns {
 
   /** The term at `index`. The caller guarantees that `index` is between the base and the last entry. */
   termAt(index: LogIndex): Term {
-    assert(index >= this.#base.index, 'the term is not forgotten', { index, base: this.#base.index })
+    assert(index >= this.#base.index, 'the entry is not compacted', { index, base: this.#base.index })
     return this.#terms[this.#runAt(index)] ?? this.#base.term
   }
 

@@ -164,7 +164,7 @@ export const RAFT_MUTANTS = [
     ['sends answers of an older term when its disk is done', 'this.out.dropHeld()', '', 60],
     [
       'cuts what is committed',
-      "assert(index > this.#commitIndex, 'what is committed stays', { index, commit: this.#commitIndex })",
+      "assert(index > this.#commitIndex, 'committed entries are never removed', { index, commit: this.#commitIndex })",
       '',
       20,
     ],

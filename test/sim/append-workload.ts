@@ -81,7 +81,7 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
       const reply = replies[at]
       assert(reply?.repeated === number <= last, 'a repeat is known as one', { client, number })
       if (reply.repeated) return
-      assert(!this.#refused.has(nameOf(client, number)), 'what was refused is nowhere', { client, number })
+      assert(!this.#refused.has(nameOf(client, number)), 'a rejected record is not in the log', { client, number })
       assert(number > last, 'a client’s commands stand in its order', { client, number, last })
       this.#last.set(client, number)
       this.#stored.push(nameOf(client, number))
@@ -91,14 +91,14 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
 
   finish(): void {
     for (const name of this.#stored) {
-      assert(!this.#refused.has(name), 'what was refused is nowhere', { name })
+      assert(!this.#refused.has(name), 'a rejected record is not in the log', { name })
     }
     let before = 0
     const byBegin = [...this.#answered].sort((a, b) => a.begun - b.begun)
     const byEnd = [...this.#answered]
     let at = 0
     for (const { client, number, place, begun } of byBegin) {
-      assert(this.#stored[place - 1] === nameOf(client, number), 'what was acknowledged is there', {
+      assert(this.#stored[place - 1] === nameOf(client, number), 'an acknowledged record is in the log', {
         client,
         number,
         place,

@@ -92,16 +92,16 @@ export class BrokerWorkload implements Workload<Reply, BrokerMachine> {
     assert(faults.length === 0, 'the machine’s invariants hold', { faults })
     for (const client of this.#clients) {
       for (const id of client.acknowledged) {
-        assert(this.#oracle.storedAt(id) !== undefined, 'what was acknowledged is there', { id })
+        assert(this.#oracle.storedAt(id) !== undefined, 'an acknowledged record is in the log', { id })
       }
       for (const id of client.order.acknowledged) {
-        assert(this.#order.hasStored(id), 'what was acknowledged is there', { id })
+        assert(this.#order.hasStored(id), 'an acknowledged record is in the log', { id })
       }
       for (const id of client.alert.acknowledged) {
-        assert(this.#alert.hasStored(id), 'what was acknowledged is there', { id })
+        assert(this.#alert.hasStored(id), 'an acknowledged record is in the log', { id })
       }
       for (const id of client.lite.acknowledged) {
-        assert(this.#lite.hasStored(id), 'what was acknowledged is there', { id })
+        assert(this.#lite.hasStored(id), 'an acknowledged record is in the log', { id })
       }
     }
     this.#alert.finish(machine)

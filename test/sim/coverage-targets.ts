@@ -47,12 +47,12 @@ const FAULTS: Readonly<Record<Ring, readonly string[]>> = {
     'loss of power',
     'crash at write',
     'slow disk',
-    'disk that stands still',
+    'stalled disk',
     'damaged tail',
     'clock that runs fast or slow',
     'slow machine',
-    'wrong word that a member is gone',
-    'word that a peer is not reached',
+    'false report of a member exit',
+    'report of an unreachable peer',
   ],
   node: [
     'message lost',
@@ -66,7 +66,7 @@ const FAULTS: Readonly<Record<Ring, readonly string[]>> = {
     'loss of power of all',
     'killed process',
     'stopped process',
-    'wrong word that a member is gone',
+    'false report of a member exit',
     'crash at write',
     'crash at sync',
     'crash at truncate',
@@ -80,7 +80,7 @@ const FAULTS: Readonly<Record<Ring, readonly string[]>> = {
     'truncate fails',
     'syncFolder fails',
     'slow disk',
-    'disk that stands still',
+    'stalled disk',
     'full disk',
     'rot',
     'slow tables',
@@ -148,8 +148,8 @@ export function missedTargets({ rings, twice }: Sums): readonly MissedTarget[] {
   }
   need('seeds', seeds, SEEDS_MIN, true)
   need('simulated hours that count', countedMs / HOUR_MS, HOURS_MIN, true)
-  need('seeds of whole members', rings.node.seeds, Math.floor(seeds * NODE_PART_MIN))
-  need('hours of whole members', rings.node.countedMs / HOUR_MS, (countedMs / HOUR_MS) * NODE_PART_MIN)
+  need('node-ring seeds', rings.node.seeds, Math.floor(seeds * NODE_PART_MIN))
+  need('node-ring hours', rings.node.countedMs / HOUR_MS, (countedMs / HOUR_MS) * NODE_PART_MIN)
   need('seeds that ran twice', twice, Math.floor(seeds * TWICE_PART_MIN))
   needInAll('faults', faultCount(rings), FAULTS_MIN)
   for (const ring of ['core', 'node'] as const) {

@@ -11,8 +11,8 @@ import type { World } from './world.ts'
 
 /** Faults that are counted when chosen. The others are counted where they take effect. */
 const COUNTED_FAULTS: Partial<Record<Fault, string>> = {
-  gone: 'wrong word that a member is gone',
-  stuckDisk: 'disk that stands still',
+  gone: 'false report of a member exit',
+  stuckDisk: 'stalled disk',
 }
 
 /** Schedules faults from now until `end`. */

@@ -37,16 +37,16 @@ export class HashWorkload implements Workload<number, HashMachine> {
   observe(index: LogIndex, data: Uint8Array): void {
     if (data.byteLength === 0) return
     const number = Buffer.from(data.buffer, data.byteOffset, data.byteLength).readUInt32BE()
-    assert(!this.#indexes.has(number), 'a record stands in the log once', { number })
+    assert(!this.#indexes.has(number), 'a record is in the log at most once', { number })
     this.#indexes.set(number, index)
   }
 
   finish(): void {
     for (const [number, index] of this.#acknowledged) {
-      assert(this.#indexes.get(number) === index, 'what was acknowledged is there', { number, index })
+      assert(this.#indexes.get(number) === index, 'an acknowledged record is in the log', { number, index })
     }
     for (const number of this.#failed) {
-      assert(!this.#indexes.has(number), 'what was refused is nowhere', { number })
+      assert(!this.#indexes.has(number), 'a rejected record is not in the log', { number })
     }
   }
 

@@ -195,7 +195,7 @@ export class InvariantChecker {
         continue
       }
       const [entryTerm, content] = [node.termAt(index), node.contentAt(index)]
-      assert(entryTerm !== undefined, 'what is committed is in the log', { node: node.id, index })
+      assert(entryTerm !== undefined, 'committed entries are in the log', { node: node.id, index })
       if (committed === undefined) {
         assert(this.#committed.length === index - 1, 'commits come in order', { index })
         const newConfiguration = node.configurationIn(index)
@@ -219,7 +219,7 @@ export class InvariantChecker {
 
   #checkApplied(node: Watched, ready: Ready): void {
     const { applyTo } = ready
-    assert(applyTo <= ready.commitIndex, 'only what is committed is applied', { applyTo })
+    assert(applyTo <= ready.commitIndex, 'only committed entries are applied', { applyTo })
     if (applyTo === 0) return
     const entry = this.#committed[applyTo - 1]
     const isDurable = entry !== undefined && node.holds(entry.index, entry.term)

@@ -137,7 +137,7 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
     for (const entry of ready.write?.entries ?? []) this.#appended(entry.payload, entry.index, entry.term)
     if (ready.write !== null && ready.write.restore !== null) this.#restoring++
     if (ready.roleChange !== null && ready.roleChange.role !== 'leader') this.#loseCallers()
-    assert(ready.applyTo >= this.#applyTo, 'what may be applied never goes back')
+    assert(ready.applyTo >= this.#applyTo, 'the index up to which entries may be applied never decreases')
     this.#applyTo = ready.applyTo
     return { stepped, inputs }
   }

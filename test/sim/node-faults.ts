@@ -80,10 +80,10 @@ function strike(world: NodeWorld, prng: Prng, fault: NodeFault, end: number): vo
       })
     case 'gone':
       for (const member of members) if (member !== one) world.reportGone(member, one.id)
-      return record('wrong word that a member is gone')
+      return record('false report of a member exit')
     case 'stuckDisk':
       one.diskFaults.stuckUntil = prng.below(end, Math.floor(world.now)) * 10_000
-      return record('disk that stands still')
+      return record('stalled disk')
     case 'diskError':
       return later(() => {
         world.note(one, 20, 'disk about to fail')

@@ -318,7 +318,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     const incarnation = member.node.raft
     this.at(this.now + this.#prng.below(50, 1), () => {
       if (!member.node.isUp || member.node.raft !== incarnation) return
-      this.tally.add('fault: word that a peer is not reached')
+      this.tally.add('fault: report of an unreachable peer')
       member.put({ type: 'unreachable', peer: to })
       this.#turnSoon(member)
     })

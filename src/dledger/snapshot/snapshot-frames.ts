@@ -203,7 +203,7 @@ function parse(kind: number, body: Uint8Array): SnapshotFrame {
     }
   } catch (cause) {
     if (cause instanceof BytesError || cause instanceof SyntaxError || cause instanceof z.ZodError) {
-      throw damaged('a frame of it does not decode', cause)
+      throw damaged('a frame cannot be decoded', cause)
     }
     throw cause
   }

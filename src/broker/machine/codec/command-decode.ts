@@ -249,7 +249,7 @@ function readMoveUp(body: Reader): MoveUp {
     const stored = body.take(size)
     const header = readStoredHeader(stored)
     if (header === undefined || header.headerBytes + header.rawLength !== size) {
-      throw new BytesError('what is moved up is no message')
+      throw new BytesError('the moved bytes are not a valid message')
     }
     return { ...head, stored }
   })

@@ -19,7 +19,7 @@ export function addLitePosition(
   lite: LiteTopic,
   offset: QueueOffset,
 ): void {
-  assert(!lite.positions.has(group.id), 'a group has one place in a lite topic')
+  assert(!lite.positions.has(group.id), 'a group has one position in a lite topic')
   const consumer = new Consumer(group, lite.source, offset)
   group.consumers.set(lite.queue, consumer)
   state.rows.touch(consumer)

@@ -25,7 +25,7 @@ export function liteFaults(state: MachineState): string[] {
       for (const queue of subscription.queues) {
         subscribers.set(queue, (subscribers.get(queue) ?? 0) + 1)
         rule(lite.byQueue.get(queue)?.topicId === subscription.topicId, 'what is subscribed to is there')
-        rule(lite.byQueue.get(queue)?.positions.has(groupId) === true, 'who subscribes has a place')
+        rule(lite.byQueue.get(queue)?.positions.has(groupId) === true, 'a subscribing group has a position')
       }
     }
   }
@@ -39,7 +39,7 @@ export function liteFaults(state: MachineState): string[] {
     rule(lite.find(topic.topicId, liteKeyOf(topic.name)) === topic, 'a lite topic is found by its name')
     rule(topic.subscribers === (subscribers.get(number) ?? 0), 'subscribers are counted')
     for (const [groupId, consumer] of topic.positions) {
-      rule(state.groups.consumer(groupId, number) === consumer, 'a place in a lite topic is one of its group')
+      rule(state.groups.consumer(groupId, number) === consumer, 'a position in a lite topic belongs to its group')
       const { cursor, inFlight, parked, laneSet } = consumer
       const readers = [...topic.readers].filter((reader) => reader.groupId === groupId).length
       rule(consumer.readers === readers, 'the readers of a lite topic are counted')
@@ -47,13 +47,13 @@ export function liteFaults(state: MachineState): string[] {
       rule(laneSet?.work.has(number) === hasWork, 'a lite topic is listed while there is something to get')
     }
   }
-  rule(positions === lite.positions, 'places in lite topics are counted')
+  rule(positions === lite.positions, 'positions in lite topics are counted')
   const subscribed = [...subscribers.values()].reduce((sum, count) => sum + count, 0)
   rule(subscribed === lite.subscribed, 'subscriptions are counted')
   for (const group of state.groups.byId.values()) {
     for (const { queue } of group.consumers.values()) {
       const isListed = lite.byQueue.get(queue.queue)?.positions.has(group.id) === true
-      rule(isListed === isLiteQueueId(queue.queueId), 'a place in a lite topic is listed')
+      rule(isListed === isLiteQueueId(queue.queueId), 'a position in a lite topic is listed')
     }
     for (const laneSet of group.laneSets()) {
       for (const queue of laneSet.work) rule(lite.byQueue.has(queue), 'work is of lite topics that are there')

@@ -23,11 +23,11 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
   const idleSince = row.value[0] === LITE_IDLE_VERSION ? (value.uint64() as Millis) : createdAt
   key.end()
   value.end()
-  if (topic?.messageType !== MESSAGE_TYPE_LITE) throw new BytesError('a lite topic lacks its parent')
+  if (topic?.messageType !== MESSAGE_TYPE_LITE) throw new BytesError('the parent of a lite topic is missing')
   const fits = queue?.topicId === topic.id && queue.queueId === liteQueueId(queue.queue)
-  if (queue === undefined || !fits) throw new BytesError('a lite topic lacks its queue')
+  if (queue === undefined || !fits) throw new BytesError('the queue of a lite topic is missing')
   if (state.lite.find(topic.id, liteKeyOf(name)) !== undefined)
-    throw new BytesError('a lite topic is there twice')
+    throw new BytesError('duplicate lite topic')
   const lite = new LiteTopic(name, queue, createdAt)
   lite.idleSince = idleSince
   state.lite.add(lite)
@@ -55,9 +55,9 @@ export function readLiteSubscription({ state }: RowSink, row: FoundRow): void {
   for (let left = value.uint32(); left > 0; left--) queues.push(value.uint32())
   key.end()
   value.end()
-  if (group?.topics.includes(topicId) !== true) throw new BytesError('a subscription lacks its group')
+  if (group?.topics.includes(topicId) !== true) throw new BytesError('the group of a subscription is missing')
   if (queues.some((queue) => state.lite.byQueue.get(queue)?.topicId !== topicId)) {
-    throw new BytesError('a subscription lacks a lite topic')
+    throw new BytesError('a lite topic of a subscription is missing')
   }
   const subscription = new LiteSubscription(group.id, topicId, client)
   subscription.version = version

@@ -155,9 +155,9 @@ function checkPage(page: FoundPage): void {
   const first = new Reader(page.value, 8).uint64()
   const slotBytes = POINTER_BYTES + (page.value[0] === PAGE_ORDER_VERSION ? ORDER_HASH_BYTES : 0)
   if (!fits || page.value.byteLength !== PAGE_HEADER_BYTES + count * slotBytes) {
-    throw new BytesError('a page has another length than its pointers')
+    throw new BytesError('the length of a page does not match its pointer count')
   }
-  if (first !== page.number * QUEUE_PAGE_POINTERS) throw new BytesError('a page stands in a wrong place')
+  if (first !== page.number * QUEUE_PAGE_POINTERS) throw new BytesError('the first offset of a page does not match its key')
 }
 
 function isWhole(queue: Queue, found: FoundPages): boolean {

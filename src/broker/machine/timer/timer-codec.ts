@@ -69,7 +69,7 @@ export function readMoveTimers(body: Reader, version: number): MoveTimers {
     const stored = body.take(timer.size)
     const header = readStoredHeader(stored)
     if (header === undefined || header.headerBytes + header.rawLength !== timer.size) {
-      throw new BytesError('what is moved up is no message')
+      throw new BytesError('the moved bytes are not a valid message')
     }
     return { timer, stored }
   })

@@ -49,7 +49,7 @@ export class TimerSums {
   delete(id: number): void {
     const number = Math.floor(id / CHUNK)
     const chunk = this.#chunks.get(number)
-    assert(chunk !== undefined && isLive(chunk, id % CHUNK), 'a timer that goes was there', { id })
+    assert(chunk !== undefined && isLive(chunk, id % CHUNK), 'a deleted timer exists', { id })
     flip(chunk, id % CHUNK)
     chunk.count--
     this.#size--
