@@ -10,7 +10,7 @@ import { removeThrottles } from './cluster/throttle.ts'
  * Kills the processes and removes the namespaces, control groups and disks of supervisor `maker`, or of all dead
  * supervisors. Returns the names of the namespaces.
  */
-export function removeLeft(maker?: number): readonly string[] {
+export function removeLeftovers(maker?: number): readonly string[] {
   if (process.platform === 'linux') endProcesses(maker)
   if (noNamespaces() !== '') return []
   const names = removeNamespaces(maker)

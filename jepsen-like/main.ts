@@ -15,7 +15,7 @@ import { makeNamespaces, noNamespaces } from './cluster/namespaces.ts'
 import { markChildren } from './cluster/processes.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
 import { hostCountOf } from './groups/topology.ts'
-import { removeLeft, startReaper } from './cleanup.ts'
+import { removeLeftovers, startReaper } from './cleanup.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } from './options.ts'
 import { endRuns } from './many/child-run.ts'
@@ -49,7 +49,7 @@ function list(): void {
 }
 
 function clean(): void {
-  for (const name of removeLeft()) console.log(`removed the namespace ${name} and ended what ran in it`)
+  for (const name of removeLeftovers()) console.log(`removed the namespace ${name} and ended what ran in it`)
 }
 
 /** Executes many runs, each with its own supervisor. On any failure, prints the command that repeats them. */
@@ -64,7 +64,7 @@ async function many(
   onEndSignal(endRuns)
   process.exitCode = 1
   process.on('exit', (code) => {
-    removeLeft(process.pid)
+    removeLeftovers(process.pid)
     stopReaper()
     if (code !== 0) console.error(`again: ${commandLineOfMany(name, options)}`)
   })
@@ -91,7 +91,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
     if (program === 'run' && !existsSync(join(folder, 'summary.txt'))) {
       console.error(`the run ended without a verdict: see ${folder}\nagain: ${commandLine(options)}`)
     }
-    removeLeft(process.pid)
+    removeLeftovers(process.pid)
     stopReaper()
   })
   // Ctrl-C may also reach the child. This process exits after the child does.

@@ -4,11 +4,11 @@
  *   node reaper.js PID HOSTS_FILE
  */
 import { existsSync } from 'node:fs'
-import { removeLeft } from './cleanup.ts'
+import { removeLeftovers } from './cleanup.ts'
 import { healNow } from './scripts.ts'
 
-const [maker = '', hostsFile = ''] = process.argv.slice(2)
+const [parentPid = '', hostsFile = ''] = process.argv.slice(2)
 process.stdin.resume().once('close', () => {
   if (existsSync(hostsFile)) healNow(hostsFile)
-  removeLeft(Number(maker))
+  removeLeftovers(Number(parentPid))
 })

@@ -6,13 +6,13 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../harness/processes.ts'
 import { buildBroken } from '../builds/build.ts'
-import { type Ended, runOne, workOff } from '../many/child-run.ts'
+import { type Ended, runOne, runConcurrently } from '../many/child-run.ts'
 import type { RunOptions } from '../options.ts'
 import { page, table } from '../report/page.ts'
 import type { Summary } from '../report/summary.ts'
 import { BROKEN, type Broken } from './list.ts'
 
-const AT_A_TIME = 2
+const CONCURRENCY = 2
 /** Short, because the bug is present from the start and the run continues until all its faults have been injected. */
 const SECONDS_MIN = 8
 
@@ -30,7 +30,7 @@ export interface Caught {
 /** Returns the exit code: 0 when all were caught. */
 export async function breakAll(folder: string, options: RunOptions): Promise<number> {
   const chosen = chosenOf(options.only)
-  const lines = await workOff(chosen, AT_A_TIME, async (broken) => {
+  const lines = await runConcurrently(chosen, CONCURRENCY, async (broken) => {
     const caught = await breakOne(folder, broken, options)
     console.log(`${lineOf(caught)}\n`)
     return caught
@@ -38,13 +38,13 @@ export async function breakAll(folder: string, options: RunOptions): Promise<num
   const text = tableOf(lines)
   writeFileSync(join(folder, 'summary.txt'), text)
   const caught = lines.filter((line) => line.isCaught).length
-  const isWell = caught === lines.length && caught > 0
+  const hasPassed = caught === lines.length && caught > 0
   const rows = lines.map(({ name, bug, words, isCaught, page: link }) => {
     return { verdict: isCaught, name, link, words: [bug, words] }
   })
-  writeFileSync(join(folder, 'report.html'), page(isWell, table(rows)))
+  writeFileSync(join(folder, 'report.html'), page(hasPassed, table(rows)))
   console.log(`${text}\n${caught} passed, ${lines.length - caught} failed`)
-  return isWell ? 0 : 1
+  return hasPassed ? 0 : 1
 }
 
 /** The builds whose names contain one of the comma-separated strings, or all builds for an empty string. */

@@ -8,7 +8,7 @@ import { projectFolder } from '../../harness/processes.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { buildCommit, withOlder } from '../builds/build.ts'
 import { noNamespaces } from '../cluster/namespaces.ts'
-import { type Ended, runOne, workOff } from '../many/child-run.ts'
+import { type Ended, runOne, runConcurrently } from '../many/child-run.ts'
 import type { Fault } from '../nemesis/fault.ts'
 import { FAULTS } from '../nemesis/faults.ts'
 import { leftOut } from '../nemesis/left-out.ts'
@@ -18,25 +18,25 @@ import type { Verdict } from '../verdict.ts'
 import { type CoverageTarget, coverageTargetsOf } from './coverage-targets.ts'
 import { distribute, sampleOf, secureOf, type Scenario } from './plan.ts'
 
-const AT_A_TIME = 2
-const NOT_BEGUN = 2
+const CONCURRENCY = 2
+const NOT_STARTED = 2
 const SECONDS_MIN = 12
 /** No run starts after this time, so that the campaign also finishes in time on a slow machine. */
-const LAST_BEGIN_MS = 10 * 60_000
+const LAST_START_MS = 10 * 60_000
 
 /** Returns the exit code. */
-export async function campaign(folder: string, asked: RunOptions): Promise<number> {
+export async function campaign(folder: string, requested: RunOptions): Promise<number> {
   const started = performance.now()
-  const options = withOneBuild(folder, withOlder(asked, projectFolder()))
+  const options = withOneBuild(folder, withOlder(requested, projectFolder()))
   const isPossible = possibleFor(options)
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
   const minutes = (): number => (performance.now() - started) / 60_000
   const scenarios = sampleOf(distribute(new Prng(options.seed), kinds, options.runs), options.sample)
   const secure = secureOf(scenarios, options.secure)
   // A sample has time to run alone. Beside another run on two cores, a member can take longer to start than a run allows.
-  const atATime = options.sample < options.runs ? 1 : AT_A_TIME
-  const runs = await workOff(scenarios, atATime, async (scenario) => {
-    if (performance.now() - started > LAST_BEGIN_MS) return undefined
+  const concurrency = options.sample < options.runs ? 1 : CONCURRENCY
+  const runs = await runConcurrently(scenarios, concurrency, async (scenario) => {
+    if (performance.now() - started > LAST_START_MS) return undefined
     const args = argsOf(scenario, { ...options, secure: secure.has(scenario) })
     const name = `${secure.has(scenario) ? 'secure' : 'seed'}-${scenario.seed}`
     const ended = await runOne(folder, { name, args })
@@ -53,19 +53,19 @@ export async function campaign(folder: string, asked: RunOptions): Promise<numbe
   const failed = ended.filter((run) => verdictOf(run) === false).length
   // Missed targets on a shared machine reflect the machine's speed, not the broker's.
   const missed = options.ci ? 0 : targets.filter(({ isMet }) => !isMet).length
-  const isWell = failed + missed === 0 && ended.length > 0
+  const hasPassed = failed + missed === 0 && ended.length > 0
   const rows = ended.map((run) => ({
     verdict: verdictOf(run),
     name: run.plan.name,
     link: run.page,
-    words: wordsOf(run),
+    words: findingsOf(run),
   }))
   const shown = `<pre>${escaped(text)}</pre>${table(rows)}`
-  writeFileSync(join(folder, 'report.html'), page(isWell, shown))
+  writeFileSync(join(folder, 'report.html'), page(hasPassed, shown))
   console.log(
     `\n${text}\nall runs: ${join(folder, 'report.html')}\n${ended.length - failed} passed, ${failed + missed} failed`,
   )
-  return isWell ? 0 : 1
+  return hasPassed ? 0 : 1
 }
 
 /** Builds the older version once for all runs. */
@@ -98,16 +98,16 @@ function argsOf(
 
 /** A run without a summary counts as false, or as unknown if its group never started. */
 function verdictOf({ summary, code }: Ended): Verdict {
-  return summary?.verdict ?? (code === NOT_BEGUN ? 'unknown' : false)
+  return summary?.verdict ?? (code === NOT_STARTED ? 'unknown' : false)
 }
 
 function lineOf(run: Ended): string {
   const head = `${String(verdictOf(run)).padEnd(8)}${run.plan.name.padEnd(14)} ${String(run.seconds).padStart(4)} s`
-  return `${head}  ${wordsOf(run).join('\n          ')}`
+  return `${head}  ${findingsOf(run).join('\n          ')}`
 }
 
 /** The run's faults, and the findings of every checker that did not pass. */
-function wordsOf({ summary, folder }: Ended): string[] {
+function findingsOf({ summary, folder }: Ended): string[] {
   if (summary === undefined) return [`ended without a verdict: see ${folder}`]
   const details = summary.judgements
     .filter(({ verdict }) => verdict !== true)

@@ -27,7 +27,8 @@ export function checkRegisters(
     answers += operations.filter(({ end }) => end !== Number.POSITIVE_INFINITY).length
     const found = isLinearizable(operations, model)
     if (found === false) details.push(`register ${key} is not linearizable: ${operations.length} operations`)
-    if (found === 'unknown') doubts.push(`whether register ${key} is linearizable could not be decided in time`)
+    if (found === 'unknown')
+      doubts.push(`whether register ${key} is linearizable could not be decided in time`)
   }
   if (answers < answersMin) doubts.push(`only ${answers} reads and writes were answered`)
   const verdict = details.length > 0 ? false : doubts.length === 0 || 'unknown'

@@ -22,19 +22,21 @@ export function stuckIn(history: readonly HistoryEvent[], msMax: number): string
     if (send !== undefined) since.set(send.key, Math.max(event.ts, send.due ?? 0))
     for (const { key } of event.seen ?? []) if (!seen.has(key)) seen.set(key, event.ts)
   }
-  const disturbed = disturbancesOf(history)
+  const faultSpans = faultSpansOf(history)
   const last = history.at(-1)?.ts ?? 0
   return [...since].flatMap(([key, from]) => {
     const to = seen.get(key) ?? last
     if (to - from <= msMax) return []
-    const ms = quietMs(from, to, disturbed)
+    const ms = faultFreeMs(from, to, faultSpans)
     if (ms <= msMax) return []
-    return [`${key} ${seen.has(key) ? 'was delivered only' : 'was still undelivered'} after ${Math.round(ms)} fault-free ms`]
+    return [
+      `${key} ${seen.has(key) ? 'was delivered only' : 'was still undelivered'} after ${Math.round(ms)} fault-free ms`,
+    ]
   })
 }
 
 /** The union of all fault windows, as disjoint spans. */
-function disturbancesOf(history: readonly HistoryEvent[]): readonly Span[] {
+function faultSpansOf(history: readonly HistoryEvent[]): readonly Span[] {
   const spans: { begin: number; end: number }[] = []
   for (const { begin, healed } of windowsOf(history).sort((a, b) => a.begin - b.begin)) {
     const before = spans.at(-1)
@@ -44,7 +46,7 @@ function disturbancesOf(history: readonly HistoryEvent[]): readonly Span[] {
   return spans
 }
 
-function quietMs(from: number, to: number, disturbed: readonly Span[]): number {
+function faultFreeMs(from: number, to: number, faultSpans: readonly Span[]): number {
   const overlap = ({ begin, end }: Span): number => Math.max(0, Math.min(end, to) - Math.max(begin, from))
-  return disturbed.reduce((ms, span) => ms - overlap(span), to - from)
+  return faultSpans.reduce((ms, span) => ms - overlap(span), to - from)
 }

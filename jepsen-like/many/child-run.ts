@@ -60,7 +60,7 @@ export async function runOne(folder: string, plan: Plan): Promise<Ended> {
 }
 
 /** Calls `work` for each item, `atATime` concurrently, until `endRuns`. Returns the results in list order. */
-export async function workOff<T, Answer>(
+export async function runConcurrently<T, Answer>(
   list: readonly T[],
   atATime: number,
   work: (one: T) => Promise<Answer>,

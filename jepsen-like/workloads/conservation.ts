@@ -237,7 +237,7 @@ class ConservationRun implements RunningWorkload {
     const sentMs = performance.now()
     const due = type === 'delay' ? { dueMs: Date.now() + delayMs } : {}
     const message = { ...content, ...due, type, messageId: newMessageId() }
-    const answer = await this.#workers.untilKnown(process, { f: 'send', key }, () =>
+    const answer = await this.#workers.withRetries(process, { f: 'send', key }, () =>
       client.send(topic.name, message),
     )
     if (answer instanceof BrokerError) return
@@ -256,13 +256,13 @@ class ConservationRun implements RunningWorkload {
     const topic = TOPICS.transaction.name
     const sentMs = performance.now()
     const message = { key, messageId: newMessageId(), type: 'transaction' } as const
-    const half = await this.#workers.untilKnown(process, { f: 'half', key, fate: 'commit' }, () =>
+    const half = await this.#workers.withRetries(process, { f: 'half', key, fate: 'commit' }, () =>
       client.send(topic, message),
     )
     return async () => {
       if (half instanceof BrokerError) return
       const availableMs = performance.now()
-      const ended = await this.#workers.untilKnown(process, { f: 'end', key, commit: true }, async () => {
+      const ended = await this.#workers.withRetries(process, { f: 'end', key, commit: true }, async () => {
         await client.end(topic, message, half.transactionId, true)
         return {}
       })

@@ -58,13 +58,13 @@ class DedupeRun implements RunningWorkload {
         return { value, id: messageId }
       }
       // Two concurrent sends: the later one must get the same reply as the earlier one.
-      const sending = workers.untilKnown(process, { f: 'send', key }, () => sendBy(first))
-      const twin = workers.untilKnown(workers.process(), { f: 'repeat', key }, () => sendBy(second))
+      const sending = workers.withRetries(process, { f: 'send', key }, () => sendBy(first))
+      const twin = workers.withRetries(workers.process(), { f: 'repeat', key }, () => sendBy(second))
       const [sent] = await Promise.all([sending, twin])
       if (sent instanceof BrokerError) return
       this.#reader.expect(sent.value)
       if (round % 3 === 0) await sleep(LATER_MS)
-      await workers.untilKnown(process, { f: 'repeat', key }, () => sendBy(second))
+      await workers.withRetries(process, { f: 'repeat', key }, () => sendBy(second))
     })
   }
 

@@ -52,7 +52,7 @@ class DelayRun implements RunningWorkload {
       const due = performance.now() + delayMs
       const dueMs = Date.now() + delayMs
       const message = { key: `d${n}-${round}`, messageId: newMessageId(), type: 'delay', dueMs } as const
-      const answer = await this.#workers.untilKnown(
+      const answer = await this.#workers.withRetries(
         process,
         { f: 'send', key: message.key, due },
         async () => {

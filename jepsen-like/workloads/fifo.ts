@@ -61,7 +61,7 @@ class FifoRun implements RunningWorkload {
       if (broken.has(n)) return
       const lane = `lane${n}`
       const message = { key: `${lane}:${round}`, messageId: newMessageId(), type: 'fifo', lane } as const
-      const answer = await this.#workers.untilKnown(process, { f: 'send', key: message.key }, async () => {
+      const answer = await this.#workers.withRetries(process, { f: 'send', key: message.key }, async () => {
         await clients[n]?.send(FIFO_TOPIC, message)
         return {}
       })

@@ -68,7 +68,7 @@ class LedgerRun implements RunningWorkload {
       // Only an append with a key may be retried.
       const answer =
         round % 3 === 0
-          ? await workers.untilKnown(process, operation, () => this.#append(appender, key, undefined, key))
+          ? await workers.withRetries(process, operation, () => this.#append(appender, key, undefined, key))
           : await workers.once(process, operation, () => this.#append(appender, key, expected, ''))
       if (answer instanceof BrokerError) return
       this.#last = Math.max(this.#last, answer.value)

@@ -66,7 +66,7 @@ class OffsetsRun implements RunningWorkload {
     const process = this.#workers.process()
     for (let n = 0; n < VALUES; n++) {
       const message = { key: `v-${n}`, messageId: newMessageId() }
-      await this.#workers.untilKnown(process, { f: 'send', key: message.key }, () =>
+      await this.#workers.withRetries(process, { f: 'send', key: message.key }, () =>
         client.send(TOPIC, message),
       )
     }
@@ -79,7 +79,7 @@ class OffsetsRun implements RunningWorkload {
       const client = senders[n]
       if (client === undefined) return
       const message = { key: `p${n}-${round}`, messageId: newMessageId() }
-      const sent = await this.#workers.untilKnown(process, { f: 'send', key: message.key }, () =>
+      const sent = await this.#workers.withRetries(process, { f: 'send', key: message.key }, () =>
         client.send(TOPIC, message),
       )
       if (!(sent instanceof BrokerError)) this.#reader.expect(sent.value)
@@ -133,7 +133,7 @@ class OffsetsRun implements RunningWorkload {
     const [client, process] = [this.#workers.light(0), this.#workers.process()]
     for (let number = 0; number * REGISTER_OPERATIONS <= this.#answered; number++) {
       const key = this.#register(number)
-      await this.#workers.untilKnown(process, { f: 'read', key }, async () => ({
+      await this.#workers.withRetries(process, { f: 'read', key }, async () => ({
         value: await this.#stored(client, key),
       }))
     }

@@ -83,7 +83,7 @@ class QueueRun implements RunningWorkload {
       batch: BATCH,
     })
     // With several groups, a retry may store a second copy in another group. Without retries, any duplicate is a bug.
-    const method = setting.groups === undefined ? 'untilKnown' : 'once'
+    const method = setting.groups === undefined ? 'withRetries' : 'once'
     this.#workers.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
       const message = { key: `s${n}-${round}`, messageId: newMessageId() }
       const answer = await this.#workers[method](process, { f: 'send', key: message.key }, async () => {

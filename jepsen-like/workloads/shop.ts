@@ -82,13 +82,13 @@ class ShopRun implements RunningWorkload {
   async #sell(client: LightClient, process: Process, number: number): Promise<void> {
     const order = `order-${number}:${1 + (number % 97)}`
     const message = { key: order, messageId: newMessageId(), type: 'transaction' } as const
-    const half = await this.#workers.untilKnown(process, { f: 'half', key: order, fate: 'commit' }, () =>
+    const half = await this.#workers.withRetries(process, { f: 'half', key: order, fate: 'commit' }, () =>
       client.send(ORDERS, message),
     )
     if (half instanceof BrokerError) return
     const commit = this.#shop.decide(order, number % REFUSED !== 0)
     if (number % SILENT === 0) return
-    await this.#workers.untilKnown(process, { f: 'end', key: order, commit }, async () => {
+    await this.#workers.withRetries(process, { f: 'end', key: order, commit }, async () => {
       await client.end(ORDERS, message, half.transactionId, commit)
       return {}
     })

@@ -76,7 +76,7 @@ class TransactionsRun implements RunningWorkload {
       const message = { key: `t${n}-${round}`, messageId: newMessageId(), type: 'transaction' } as const
       this.#fates.set(message.key, fate)
       if (client === undefined) return
-      const half = await this.#workers.untilKnown(process, { f: 'half', key: message.key, fate }, () =>
+      const half = await this.#workers.withRetries(process, { f: 'half', key: message.key, fate }, () =>
         client.send(TOPIC, message),
       )
       if (half instanceof BrokerError) return
@@ -84,7 +84,7 @@ class TransactionsRun implements RunningWorkload {
       if (fate.startsWith('check')) return
       const commit = fate === 'commit'
       const end = { f: 'end', key: message.key, commit } as const
-      const ended = await this.#workers.untilKnown(process, end, async () => {
+      const ended = await this.#workers.withRetries(process, end, async () => {
         await client.end(TOPIC, message, half.transactionId, commit)
         return {}
       })

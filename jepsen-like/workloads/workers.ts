@@ -88,7 +88,7 @@ export class Workers {
     const ref = history.invoke(process.number, operation)
     try {
       const answer = await attempt()
-      history.ok(process.number, ref, noted(answer))
+      history.ok(process.number, ref, recordedFields(answer))
       return answer
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
@@ -98,7 +98,7 @@ export class Workers {
   }
 
   /** Retries an idempotent operation while its outcome is unknown or its error is transient. */
-  async untilKnown<T extends Answer>(
+  async withRetries<T extends Answer>(
     process: Process,
     operation: Operation,
     attempt: () => Promise<T>,
@@ -110,7 +110,7 @@ export class Workers {
     for (;;) {
       try {
         const answer = await attempt()
-        history.ok(process.number, ref, noted(answer))
+        history.ok(process.number, ref, recordedFields(answer))
         return answer
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
@@ -175,7 +175,7 @@ export class Workers {
 }
 
 /** The fields of an answer that the history records. */
-function noted({ seen, value, id }: Answer): Answer {
+function recordedFields({ seen, value, id }: Answer): Answer {
   return {
     ...(seen === undefined ? {} : { seen }),
     ...(value === undefined ? {} : { value }),

@@ -182,7 +182,7 @@ export class DLedgerServer<Reply> {
       this.metrics.refusedNotLeader.add()
       return Promise.reject(new BrokerError('NOT_LEADER', 'this member does not lead'))
     }
-    if (!this.#pace.mayWait(command.size, this.#proposals.waitingBytes + this.#proposals.appendedBytes)) {
+    if (!this.#pace.mayQueue(command.size, this.#proposals.waitingBytes + this.#proposals.appendedBytes)) {
       this.metrics.refusedBusy.add()
       return Promise.reject(new BrokerError('BUSY', 'too much data is waiting to be committed; try again'))
     }
@@ -348,7 +348,7 @@ export class DLedgerServer<Reply> {
       commands += batch.commands.length
       payloads.push({ size, batch, body })
     }
-    if (bytes > 0) this.#pace.took(bytes, commands)
+    if (bytes > 0) this.#pace.appended(bytes, commands)
     return payloads
   }
 

@@ -268,8 +268,13 @@ export class Core {
   /** Removes entries that conflict with the leader's log. A leader never truncates (thesis 3.5). */
   truncateFrom(index: LogIndex): void {
     assert(this.role !== 'leader', 'a leader only appends')
-    assert(index > this.#commitIndex, 'committed entries are never removed', { index, commit: this.#commitIndex })
-    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', { index })
+    assert(index > this.#commitIndex, 'committed entries are never removed', {
+      index,
+      commit: this.#commitIndex,
+    })
+    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', {
+      index,
+    })
     this.log.truncateFrom(index)
     this.membership.truncateFrom(index)
     this.durability.cut(this.log.lastIndex, this.log.lastTerm)
@@ -290,7 +295,9 @@ export class Core {
     const { index, configuration } = mark
     assert(this.role === 'follower', 'a leader and a candidate have their own log')
     assert(index > this.#commitIndex, 'a snapshot is installed only if it is ahead', { index })
-    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', { index })
+    assert(index > this.following.verifiedIndex, 'entries verified by the leader are never removed', {
+      index,
+    })
     this.durability.restore(this.applyTo)
     this.log.reset(mark)
     this.membership.reset({ index, configuration })

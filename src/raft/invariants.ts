@@ -23,13 +23,17 @@ export function checkInvariants(core: Core, before: Mark): void {
   const durableIndex = durability.durableIndex
   assert(core.term >= before.term, 'the term never decreases', { term: core.term, before: before.term })
   assert(commitIndex >= before.commitIndex, 'the commit index never decreases', { commitIndex })
-  assert(core.applyTo >= before.applyTo, 'the index up to which entries may be applied never decreases', { applyTo: core.applyTo })
+  assert(core.applyTo >= before.applyTo, 'the index up to which entries may be applied never decreases', {
+    applyTo: core.applyTo,
+  })
   assert(commitIndex <= log.lastIndex, 'committed entries are in the log', { commitIndex })
   assert(log.base.index <= commitIndex, 'compacted entries are committed', { base: log.base.index })
   assert(durableIndex <= log.lastIndex, 'durable entries are in the log', { durableIndex })
   assert(log.lastTerm <= core.term, 'no entry is of a later term', { lastTerm: log.lastTerm })
   if (core.term === before.term && before.votedFor !== 0) {
-    assert(core.votedFor === before.votedFor, 'a vote does not change within its term', { votedFor: core.votedFor })
+    assert(core.votedFor === before.votedFor, 'a vote does not change within its term', {
+      votedFor: core.votedFor,
+    })
   }
   assert(core.membership.latest.index <= log.lastIndex, 'the configuration is in the log')
   checkRole(core)
@@ -69,6 +73,8 @@ function checkLeader(core: Core, leading: NonNullable<Core['leading']>): void {
     assert(nextIndex > core.log.base.index, 'compacted entries are not sent', { peer, nextIndex })
     assert(nextIndex <= core.log.lastIndex + 1, 'next is at most one after the log', { peer, nextIndex })
     assert(progress.state === 'replicate' || progress.inflightCount === 0, 'a probe has no window', { peer })
-    assert(progress.heardRound <= leading.rounds.current, 'a reply belongs to a round that has begun', { peer })
+    assert(progress.heardRound <= leading.rounds.current, 'a reply belongs to a round that has begun', {
+      peer,
+    })
   }
 }

@@ -100,7 +100,9 @@ export class Log {
 
   /** Removes the entry at `index` and all after it. */
   truncateFrom(index: LogIndex): void {
-    assert(index > this.base.index && index <= this.#lastIndex, 'a truncation removes at least one entry', { index })
+    assert(index > this.base.index && index <= this.#lastIndex, 'a truncation removes at least one entry', {
+      index,
+    })
     this.#runs.truncateFrom(index)
     if (index > this.#sizes.start) this.#sizes.truncate(index - 1)
     else this.#sizes = new RecordSizes(index - 1)

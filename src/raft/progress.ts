@@ -28,7 +28,7 @@ export class Progress {
   /** A probe is in flight. */
   #paused = false
   /** The index after the snapshot that was sent, or 0. Stale replies must not move `#nextIndex` below it. */
-  #behindState = 0
+  #afterSnapshot = 0
   /** The latest round that the peer answered. */
   #heardRound = 0
   /** The leader's tick at which that reply arrived. */
@@ -70,7 +70,10 @@ export class Progress {
 
   /** Records that an append or a heartbeat carried this commit index. */
   sentCommit(index: LogIndex): void {
-    assert(index >= this.#commitSent, 'the commit index sent to a peer never decreases', { index, sent: this.#commitSent })
+    assert(index >= this.#commitSent, 'the commit index sent to a peer never decreases', {
+      index,
+      sent: this.#commitSent,
+    })
     this.#commitSent = index
   }
 
@@ -111,7 +114,7 @@ export class Progress {
     if (this.#state !== 'replicate') {
       this.#state = 'replicate'
       this.#paused = false
-      this.#nextIndex = logIndex(Math.max(after, this.#behindState))
+      this.#nextIndex = logIndex(Math.max(after, this.#afterSnapshot))
     } else if (this.#nextIndex < after) {
       this.#nextIndex = after
     }
@@ -157,7 +160,7 @@ export class Progress {
   restored(index: LogIndex, ok: boolean): void {
     if (this.#state !== 'snapshot') return
     this.#toProbe(ok ? logIndex(Math.max(index, this.#matchIndex) + 1) : this.#nextIndex)
-    this.#behindState = ok ? index + 1 : 0
+    this.#afterSnapshot = ok ? index + 1 : 0
     this.#paused = !ok
   }
 
@@ -184,7 +187,7 @@ export class Progress {
   #toProbe(nextIndex: LogIndex): void {
     this.#state = 'probe'
     this.#paused = false
-    this.#behindState = 0
+    this.#afterSnapshot = 0
     this.#inflights.clear()
     this.ackLatency.abandon()
     this.#nextIndex = nextIndex

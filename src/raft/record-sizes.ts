@@ -52,7 +52,10 @@ export class RecordSizes {
 
   /** Drops the sizes at or after `count`. */
   truncate(count: number): void {
-    assert(count >= this.#start && count <= this.#count, 'a truncation shortens the log', { count, was: this.#count })
+    assert(count >= this.#start && count <= this.#count, 'a truncation shortens the log', {
+      count,
+      was: this.#count,
+    })
     this.#count = count
     this.#chunks.length = Math.ceil(count / CHUNK_LENGTH) - this.#firstChunk
   }

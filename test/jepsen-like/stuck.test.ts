@@ -13,11 +13,15 @@ test('a message that is handed out in time is not stuck', () => {
 })
 
 test('one that comes long after it was stored, though nothing was wrong, was stuck', () => {
-  expect(stuckIn(sent().at(3_000).receives('a').events, MAX)).toEqual(['a was delivered only after 3000 fault-free ms'])
+  expect(stuckIn(sent().at(3_000).receives('a').events, MAX)).toEqual([
+    'a was delivered only after 3000 fault-free ms',
+  ])
 })
 
 test('one that had not come when the run ended is stuck too', () => {
-  expect(stuckIn(sent().at(3_000).receives().events, MAX)).toEqual(['a was still undelivered after 3000 fault-free ms'])
+  expect(stuckIn(sent().at(3_000).receives().events, MAX)).toEqual([
+    'a was still undelivered after 3000 fault-free ms',
+  ])
 })
 
 test('a delayed message waits for its time', () => {
@@ -29,5 +33,7 @@ test('faults excuse the time that they take, once, and not what is between them'
   expect(stuckIn(builder.at(3_300).receives('a').events, MAX)).toEqual([])
   expect(stuckIn(builder.at(3_700).receives('b').events, MAX)).toEqual([])
   const longer = sent().fault('kill', 100, 1_000).fault('cut', 2_000, 2_900)
-  expect(stuckIn(longer.at(3_000).receives('a').events, MAX)).toEqual(['a was delivered only after 1200 fault-free ms'])
+  expect(stuckIn(longer.at(3_000).receives('a').events, MAX)).toEqual([
+    'a was delivered only after 1200 fault-free ms',
+  ])
 })

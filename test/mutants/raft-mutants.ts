@@ -164,8 +164,8 @@ export const RAFT_MUTANTS = [
     ['sends answers of an older term when its disk is done', 'this.out.dropHeld()', '', 60],
     [
       'cuts what is committed',
-      "assert(index > this.#commitIndex, 'committed entries are never removed', { index, commit: this.#commitIndex })",
-      '',
+      "assert(index > this.#commitIndex, 'committed entries are never removed'",
+      "assert(true, 'committed entries are never removed'",
       20,
     ],
   ]),
@@ -190,13 +190,13 @@ export const RAFT_MUTANTS = [
     ],
     [
       'asks a peer for the next place only',
-      'logIndex(Math.max(after, this.#behindState))',
-      'logIndex(Math.max(after + 1, this.#behindState))',
+      'logIndex(Math.max(after, this.#afterSnapshot))',
+      'logIndex(Math.max(after + 1, this.#afterSnapshot))',
     ],
     [
       'takes a state that did not arrive for one that did',
-      'this.#behindState = ok ? index + 1 : 0',
-      'this.#behindState = index + 1',
+      'this.#afterSnapshot = ok ? index + 1 : 0',
+      'this.#afterSnapshot = index + 1',
       42,
     ],
     [

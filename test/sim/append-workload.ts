@@ -81,7 +81,10 @@ export class AppendWorkload implements Workload<AppendReply, AppendMachine> {
       const reply = replies[at]
       assert(reply?.repeated === number <= last, 'a repeat is known as one', { client, number })
       if (reply.repeated) return
-      assert(!this.#refused.has(nameOf(client, number)), 'a rejected record is not in the log', { client, number })
+      assert(!this.#refused.has(nameOf(client, number)), 'a rejected record is not in the log', {
+        client,
+        number,
+      })
       assert(number > last, 'a client’s commands stand in its order', { client, number, last })
       this.#last.set(client, number)
       this.#stored.push(nameOf(client, number))

@@ -130,7 +130,7 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
 export interface MissedTarget {
   readonly text: string
   /** A faster machine, or more time, would have met the target. */
-  readonly isOfSpeed: boolean
+  readonly isForLackOfTime: boolean
 }
 
 /** The targets that a campaign has missed. */
@@ -139,8 +139,9 @@ export function missedTargets({ rings, twice }: Sums): readonly MissedTarget[] {
   const seeds = both.reduce((sum, ring) => sum + ring.seeds, 0)
   const countedMs = both.reduce((sum, ring) => sum + ring.countedMs, 0)
   const missed: MissedTarget[] = []
-  const need = (what: string, is: number, least: number, isOfSpeed = false): void => {
-    if (is < least) missed.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isOfSpeed })
+  const need = (what: string, is: number, least: number, isForLackOfTime = false): void => {
+    if (is < least)
+      missed.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isForLackOfTime })
   }
   // A count that is proportional to the seeds that ran is attributed to lack of time.
   const needInAll = (what: string, is: number, least: number): void => {

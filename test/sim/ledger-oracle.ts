@@ -164,7 +164,10 @@ export class LedgerOracle {
     for (const { ledgerId, ids, firstIndex } of acknowledged) {
       const entries = this.#models.get(ledgerId)?.entries
       const isThere = ids.every((entry, at) => entries?.[firstIndex - 1 + at]?.id === entry)
-      assert(entries === undefined || isThere, 'an acknowledged record is in the log', { ledgerId, firstIndex })
+      assert(entries === undefined || isThere, 'an acknowledged record is in the log', {
+        ledgerId,
+        firstIndex,
+      })
     }
     const strays = refused.flatMap(({ ids }) => ids).filter((id) => this.#ids.has(id))
     assert(strays.length === 0, 'a rejected record is not in the log', { strays })

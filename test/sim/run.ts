@@ -113,7 +113,7 @@ async function campaign(
   const missed = aims ? missedTargets(summary) : []
   for (const { text } of missed) console.log(`lacking: ${text}`)
   console.log(`${summary.seeds - failed.length} seeds hold, ${failed.length} fail`)
-  return failed.length === 0 && !isShort && missed.every(({ isOfSpeed }) => isOfSpeed) ? 0 : 1
+  return failed.length === 0 && !isShort && missed.every(({ isForLackOfTime }) => isForLackOfTime) ? 0 : 1
 }
 
 async function replay(

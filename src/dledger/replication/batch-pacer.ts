@@ -17,7 +17,7 @@ const INTERVAL_MS_MAX = 2
 /** A batch of this size is not delayed for further commands. */
 const ENOUGH_BYTES = ENTRY_BYTES_TARGET / 4
 /** Under a rate limit, one burst is at most this many milliseconds' worth of bytes. */
-const PORTION_MS = 20
+const BURST_MS = 20
 /** Under a rate limit, at most this long a backlog is queued: longer waits would time out with an unknown outcome. */
 const BACKLOG_MS = 1_000
 
@@ -41,13 +41,13 @@ export class BatchPacer {
   }
 
   /** Whether a command of `bytes` may be queued after `before` pending bytes. */
-  mayWait(bytes: number, before: number): boolean {
+  mayQueue(bytes: number, before: number): boolean {
     return before + bytes <= UNCOMMITTED_BYTES_MAX && before <= this.#limit * BACKLOG_MS
   }
 
   /**
    * The approximate number of bytes that may be appended now; 0 means wait. A nonzero result counts as used, and the
-   * caller reports the actual amount to `took`.
+   * caller reports the actual amount to `appended`.
    */
   room(waitingBytes: number): number {
     const now = this.#clock.mono()
@@ -56,7 +56,7 @@ export class BatchPacer {
     if (left <= 0) {
       this.#lastMono = now
       this.#limit = this.#throttle.limitAt(now)
-      return Math.max(1, Math.min(WRITE_BYTES_MAX / 2, this.#limit * PORTION_MS))
+      return Math.max(1, Math.min(WRITE_BYTES_MAX / 2, this.#limit * BURST_MS))
     }
     this.#cancelTimer ??= this.#clock.timer(left, () => {
       this.#cancelTimer = null
@@ -66,7 +66,7 @@ export class BatchPacer {
   }
 
   /** Records the log bytes and the commands that were just appended. */
-  took(bytes: number, commands: number): void {
+  appended(bytes: number, commands: number): void {
     this.#intervalMs = commands > 1 ? Math.min(INTERVAL_MS_MAX, INTERVAL_MS_PER_COMMAND * commands) : 0
     this.#freeAt = this.#lastMono + bytes / this.#limit
   }

@@ -23,11 +23,11 @@ const FASTER = 1.1
 /** A member that is silent for this long is unresponsive. */
 const SILENT_MS = 1_000
 /** The lowest limit, in bytes per millisecond. */
-const LEAST = (8 * MIB) / 1_000
+const LIMIT_MIN = (8 * MIB) / 1_000
 /**
  * The fixed limit during a snapshot transfer, whose progress is unknown. Appends must stay below the snapshot's size.
  */
-const WHILE_STATE = CATCH_UP_BYTES_PER_SECOND / 4 / 1_000
+const SNAPSHOT_LIMIT = CATCH_UP_BYTES_PER_SECOND / 4 / 1_000
 
 export interface CatchUpThrottleOptions {
   /** The leader's replication progress for each peer. */
@@ -79,7 +79,7 @@ export class CatchUpThrottle {
   }
 
   get #allowed(): number {
-    return this.#receivesState ? Math.min(this.#limit, WHILE_STATE) : this.#limit
+    return this.#receivesState ? Math.min(this.#limit, SNAPSHOT_LIMIT) : this.#limit
   }
 
   /** Logs the start and end of throttling, so that an operator can see why the group is slow. */
@@ -115,6 +115,6 @@ export class CatchUpThrottle {
     }
     if (this.#gaps.size === 0) this.#limit = Number.POSITIVE_INFINITY
     else if (closes) this.#limit *= FASTER
-    else this.#limit = Math.max(LEAST, Math.min(this.#limit, written) * SLOWER)
+    else this.#limit = Math.max(LIMIT_MIN, Math.min(this.#limit, written) * SLOWER)
   }
 }

@@ -94,20 +94,20 @@ export type SnapshotFrame =
   | { readonly type: 'log'; readonly position: LogPosition; readonly bytes: Uint8Array }
   | { readonly type: 'end'; readonly rows: number; readonly logBytes: number }
 
-const WHOLE = z.int().min(0)
+const UINT = z.int().min(0)
 const MANIFEST_SCHEMA = z.strictObject({
   formatVersion: z.literal([1, VERSION]),
   clusterId: z.string(),
   group: z.string(),
-  members: z.array(WHOLE.transform(nodeId)),
-  savedAtMs: WHOLE,
-  appliedIndex: WHOLE.transform(logIndex),
-  term: WHOLE.transform(term),
+  members: z.array(UINT.transform(nodeId)),
+  savedAtMs: UINT,
+  appliedIndex: UINT.transform(logIndex),
+  term: UINT.transform(term),
   digest: z.string(),
   segmentBytes: z.int().min(1),
-  base: z.strictObject({ position: WHOLE, index: WHOLE, term: WHOLE, chain: WHOLE }),
-  end: WHOLE,
-  tail: z.strictObject({ lastIndex: WHOLE, lastTerm: WHOLE, inDoubt: z.boolean() }).optional(),
+  base: z.strictObject({ position: UINT, index: UINT, term: UINT, chain: UINT }),
+  end: UINT,
+  tail: z.strictObject({ lastIndex: UINT, lastTerm: UINT, inDoubt: z.boolean() }).optional(),
 })
 
 /** Encodes one backup file, frame by frame. */

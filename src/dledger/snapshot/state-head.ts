@@ -44,12 +44,12 @@ export interface StateHead {
   readonly base: LogBase
 }
 
-const WHOLE = z.int().min(0)
+const UINT = z.int().min(0)
 const SCHEMA = z.object({
-  index: WHOLE.transform(logIndex),
-  term: WHOLE.transform(term),
-  chain: WHOLE,
-  end: WHOLE.transform(logPosition),
+  index: UINT.transform(logIndex),
+  term: UINT.transform(term),
+  chain: UINT,
+  end: UINT.transform(logPosition),
   digest: z.string(),
   configuration: z.base64(),
   segmentBytes: z.int().min(1),

@@ -23,7 +23,7 @@ export interface ConnectionUser {
   /** The client has sent its settings. */
   ready(): void
   /** Bytes have arrived from the client. */
-  heard(): void
+  onActivity(): void
   /** The connection has closed. Called once, after all streams have closed. `reason` is set for an abnormal close. */
   closed(reason: string | undefined): void
 }

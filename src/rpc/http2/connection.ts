@@ -86,7 +86,7 @@ export class Connection implements FrameSink, StreamHost {
     socket.on('close', () => this.#closed())
   }
 
-  /** Sends a PING, whose acknowledgement triggers `heard`. `payload` has eight bytes. */
+  /** Sends a PING, whose acknowledgement triggers `onActivity`. `payload` has eight bytes. */
   ping(payload: Uint8Array): void {
     if (this.#ended) return
     this.#outbox.frames.ping(payload, false)
@@ -226,7 +226,7 @@ export class Connection implements FrameSink, StreamHost {
       this.#drop(chunk.length)
       return
     }
-    this.#user.heard()
+    this.#user.onActivity()
     try {
       this.#parser.push(chunk)
     } catch (error) {

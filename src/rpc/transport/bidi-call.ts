@@ -22,7 +22,7 @@ export class BidiCall extends Call implements BidiStream {
   #waiting: Buffer[] = []
   #waitingBytes = 0
   #wake: (() => void) | undefined
-  #over = false
+  #isInputEnded = false
   readonly #onClose: (call: BidiCall) => void
 
   /** `onClose` is called when the stream closes. */
@@ -104,7 +104,7 @@ export class BidiCall extends Call implements BidiStream {
         this.#charge()
         if (this.stream.pendingBytes === 0) this.held.progressed()
         yield message
-      } else if (this.#over) {
+      } else if (this.#isInputEnded) {
         return
       } else {
         await new Promise<void>((resolve) => {
@@ -115,7 +115,7 @@ export class BidiCall extends Call implements BidiStream {
   }
 
   protected take(chunk: Buffer): void {
-    if (this.#over) return
+    if (this.#isInputEnded) return
     for (const message of this.#reader.push(chunk)) {
       this.#waiting.push(message)
       this.#waitingBytes += message.byteLength
@@ -126,7 +126,7 @@ export class BidiCall extends Call implements BidiStream {
     this.#wake?.()
   }
 
-  protected half(): void {
+  protected halfClosed(): void {
     this.#stop()
     if (!this.#reader.atBoundary)
       throw new GrpcFailure(GrpcCode.INTERNAL, 'the stream ended inside a message')
@@ -143,7 +143,7 @@ export class BidiCall extends Call implements BidiStream {
 
   /** Ends the input. Iteration finishes after the queued messages. */
   #stop(): void {
-    this.#over = true
+    this.#isInputEnded = true
     this.#wake?.()
   }
 }

@@ -79,7 +79,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   /** Consumes request bytes. Throws `GrpcFailure` if they are invalid for this call. */
   protected abstract take(chunk: Buffer): void
   /** The client has half-closed the stream. Throws `GrpcFailure` if the request is incomplete. */
-  protected abstract half(): void
+  protected abstract halfClosed(): void
 
   metadata(name: string): string | undefined {
     return this.#headers.get(name)
@@ -114,7 +114,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   }
 
   /** Runs admission. Returns false if the call is refused; the refusal has then been sent and the body is discarded. */
-  pass(gate: CallGate | undefined, path: string): boolean {
+  checkGate(gate: CallGate | undefined, path: string): boolean {
     try {
       const verdict = gate?.admit(this, path)
       if (verdict instanceof GrpcFailure) this.fail(verdict)
@@ -142,7 +142,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
   inputEnded(): void {
     if (this.#ended) return
     try {
-      this.half()
+      this.halfClosed()
     } catch (error) {
       this.fail(error)
     }
@@ -321,7 +321,7 @@ export abstract class SingleRequestCall extends Call {
     else this.fail(new RequestRefused('busy', BUDGET_EXHAUSTED))
   }
 
-  protected half(): void {
+  protected halfClosed(): void {
     const request = this.#request
     if (request === undefined || this.#reader?.atBoundary === false) {
       throw new GrpcFailure(GrpcCode.INTERNAL, 'the request ended inside its message')

@@ -53,8 +53,8 @@ export class Session implements ConnectionUser, TransportConnection {
   readonly #onClose: () => void
   readonly #disarmPreface: () => void
   /** Open-ended calls, which a drain must end. */
-  readonly #endless = new Set<BidiCall | FlowCall>()
-  readonly #forget = (call: BidiCall | FlowCall): void => void this.#endless.delete(call)
+  readonly #openEnded = new Set<BidiCall | FlowCall>()
+  readonly #forget = (call: BidiCall | FlowCall): void => void this.#openEnded.delete(call)
   readonly #overflow: Overflow | undefined
   #sawOtherCall = false
   #pinging = false
@@ -79,7 +79,7 @@ export class Session implements ConnectionUser, TransportConnection {
   /** Refuses new calls and closes the connection once the calls in progress have ended. */
   drain(): void {
     this.#isDraining = true
-    for (const call of this.#endless) call.end()
+    for (const call of this.#openEnded) call.end()
     this.#connection.drain()
   }
 
@@ -111,7 +111,7 @@ export class Session implements ConnectionUser, TransportConnection {
     }
   }
 
-  heard(): void {
+  onActivity(): void {
     this.#pinging = false
     this.#gate?.received()
   }
@@ -153,21 +153,21 @@ export class Session implements ConnectionUser, TransportConnection {
           method.type === 'unary'
             ? new UnaryCall(method, this.#host, this.ends, stream, headers)
             : new ServerStreamCall(method, this.#host, this.ends, stream, headers)
-        if (call.pass(this.#gate, path)) call.start()
+        if (call.checkGate(this.#gate, path)) call.start()
         return
       }
       case 'flow': {
         const call = new FlowCall(method.handle, this.#host, this.ends, stream, headers, this.#forget)
-        if (!call.pass(this.#gate, path)) return
-        this.#endless.add(call)
+        if (!call.checkGate(this.#gate, path)) return
+        this.#openEnded.add(call)
         call.start()
         if (this.#isDraining) call.end()
         return
       }
       case 'bidi': {
         const call = new BidiCall(method.handle, this.#host, this.ends, stream, headers, this.#forget)
-        if (!call.pass(this.#gate, path)) return
-        this.#endless.add(call)
+        if (!call.checkGate(this.#gate, path)) return
+        this.#openEnded.add(call)
         call.open()
         if (this.#isDraining) call.end()
         return

@@ -16,7 +16,7 @@ function paced(limit = Infinity): {
 test('commands that come one by one go at once, however soon after each other', () => {
   const { pace, wakes } = paced()
   expect(pace.room(100)).toBeGreaterThan(100)
-  pace.took(100, 1)
+  pace.appended(100, 1)
   expect(pace.room(100)).toBeGreaterThan(100)
   expect(wakes()).toBe(0)
 })
@@ -31,7 +31,7 @@ test.each([
   (commands, ms) => {
     const { clock, pace, wakes } = paced()
     pace.room(100)
-    pace.took(100, commands)
+    pace.appended(100, commands)
     expect([pace.room(100), pace.room(200)]).toEqual([0, 0])
     clock.advance(ms - 0.5)
     expect([pace.room(200), wakes()]).toEqual([0, 0])
@@ -44,18 +44,18 @@ test.each([
 test('much goes at any time', () => {
   const { pace } = paced()
   pace.room(100)
-  pace.took(100, 2)
+  pace.appended(100, 2)
   expect(pace.room(ENTRY_BYTES_TARGET)).toBeGreaterThan(ENTRY_BYTES_TARGET)
 })
 
 test('at a limited rate portions are small, little may wait, and the next one waits until the last is paid for', () => {
   const { clock, pace, wakes } = paced(1_000)
-  expect(pace.mayWait(1, UNCOMMITTED_BYTES_MAX - 1)).toBe(true)
-  expect(pace.mayWait(1, UNCOMMITTED_BYTES_MAX)).toBe(false)
+  expect(pace.mayQueue(1, UNCOMMITTED_BYTES_MAX - 1)).toBe(true)
+  expect(pace.mayQueue(1, UNCOMMITTED_BYTES_MAX)).toBe(false)
   expect(pace.room(ENTRY_BYTES_TARGET)).toBe(20_000)
-  expect(pace.mayWait(ENTRY_BYTES_TARGET, 1_000_000)).toBe(true)
-  expect(pace.mayWait(1, 1_000_001)).toBe(false)
-  pace.took(50_000, 1)
+  expect(pace.mayQueue(ENTRY_BYTES_TARGET, 1_000_000)).toBe(true)
+  expect(pace.mayQueue(1, 1_000_001)).toBe(false)
+  pace.appended(50_000, 1)
   clock.advance(49)
   expect([pace.room(ENTRY_BYTES_TARGET), wakes()]).toEqual([0, 0])
   clock.advance(1)

@@ -19,7 +19,7 @@ async function nodeClient(serveOne: (call: Recorder) => void): Promise<{
   const limits = { streamsMax: 10, streamWindowBytes: 1 << 20, connectionWindowBytes: 1 << 22 }
   const user = {
     ready: () => undefined,
-    heard: () => undefined,
+    onActivity: () => undefined,
     closed: () => undefined,
     request: (...[stream, headers]: ConstructorParameters<typeof Recorder>) =>
       serveOne(new Recorder(stream, headers)),
@@ -124,7 +124,7 @@ test('a client of sockets gets its last answers although it still sends when the
   const listener: Server = createServer((socket) => {
     const user = {
       ready: () => undefined,
-      heard: () => undefined,
+      onActivity: () => undefined,
       closed: () => undefined,
       request: (...[stream, headers]: ConstructorParameters<typeof Recorder>): void => {
         const call = new Recorder(stream, headers)

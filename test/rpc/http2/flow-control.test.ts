@@ -127,7 +127,7 @@ test('a client of node:http2 echoes bodies of any sizes, read as fast or slow as
         const limits = { streamsMax: 10, streamWindowBytes: 100_000, connectionWindowBytes: 100_000 }
         const user = {
           ready: () => undefined,
-          heard: () => undefined,
+          onActivity: () => undefined,
           closed: () => undefined,
           request: echo,
         }

@@ -39,7 +39,10 @@ export function liteFaults(state: MachineState): string[] {
     rule(lite.find(topic.topicId, liteKeyOf(topic.name)) === topic, 'a lite topic is found by its name')
     rule(topic.subscribers === (subscribers.get(number) ?? 0), 'subscribers are counted')
     for (const [groupId, consumer] of topic.positions) {
-      rule(state.groups.consumer(groupId, number) === consumer, 'a position in a lite topic belongs to its group')
+      rule(
+        state.groups.consumer(groupId, number) === consumer,
+        'a position in a lite topic belongs to its group',
+      )
       const { cursor, inFlight, parked, laneSet } = consumer
       const readers = [...topic.readers].filter((reader) => reader.groupId === groupId).length
       rule(consumer.readers === readers, 'the readers of a lite topic are counted')

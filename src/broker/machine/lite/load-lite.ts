@@ -26,8 +26,7 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
   if (topic?.messageType !== MESSAGE_TYPE_LITE) throw new BytesError('the parent of a lite topic is missing')
   const fits = queue?.topicId === topic.id && queue.queueId === liteQueueId(queue.queue)
   if (queue === undefined || !fits) throw new BytesError('the queue of a lite topic is missing')
-  if (state.lite.find(topic.id, liteKeyOf(name)) !== undefined)
-    throw new BytesError('duplicate lite topic')
+  if (state.lite.find(topic.id, liteKeyOf(name)) !== undefined) throw new BytesError('duplicate lite topic')
   const lite = new LiteTopic(name, queue, createdAt)
   lite.idleSince = idleSince
   state.lite.add(lite)

@@ -157,7 +157,8 @@ function checkPage(page: FoundPage): void {
   if (!fits || page.value.byteLength !== PAGE_HEADER_BYTES + count * slotBytes) {
     throw new BytesError('the length of a page does not match its pointer count')
   }
-  if (first !== page.number * QUEUE_PAGE_POINTERS) throw new BytesError('the first offset of a page does not match its key')
+  if (first !== page.number * QUEUE_PAGE_POINTERS)
+    throw new BytesError('the first offset of a page does not match its key')
 }
 
 function isWhole(queue: Queue, found: FoundPages): boolean {

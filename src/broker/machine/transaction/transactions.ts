@@ -79,7 +79,10 @@ function commit(
 function endedBefore(state: MachineState, { transaction, topicId, resolution }: EndTransaction): Reply {
   const known = state.ended.find(transaction, topicId, state.ledNow)
   if (known === undefined) {
-    return refused('INVALID_TRANSACTION_ID', 'the transaction is not open: it ended long ago or never existed')
+    return refused(
+      'INVALID_TRANSACTION_ID',
+      'the transaction is not open: it ended long ago or never existed',
+    )
   }
   if (known.resolution === resolution) return { type: 'ended', ...known, repeated: true }
   const was = known.resolution === 'commit' ? 'committed' : 'rolled back'

@@ -94,7 +94,7 @@ export class World implements ConnectionUser {
     this.log.push('ready')
   }
 
-  heard(): void {
+  onActivity(): void {
     if (this.log.at(-1) !== 'heard') this.log.push('heard')
   }
 
