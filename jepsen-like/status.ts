@@ -1,8 +1,6 @@
 /** The group as `dledger-cli status` reports it: its digests, and its verdict during and after faults. */
-import { execFile } from 'node:child_process'
-import { join } from 'node:path'
+import { tryCli } from '../harness/clients/cli.ts'
 import { securityOf } from '../harness/clients/security.ts'
-import { projectFolder } from '../harness/processes.ts'
 import { sleep } from '../harness/wait.ts'
 import { checkDigests, type MemberDigests } from './checkers/digests.ts'
 import type { GroupVerdict } from '../src/admin/status/status-facts.ts'
@@ -12,7 +10,6 @@ import { configureConnections } from '../src/cli/clients/connections.ts'
 import { openStatusClient } from '../src/cli/status/status-client.ts'
 import { expectedStatus, hasRecovered, isOptimistic } from './nemesis/expected-status.ts'
 
-const CLI_MS_MAX = 20_000
 const TRIES = 20
 const PAUSE_MS = 500
 const VERDICT_MS_MAX = 30_000
@@ -74,25 +71,24 @@ export async function readDigests(
 ): Promise<readonly MemberDigests[]> {
   let members: readonly MemberDigests[] = []
   for (let tried = 0; tried < TRIES; tried++) {
-    members = await askDigests(addresses, name)
+    // The exit code reflects the group's health. Only the output matters here.
+    const { stdout } = await tryCli(['status', '--json', '--endpoints', addresses.join(',')])
+    members = digestsIn(stdout, name)
     if (checkDigests(members).verdict !== 'unknown') return members
     await sleep(PAUSE_MS)
   }
   return members
 }
 
-function askDigests(
-  addresses: readonly string[],
-  name: string | undefined,
-): Promise<readonly MemberDigests[]> {
-  const cli = join(projectFolder(), 'bin', 'dledger-cli.cjs')
-  const args = [cli, 'status', '--json', '--endpoints', addresses.join(',')]
-  return new Promise((resolve) => {
-    execFile(process.execPath, args, { timeout: CLI_MS_MAX }, (_error, out) => {
-      // The exit code reflects the group's health. Only the output matters here.
-      const { groups } = JSON.parse(out) as { groups: { group: string; members: Partial<MemberDigests>[] }[] }
-      const members = groups.flatMap((one) => (name === undefined || one.group === name ? one.members : []))
-      resolve(members.map(({ id = 0, digests = [] }) => ({ id, digests })))
-    })
-  })
+/** The digests in the output of `status --json`. A CLI that failed or was killed may have printed no report. */
+export function digestsIn(output: string, name?: string): readonly MemberDigests[] {
+  let report: { groups?: { group: string; members: Partial<MemberDigests>[] }[] }
+  try {
+    report = JSON.parse(output) as typeof report
+  } catch {
+    return []
+  }
+  return (report.groups ?? [])
+    .flatMap(({ group, members }) => (name === undefined || group === name ? members : []))
+    .map(({ id = 0, digests = [] }) => ({ id, digests }))
 }

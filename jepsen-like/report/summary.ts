@@ -1,4 +1,5 @@
 /** The machine-readable result of a run: `summary.json`. */
+import { GROUP_FAULTS } from '../groups/faults.ts'
 import { FAULTS } from '../nemesis/faults.ts'
 import type { Target } from '../nemesis/fault.ts'
 import type { Verdict } from '../verdict.ts'
@@ -33,7 +34,8 @@ export function summaryOf({
   known,
   again,
 }: RunReport): Summary {
-  const targetOf = (name: string): Target => FAULTS.find((fault) => fault.name === name)?.target ?? 'none'
+  const targetOf = (name: string): Target =>
+    [...FAULTS, ...GROUP_FAULTS].find((fault) => fault.name === name)?.target ?? 'none'
   return {
     verdict,
     judgements: judgements.map(({ judge, verdict: one, details }) => ({
