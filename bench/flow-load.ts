@@ -1,6 +1,6 @@
 /**
  * The load generator's consumer as a process. It either consumes `--drain` stored messages, or runs for `--seconds` beside a
- * producer that keeps at most `--window` messages unconsumed; a window of 0 sends nothing. It prints
+ * producer that keeps at most 2,000 messages unconsumed. It prints
  * `{"event":"measuring"}` after the warm-up, and the result as one JSON line.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -10,6 +10,7 @@ import { Load } from '../src/load/load.ts'
 import type { FlowResult } from './flow-result.ts'
 import { topicNames } from './topic-names.ts'
 
+const BACKLOG_MAX = 2_000
 const CONNECTIONS = 4
 
 const { values } = parseArgs({
@@ -22,13 +23,12 @@ const { values } = parseArgs({
     batch: { type: 'string', default: '32' },
     size: { type: 'string', default: '1024' },
     drain: { type: 'string', default: '0' },
-    window: { type: 'string', default: '2000' },
     rate: { type: 'string', default: '0' },
     warm: { type: 'string', default: '2' },
     seconds: { type: 'string', default: '5' },
   },
 })
-const [drain, window] = [Number(values.drain), Number(values.window)]
+const drain = Number(values.drain)
 const produce = {
   connections: CONNECTIONS,
   inflight: 256,
@@ -43,8 +43,8 @@ const load = new Load({
   targets: [{ address: values.address, ...securityOf(values.address) }],
   topics: topicNames(values.topic, Number(values.topics)),
   backoffMs: 0,
-  backlogMax: window,
-  produce: drain > 0 || window === 0 ? undefined : produce,
+  backlogMax: BACKLOG_MAX,
+  produce: drain > 0 ? undefined : produce,
   consume: {
     connections: CONNECTIONS,
     receivers: Number(values.receivers),

@@ -13,8 +13,6 @@ export interface BenchOptions {
   readonly rounds: number
   /** Log that a member has to read or to get, in MiB. */
   readonly megabytes: number
-  /** Over how many topics the load is spread. */
-  readonly topics: number
   /** Data, configuration and logs of the brokers. On the disk that is to be measured. */
   readonly folder: string
   /** Where clients of three nodes connect: to the leader, or to all members in turn. */
@@ -42,7 +40,6 @@ export async function withOptions(
       rounds: { type: 'string', default: String(defaults.rounds) },
       warm: { type: 'string', default: '2' },
       megabytes: { type: 'string', default: '1024' },
-      topics: { type: 'string', default: '1' },
       folder: { type: 'string' },
       baseline: { type: 'string', default: '' },
       commit: { type: 'string', default: '' },
@@ -57,7 +54,6 @@ export async function withOptions(
     warm: positive('warm', values.warm),
     rounds: positive('rounds', values.rounds),
     megabytes: positive('megabytes', values.megabytes),
-    topics: Math.ceil(positive('topics', values.topics)),
     folder,
     baseline: values.baseline,
     commit: values.commit,

@@ -12,7 +12,6 @@ export interface FlowPlan {
   readonly receivers?: number
   readonly size?: number
   readonly drain?: number
-  readonly window?: number
   readonly rate?: number
   readonly warm?: number
   readonly seconds?: number
@@ -22,8 +21,6 @@ export interface FlowPlan {
 export interface MeasuredFlow {
   readonly flow: FlowResult
   readonly cpuMicrosPerMessage: readonly number[]
-  /** The same, all of it. */
-  readonly cpuMicros: readonly number[]
 }
 
 /** `measuring` is called when the warm-up is over. Rejects when the generator ends without a result. */
@@ -50,5 +47,5 @@ export async function runFlow(
   if (flow === undefined) throw new Error(`the load generator ended with code ${String(code)} and no result`)
   const { messages } = flow
   const cpuMicrosPerMessage = spent.map((micros) => micros / Math.max(1, messages))
-  return { flow, cpuMicrosPerMessage, cpuMicros: spent }
+  return { flow, cpuMicrosPerMessage }
 }
