@@ -1,12 +1,10 @@
-/** The administration operations of one member, and the dispatch of the calls that members forward to each other. */
+/** The administration operations of one member. */
 import type { NodeId } from '../base/brand.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
-import { AdminRouter } from '../routing/admin-router.ts'
-import type { GroupCluster } from '../routing/group-cluster.ts'
-import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
+import type { Calls } from '../routing/calls/calls.ts'
 import { AccessAdmin } from './access/access-admin.ts'
 import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'
 import { ClientAdmin, type LocalClients } from './client-admin.ts'
@@ -21,8 +19,7 @@ export interface AdministrationOptions {
   readonly broker: Broker
   readonly catalog: CatalogAdmin
   readonly changes: MemberChanges
-  readonly cluster: GroupCluster
-  readonly calls: InternalCalls
+  readonly calls: Calls
   readonly localClients: () => readonly LocalClients[]
   readonly facts: () => MemberFacts
   /** As in `BrokerAdminOptions`. */
@@ -43,26 +40,17 @@ export class Administration {
   readonly access: AccessAdmin
 
   constructor(options: AdministrationOptions) {
-    const { ownId, members, broker, catalog, changes, cluster, calls, facts, clock, logger } = options
+    const { ownId, members, broker, catalog, changes, calls, facts, clock, logger } = options
     const { machine, log, reader, operations } = broker
-    const atLeader = new AdminRouter({
-      cluster,
-      calls,
-      clock,
-      leader: () => log.role.leader,
-      run: (call) => this.run(call),
-    })
     this.broker = new BrokerAdmin({
-      ownId,
       members,
       broker,
       catalog,
-      atLeader,
       calls,
       routesPublished: options.routesPublished,
       deleteGroup: (name, remove) => this.clients.deleteGroup(name, options.autoCreateGroups, remove),
     })
-    this.members = new MemberAdmin({ changes, atLeader, facts })
+    this.members = new MemberAdmin({ changes, calls, facts })
     this.clients = new ClientAdmin({
       ownId,
       members,
@@ -74,22 +62,16 @@ export class Administration {
     })
     this.transactions = new TransactionOperations(
       new TransactionAdmin(machine, log, reader, operations),
-      atLeader,
+      calls,
     )
     this.access = new AccessAdmin({
       view: machine,
       log,
-      atLeader,
+      calls,
       caughtUp: () => this.broker.caughtUp(AbortSignal.timeout(READ_MS_MAX)),
       serving: (index) => this.broker.serving(index),
       clusterName: () => facts().config.cluster,
       clock,
     })
-  }
-
-  /** Runs a routed call on this member. Throws NOT_IMPLEMENTED for an unknown one. */
-  run(call: AdminCall): Promise<unknown> {
-    const part = [this.members, this.clients, this.transactions, this.access].find((one) => one.knows(call))
-    return (part ?? this.broker).run(call)
   }
 }

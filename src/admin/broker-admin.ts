@@ -3,9 +3,10 @@
  * Changes run on the leader; a change to a topic completes when every reachable member serves it and the
  * leader has registered it with the name servers.
  */
+import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, type ErrorCode } from '../base/errors.ts'
 import type { NameSelector } from '../base/text/name-selector.ts'
 import { checkValues } from '../base/text/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
@@ -25,23 +26,36 @@ import type {
   UpdateGroupRequest,
   UpdateTopicRequest,
 } from '../rpc/generated/admin-types.ts'
-import type { AdminRouter } from '../routing/admin-router.ts'
-import { isConsumeCall, redriveDeadLetters, resetOffsets, runConsumeCall } from './consume-calls.ts'
+import type { Call } from '../routing/calls/call.ts'
+import type { Calls } from '../routing/calls/calls.ts'
+import {
+  APPLIED,
+  CREATE_GROUP,
+  CREATE_TOPIC,
+  DELETE_GROUP,
+  DELETE_TOPIC,
+  LEAVE_TOPIC,
+  PLAN_REDRIVE,
+  READ_INDEX,
+  REDRIVE,
+  RESET_OFFSETS,
+  START_FORWARD,
+  STOP_FORWARD,
+  UPDATE_GROUP,
+  UPDATE_TOPIC,
+} from './broker-calls.ts'
 import { createPlacedTopic } from './placed-topic.ts'
-import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
 
-/** A change waits this long for the other members to serve it. */
-const SERVING_MS_MAX = 3_000
+/** The maximum number of dead letters that one call redrives. */
+export const REDRIVEN_MAX = 1_000
 /** A read waits this long for this member to hold what was acknowledged before it. */
 export const READ_MS_MAX = 5_000
 
 export interface BrokerAdminOptions {
-  readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
   readonly broker: Broker
   readonly catalog: CatalogAdmin
-  readonly atLeader: AdminRouter
-  readonly calls: InternalCalls
+  readonly calls: Calls
   /** Resolves when this member has sent what it has applied to the name servers, or after a short limit. */
   readonly routesPublished: () => Promise<void>
   /** Deletes a consumer group with `remove` and returns the warnings if it was in use. */
@@ -59,24 +73,27 @@ export class BrokerAdmin {
   /** The catalog on this member. A read from it is linearizable only after `caughtUp`. */
   readonly catalog: CatalogAdmin
   readonly #options: BrokerAdminOptions
+  readonly #calls: Calls
   readonly #forwards: ForwardAdmin
 
   constructor(options: BrokerAdminOptions) {
     this.#options = options
     this.catalog = options.catalog
     this.#forwards = new ForwardAdmin(options.broker.machine, options.broker.log)
+    this.#calls = options.calls
+    this.#serveCalls()
   }
 
   async createTopic(request: CreateTopicRequest): Promise<ServingMembers> {
-    return this.serving(await this.#atLeader({ method: 'createTopic', request }))
+    return this.serving(await this.#calls.toLeader(CREATE_TOPIC, request))
   }
 
   async updateTopic(request: UpdateTopicRequest): Promise<ServingMembers> {
-    return this.serving(await this.#atLeader({ method: 'updateTopic', request }))
+    return this.serving(await this.#calls.toLeader(UPDATE_TOPIC, request))
   }
 
   async deleteTopic(name: string): Promise<void> {
-    await this.#atLeader({ method: 'deleteTopic', request: { name } })
+    await this.#delete(DELETE_TOPIC, name, 'TOPIC_NOT_FOUND')
   }
 
   listTopics(names?: NameSelector): Promise<ReturnType<CatalogAdmin['listTopics']>> {
@@ -100,11 +117,11 @@ export class BrokerAdmin {
   }
 
   async startForward(request: ForwardingRequest): Promise<void> {
-    await this.#atLeader({ method: 'startForward', request })
+    await this.#calls.toLeader(START_FORWARD, request)
   }
 
   async stopForward(request: StopForwardRequest): Promise<void> {
-    await this.#atLeader({ method: 'stopForward', request })
+    await this.#calls.toLeader(STOP_FORWARD, request)
   }
 
   listForwards(): Promise<ReturnType<ForwardAdmin['list']>> {
@@ -112,21 +129,21 @@ export class BrokerAdmin {
   }
 
   async createGroup(request: CreateGroupRequest): Promise<void> {
-    await this.#atLeader({ method: 'createGroup', request })
+    await this.#calls.toLeader(CREATE_GROUP, request)
   }
 
   async updateGroup(request: UpdateGroupRequest): Promise<void> {
-    await this.#atLeader({ method: 'updateGroup', request })
+    await this.#calls.toLeader(UPDATE_GROUP, request)
   }
 
   /** Deletes a consumer group and returns the warnings if it was in use. */
   deleteGroup(name: string): Promise<readonly string[]> {
-    return this.#options.deleteGroup(name, () => this.#atLeader({ method: 'deleteGroup', request: { name } }))
+    return this.#options.deleteGroup(name, () => this.#delete(DELETE_GROUP, name, 'GROUP_NOT_FOUND'))
   }
 
   /** Removes the subscription of a consumer group to a topic. */
   async leaveTopic(group: string, topic: string): Promise<void> {
-    await this.#options.atLeader.call({ method: 'leaveTopic', request: { group, topic } })
+    await this.#calls.toLeader(LEAVE_TOPIC, { group, topic })
   }
 
   listGroups(names?: NameSelector): Promise<ReturnType<CatalogAdmin['listGroups']>> {
@@ -145,23 +162,29 @@ export class BrokerAdmin {
     return { ...description, queues: await withBacklog(source, name, description.queues) }
   }
 
-  resetOffsets(request: ResetOffsetsRequest): Promise<ResetOffsetsResponse> {
-    return resetOffsets(this.#options.atLeader, request)
+  async resetOffsets(request: ResetOffsetsRequest): Promise<ResetOffsetsResponse> {
+    const key = randomBytes(16).toString('hex')
+    return { queues: await this.#calls.toLeader(RESET_OFFSETS, { ...request, key }) }
   }
 
-  redriveDeadLetters(request: RedriveDeadLettersRequest): Promise<RedriveDeadLettersResponse> {
-    return redriveDeadLetters(this.#options.atLeader, request)
+  async redriveDeadLetters({
+    group,
+    to,
+    max,
+  }: RedriveDeadLettersRequest): Promise<RedriveDeadLettersResponse> {
+    const count = Math.min(Math.max(max, 1), REDRIVEN_MAX)
+    const until = await this.#calls.toLeader(PLAN_REDRIVE, { group, max: count })
+    return this.#calls.toLeader(REDRIVE, { group, to, until })
   }
 
   /** Makes a topic with the defaults, on this member, which must lead; resolves when the members serve it. */
   async createDefaultTopic(name: string): Promise<void> {
-    const request = { name, messageType: 0, queueCount: 0 }
-    await this.serving(await this.#change({ method: 'createTopic', request }))
+    await this.serving(await this.catalog.createTopic(name, 0, 0))
   }
 
   /** How far a read must see that begins now, as the leader says (thesis 6.4). */
-  async readIndex(): Promise<LogIndex> {
-    return (await this.#options.atLeader.read({ method: 'readIndex', request: {} })) as LogIndex
+  readIndex(): Promise<LogIndex> {
+    return this.#calls.toLeader(READ_INDEX, undefined)
   }
 
   /** Resolves once this member holds all that was acknowledged before the call. */
@@ -174,52 +197,43 @@ export class BrokerAdmin {
     return make()
   }
 
-  /** Runs a call of another member on this one, which must lead. */
-  async run(call: AdminCall): Promise<unknown> {
-    checkValues('the request', call.request)
-    return isConsumeCall(call) ? runConsumeCall(this.#options.broker, call) : this.#change(call)
-  }
-
-  /** Runs a call on this member, which must lead. Returns the index of the entry that made the change. */
-  async #change(call: AdminCall): Promise<LogIndex> {
-    const { catalog, broker } = this.#options
-    const request = call.request as { readonly name: string }
-    switch (call.method) {
-      case 'readIndex':
-        if (!broker.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
-        return broker.log.requests.readIndex()
-      case 'createTopic': {
-        const { name, messageType, queueCount, liteExpirationMs, placement } =
-          call.request as CreateTopicRequest
-        const create = (): Promise<LogIndex> =>
-          catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
-        return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
-      }
-      case 'updateTopic':
-        return catalog.updateTopic(call.request as UpdateTopicRequest)
-      case 'updateGroup':
-        return catalog.updateGroup(call.request as UpdateGroupRequest)
-      case 'leaveTopic': {
-        const { group, topic } = call.request as { readonly group: string; readonly topic: string }
-        return catalog.leaveTopic(group, topic)
-      }
-      case 'deleteTopic':
-        return catalog.deleteTopic(request.name)
-      case 'startForward':
-        return this.#forwards.start(call.request as ForwardingRequest)
-      case 'stopForward':
-        return this.#forwards.stop(call.request as ForwardingRequest)
-      case 'createGroup':
-        return catalog.createGroup(call.request as CreateGroupRequest)
-      case 'deleteGroup':
-        return catalog.deleteGroup(request.name)
-      default:
-        throw new BrokerError('NOT_IMPLEMENTED', `unknown administration call ${call.method}`)
-    }
+  #serveCalls(): void {
+    const { catalog, broker, calls } = this.#options
+    const serve = <Request, Reply>(
+      call: Call<Request, Reply>,
+      run: (request: Request) => Promise<NoInfer<Reply>>,
+    ): void =>
+      calls.serve(call, (request) => {
+        checkValues('the request', request)
+        return run(request)
+      })
+    calls.serve(APPLIED, (index, signal) => this.#servingHere(index, signal))
+    calls.serve(READ_INDEX, () => {
+      if (!broker.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+      return broker.log.requests.readIndex()
+    })
+    serve(CREATE_TOPIC, ({ name, messageType, queueCount, liteExpirationMs, placement }) => {
+      const create = (): Promise<LogIndex> =>
+        catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
+      return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
+    })
+    serve(UPDATE_TOPIC, (request) => catalog.updateTopic(request))
+    serve(DELETE_TOPIC, ({ name }) => catalog.deleteTopic(name))
+    serve(CREATE_GROUP, (request) => catalog.createGroup(request))
+    serve(UPDATE_GROUP, (request) => catalog.updateGroup(request))
+    serve(DELETE_GROUP, ({ name }) => catalog.deleteGroup(name))
+    serve(LEAVE_TOPIC, ({ group, topic }) => catalog.leaveTopic(group, topic))
+    serve(START_FORWARD, (request) => this.#forwards.start(request))
+    serve(STOP_FORWARD, (request) => this.#forwards.stop(request))
+    serve(RESET_OFFSETS, ({ key, queueId, ...request }) =>
+      broker.offsetReset.reset({ ...request, queueId, requestKey: Buffer.from(key, 'hex') }),
+    )
+    serve(PLAN_REDRIVE, ({ group, max }) => broker.deadLetters.planRedrive(group, max))
+    serve(REDRIVE, (request) => broker.deadLetters.redrive(request))
   }
 
   /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */
-  async servingHere(index: LogIndex, signal: Signal): Promise<void> {
+  async #servingHere(index: LogIndex, signal: Signal): Promise<void> {
     const { broker, routesPublished } = this.#options
     await broker.log.waitApplied(index, signal)
     if (broker.log.leading) await routesPublished()
@@ -227,14 +241,13 @@ export class BrokerAdmin {
 
   /** Waits until the members that can be reached have applied the entry. */
   async serving(index: LogIndex): Promise<ServingMembers> {
-    const { ownId, members, calls } = this.#options
+    const { members, calls } = this.#options
     const serving: number[] = []
     const unreachable: number[] = []
     await Promise.all(
       members().map(async (id) => {
         try {
-          if (id === ownId) await this.servingHere(index, AbortSignal.timeout(SERVING_MS_MAX))
-          else await calls.waitApplied(id, index, SERVING_MS_MAX)
+          await calls.toMember(APPLIED, id, index)
           serving.push(id)
         } catch (error) {
           rethrowInvariant(error)
@@ -245,23 +258,13 @@ export class BrokerAdmin {
     return { serving: serving.sort((a, b) => a - b), unreachable: unreachable.sort((a, b) => a - b) }
   }
 
-  /**
-   * Runs a change at the leader. A repeat after an unknown outcome is safe: making what is there already, with the same
-   * settings, answers the same.
-   */
-  async #atLeader(call: AdminCall): Promise<LogIndex> {
-    const { atLeader, broker } = this.#options
-    const settle = (error: BrokerError): LogIndex | undefined => {
-      return isDeletedAlready(call, error) ? broker.machine.appliedIndex : undefined
-    }
-    return (await atLeader.call(call, settle)) as LogIndex
+  /** After an unknown outcome, `missing` means that the first attempt has succeeded. */
+  #delete(call: typeof DELETE_TOPIC, name: string, missing: ErrorCode): Promise<LogIndex> {
+    const { machine } = this.#options.broker
+    return this.#calls.toLeader(
+      call,
+      { name },
+      { settle: ({ code }) => (code === missing ? machine.appliedIndex : undefined) },
+    )
   }
-}
-
-/** The first try of a deletion may have succeeded. */
-function isDeletedAlready(call: AdminCall, error: BrokerError): boolean {
-  return (
-    (call.method === 'deleteTopic' && error.code === 'TOPIC_NOT_FOUND') ||
-    (call.method === 'deleteGroup' && error.code === 'GROUP_NOT_FOUND')
-  )
 }

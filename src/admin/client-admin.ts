@@ -2,6 +2,7 @@
  * Lists and queries clients on whichever member they are connected to. The leader looks every
  * minute whether the members of a group subscribe to the same, and says so when they do not.
  */
+import { z } from 'zod'
 import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -22,32 +23,44 @@ import {
   withLiteTopics,
   deletionWarnings,
 } from './client-list.ts'
-import type { AdminCall, InternalCalls } from '../routing/internal-calls.ts'
+import type { Call } from '../routing/calls/call.ts'
+import type { Calls } from '../routing/calls/calls.ts'
+import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
+import { memberCall } from './admin-call.ts'
 import type { Broker } from '../broker/broker.ts'
 import { queueOf } from '../broker/catalog/topic-queues.ts'
 
-/** How these calls are named on their way to other members. */
-const PREFIX = 'clients/'
 /** Another member gets this long: a little more than a client. */
 const ASK_MS_MAX = 7_000
 const LIST_MS_MAX = 2_000
 const LOOK_EVERY_MS = 60_000
 
-/** A client that lost a lite topic, on its way: its hash as hexadecimal digits. */
-interface TakenHere {
-  readonly client: string
-  readonly liteTopic: string
-}
+const ofClient = z.object({ clientId: z.string() })
+/** `stored` is base64. A member that knows no classic clients omits `topic`. */
+const shownMessage = ofClient.extend({
+  topic: z.string().optional(),
+  queueId: z.number(),
+  offset: z.number(),
+  stored: z.string(),
+})
+/** `client` is the hash of a client id, in hexadecimal. */
+const takeovers = z.object({ taken: z.array(z.object({ client: z.string(), liteTopic: z.string() })) })
+
+const LIST = memberCall('clients/list', EMPTY_JSON, json<readonly ConnectedClient[]>(), LIST_MS_MAX)
+const RECEIVERS = memberCall(
+  'clients/receivers',
+  json(z.object({ group: z.string() })),
+  json(z.array(z.string())),
+  LIST_MS_MAX,
+)
+const LITE_TAKEN = memberCall('clients/liteTaken', json(takeovers), EMPTY_JSON, LIST_MS_MAX)
+// These throw CLIENT_NOT_FOUND if the client is connected to another member.
+const STACK = memberCall('clients/stack', json(ofClient), json(z.object({ text: z.string() })), ASK_MS_MAX)
+const VERIFY = memberCall('clients/verify', json(shownMessage), json<VerifyMessageResponse>(), ASK_MS_MAX)
+const RECONNECT = memberCall('clients/reconnect', json(ofClient), EMPTY_JSON, ASK_MS_MAX)
 
 /** All clients. */
 export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '', brokerGroups: [] }
-
-/** A message that a client is to try, on its way: bytes as base64. */
-interface ShownHere extends Pick<VerifyMessageRequest, 'clientId' | 'queueId' | 'offset'> {
-  readonly stored: string
-  /** Absent from a member that knows no classic clients. */
-  readonly topic?: string
-}
 
 /** A stored message and its place. */
 interface MessageToVerify {
@@ -77,7 +90,7 @@ export interface ClientAdminOptions {
   readonly broker: Broker
   /** One for each front end that has clients. */
   readonly local: () => readonly LocalClients[]
-  readonly calls: Pick<InternalCalls, 'adminCall'>
+  readonly calls: Calls
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -90,6 +103,20 @@ export class ClientAdmin {
 
   constructor(options: ClientAdminOptions) {
     this.#options = options
+    const { calls } = options
+    calls.serve(LIST, () => this.connectedHere())
+    calls.serve(RECEIVERS, ({ group }) => receiversOf(options.broker, group))
+    calls.serve(LITE_TAKEN, (request) => this.#tellTaken(request))
+    calls.serve(STACK, async ({ clientId }) => ({ text: await this.#sourceOf(clientId).stack(clientId) }))
+    calls.serve(VERIFY, ({ clientId, stored, topic, queueId, offset }) =>
+      this.#sourceOf(clientId).verify(clientId, {
+        stored: Buffer.from(stored, 'base64'),
+        topic,
+        queueId,
+        offset,
+      }),
+    )
+    calls.serve(RECONNECT, ({ clientId }) => this.#sourceOf(clientId).reconnect(clientId))
   }
 
   /** What is odd about the clients, as the leader saw it last; nothing on other members. */
@@ -110,44 +137,9 @@ export class ClientAdmin {
     this.#cancelTimer()
   }
 
-  /** Does `run` know the call? */
-  knows({ method }: AdminCall): boolean {
-    return method.startsWith(PREFIX)
-  }
-
   /** The clients of all protocols that are connected to this member. */
   connectedHere(): ConnectedClient[] {
     return this.#options.local().flatMap((source) => source.list())
-  }
-
-  /** Runs a call for the clients of this member. Throws CLIENT_NOT_FOUND when it is with another one. */
-  async run({ method, request }: AdminCall): Promise<unknown> {
-    const { broker } = this.#options
-    const { clientId } = request as { readonly clientId: string }
-    switch (method) {
-      case `${PREFIX}list`:
-        return this.connectedHere()
-      case `${PREFIX}receivers`: {
-        const known = broker.machine.group((request as { readonly group: string }).group)
-        if (known === undefined) return []
-        const classic = broker.classic.consumers(known.name)?.members ?? []
-        return [...broker.receivers.clientsOf(known.id), ...classic.map((member) => member.clientId)]
-      }
-      case `${PREFIX}stack`:
-        return { text: await this.#sourceOf(clientId).stack(clientId) }
-      case `${PREFIX}verify`: {
-        const { stored, topic, queueId, offset } = request as ShownHere
-        const message = { stored: Buffer.from(stored, 'base64'), topic, queueId, offset }
-        return this.#sourceOf(clientId).verify(clientId, message)
-      }
-      case `${PREFIX}liteTaken`:
-        return this.#tellTaken((request as { readonly taken: readonly TakenHere[] }).taken)
-      case `${PREFIX}reconnect`:
-        this.#sourceOf(clientId).reconnect(clientId)
-        return {}
-      default:
-        throw new BrokerError('NOT_IMPLEMENTED', `there is no call ${method}`)
-    }
   }
 
   #sourceOf(clientId: string): LocalClients {
@@ -158,14 +150,13 @@ export class ClientAdmin {
 
   /** The clients of all members that can be reached. */
   async list(request: ListClientsRequest): Promise<ClientList> {
-    const { members, broker } = this.#options
-    const call = { method: `${PREFIX}list`, request: {} }
+    const { members, broker, calls } = this.#options
     const reported: ConnectedClient[] = []
     const unreachable: number[] = []
     await Promise.all(
       members().map(async (member) => {
         try {
-          reported.push(...((await this.#runAt(member, call, LIST_MS_MAX)) as readonly ConnectedClient[]))
+          reported.push(...(await calls.toMember(LIST, member, undefined)))
         } catch (error) {
           if (!(error instanceof BrokerError)) throw error
           unreachable.push(member)
@@ -207,16 +198,16 @@ export class ClientAdmin {
 
   /** Consumers without a telemetry stream show only by their receives, on the leader. An older one does not say. */
   async #receivers(group: string): Promise<readonly string[]> {
-    const call = { method: `${PREFIX}receivers`, request: { group } }
+    const { members, calls } = this.#options
     const answers = await Promise.allSettled(
-      this.#options.members().map((member) => this.#runAt(member, call, LIST_MS_MAX)),
+      members().map((member) => calls.toMember(RECEIVERS, member, { group })),
     )
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value as string[]) : []))
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
   }
 
   /** Tells clients, wherever their streams are, that they read lite topics no more. Who is not told asks in vain. */
   liteTaken(taken: readonly LiteTaken[]): void {
-    const { members, logger } = this.#options
+    const { members, calls, logger } = this.#options
     const request = {
       taken: taken.map(({ client, liteTopic }) => ({
         client: Buffer.from(client).toString('hex'),
@@ -224,14 +215,14 @@ export class ClientAdmin {
       })),
     }
     for (const member of members()) {
-      this.#runAt(member, { method: `${PREFIX}liteTaken`, request }, LIST_MS_MAX).catch((error: unknown) => {
+      calls.toMember(LITE_TAKEN, member, request).catch((error: unknown) => {
         rethrowInvariant(error)
         logger.debug({ member, error: messageOf(error) }, 'could not notify clients of a lite topic takeover')
       })
     }
   }
 
-  #tellTaken(taken: readonly TakenHere[]): object {
+  #tellTaken({ taken }: z.infer<typeof takeovers>): void {
     for (const local of this.#options.local()) {
       if (local.unsubscribeLite === undefined) continue
       for (const clientId of local.ids()) {
@@ -241,17 +232,16 @@ export class ClientAdmin {
         }
       }
     }
-    return {}
   }
 
   /** Where a client's threads are. Throws CLIENT_NOT_FOUND and TIMEOUT. */
-  async stack(clientId: string): Promise<{ readonly text: string }> {
-    return (await this.#ask({ method: `${PREFIX}stack`, request: { clientId } })) as { readonly text: string }
+  stack(clientId: string): Promise<{ readonly text: string }> {
+    return this.#ask(STACK, { clientId })
   }
 
   /** Asks a client to reconnect. Throws CLIENT_NOT_FOUND. */
   async reconnect(clientId: string): Promise<void> {
-    await this.#ask({ method: `${PREFIX}reconnect`, request: { clientId } })
+    await this.#ask(RECONNECT, { clientId })
   }
 
   /** Has a client try a message. Throws as `stack`, and ILLEGAL_OFFSET. */
@@ -262,33 +252,32 @@ export class ClientAdmin {
       throw new BrokerError('ILLEGAL_OFFSET', `topic "${topic}" has no message ${offset} in queue ${queueId}`)
     }
     if (request.readOnly === true) return { code: 0, message: '', stored }
-    const shown: ShownHere = {
+    return this.#ask(VERIFY, {
       clientId,
       topic,
       queueId,
       offset,
       stored: Buffer.from(stored).toString('base64'),
-    }
-    return (await this.#ask({ method: `${PREFIX}verify`, request: shown })) as VerifyMessageResponse
+    })
   }
 
   /** Asks the member that has the client. */
-  async #ask(call: AdminCall): Promise<unknown> {
-    const { ownId, members } = this.#options
-    const { clientId } = call.request as { readonly clientId: string }
+  async #ask<Request extends { readonly clientId: string }, Reply>(
+    call: Call<Request, Reply>,
+    request: NoInfer<Request>,
+  ): Promise<Reply> {
+    const { ownId, members, calls } = this.#options
     for (const member of [ownId, ...members().filter((id) => id !== ownId)]) {
       try {
-        return await this.#runAt(member, call, ASK_MS_MAX)
+        return await calls.toMember(call, member, request)
       } catch (error) {
         if (!(error instanceof BrokerError) || !isElsewhere(error, member === ownId)) throw error
       }
     }
-    throw new BrokerError('CLIENT_NOT_FOUND', `no reachable member has a stream of client ${clientId}`)
-  }
-
-  #runAt(member: NodeId, call: AdminCall, timeoutMs: number): Promise<unknown> {
-    const { ownId, calls } = this.#options
-    return member === ownId ? this.run(call) : calls.adminCall(member, call, timeoutMs)
+    throw new BrokerError(
+      'CLIENT_NOT_FOUND',
+      `no reachable member has a stream of client ${request.clientId}`,
+    )
   }
 
   async #look(): Promise<void> {
@@ -305,6 +294,13 @@ export class ClientAdmin {
 /** The client may be with another member. A member that was asked may have been lost on the way. */
 function isElsewhere({ code }: BrokerError, isOwn: boolean): boolean {
   return code === 'CLIENT_NOT_FOUND' || (!isOwn && (code === 'CLOSED' || code === 'NO_LEADER'))
+}
+
+function receiversOf(broker: Broker, group: string): string[] {
+  const known = broker.machine.group(group)
+  if (known === undefined) return []
+  const classic = broker.classic.consumers(known.name)?.members ?? []
+  return [...broker.receivers.clientsOf(known.id), ...classic.map((member) => member.clientId)]
 }
 
 function liteTopicsOf(view: MachineView, group: string, clientId: string): string[] {

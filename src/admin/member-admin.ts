@@ -1,20 +1,25 @@
 /** Administration of the membership, on any member. Changes run on the leader. */
-import type { NodeId } from '../base/brand.ts'
+import { z } from 'zod'
+import { nodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { MemberAddresses } from '../dledger/membership/member-details.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { MemberList } from '../rpc/generated/members-types.ts'
-import type { AdminRouter } from '../routing/admin-router.ts'
+import type { Calls } from '../routing/calls/calls.ts'
+import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
+import { leaderCall, leaderRead } from './admin-call.ts'
 import { type MemberFacts, peerStates } from './status/describe-member.ts'
-import type { AdminCall } from '../routing/internal-calls.ts'
 import type { MemberChanges, NewMember } from './member-changes.ts'
 
-/** How these calls are named on their way to the leader. */
-const PREFIX = 'members/'
+const LIST = leaderRead('members/list', EMPTY_JSON, json<Draft<MemberList>>())
+const ADD = leaderCall('members/add', json<NewMember>(), EMPTY_JSON)
+const UPDATE = leaderCall('members/update', json<MemberAddresses>(), EMPTY_JSON)
+const REMOVE = leaderCall('members/remove', json(z.object({ id: z.int().nonnegative() })), EMPTY_JSON)
+const TRANSFER = leaderCall('members/transfer', json(z.object({ to: z.int().nonnegative() })), EMPTY_JSON)
 
 export interface MemberAdminOptions {
   readonly changes: MemberChanges
-  readonly atLeader: AdminRouter
+  readonly calls: Calls
   readonly facts: () => MemberFacts
 }
 
@@ -23,6 +28,12 @@ export class MemberAdmin {
 
   constructor(options: MemberAdminOptions) {
     this.#options = options
+    const { calls, changes, facts } = options
+    calls.serve(LIST, () => memberList(facts()))
+    calls.serve(ADD, (member) => changes.add(member))
+    calls.serve(UPDATE, (addresses) => changes.update(addresses))
+    calls.serve(REMOVE, ({ id }) => changes.remove(nodeId(id)))
+    calls.serve(TRANSFER, ({ to }) => changes.transfer(nodeId(to)))
   }
 
   /** The leader's view of the group, or this member's when no leader answers. */
@@ -36,8 +47,7 @@ export class MemberAdmin {
   async #groupList(facts: MemberFacts): Promise<Draft<MemberList>> {
     if (facts.broker.log.role.leader === 0) return memberList(facts)
     try {
-      const call = { method: `${PREFIX}list`, request: {} }
-      return (await this.#options.atLeader.read(call)) as Draft<MemberList>
+      return await this.#options.calls.toLeader(LIST, undefined)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return memberList(facts)
@@ -46,13 +56,13 @@ export class MemberAdmin {
 
   /** Adds a member, or replaces one. A repeat asks for the same id, so it changes nothing. */
   async add(member: NewMember): Promise<void> {
-    await this.#options.atLeader.call({ method: `${PREFIX}add`, request: member })
+    await this.#options.calls.toLeader(ADD, member)
   }
 
   /** Changes the addresses of a member; an empty one stays. Throws ILLEGAL_OPERATION if the leader is too old for that. */
   async update(addresses: MemberAddresses): Promise<void> {
     try {
-      await this.#options.atLeader.call({ method: `${PREFIX}update`, request: addresses })
+      await this.#options.calls.toLeader(UPDATE, addresses)
     } catch (cause) {
       if (!(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
       const message =
@@ -62,40 +72,12 @@ export class MemberAdmin {
   }
 
   async remove(id: number): Promise<void> {
-    await this.#options.atLeader.call({ method: `${PREFIX}remove`, request: { id } })
+    await this.#options.calls.toLeader(REMOVE, { id })
   }
 
   /** Transfers leadership to member `to`; with 0 the leader chooses. */
   async transfer(to: number): Promise<void> {
-    await this.#options.atLeader.call({ method: `${PREFIX}transfer`, request: { to } })
-  }
-
-  /** Does `run` know the call? */
-  knows({ method }: AdminCall): boolean {
-    return method.startsWith(PREFIX)
-  }
-
-  /** Runs a call of another member on this one, which must lead. */
-  async run({ method, request }: AdminCall): Promise<unknown> {
-    const { changes } = this.#options
-    switch (method) {
-      case `${PREFIX}list`:
-        return memberList(this.#options.facts())
-      case `${PREFIX}add`:
-        await changes.add(request as NewMember)
-        return {}
-      case `${PREFIX}update`:
-        await changes.update(request as MemberAddresses)
-        return {}
-      case `${PREFIX}remove`:
-        await changes.remove((request as { readonly id: NodeId }).id)
-        return {}
-      case `${PREFIX}transfer`:
-        await changes.transfer((request as { readonly to: NodeId | 0 }).to)
-        return {}
-      default:
-        throw new BrokerError('NOT_IMPLEMENTED', `there is no call ${method}`)
-    }
+    await this.#options.calls.toLeader(TRANSFER, { to })
   }
 }
 

@@ -1,73 +1,52 @@
 /** Administration of open transactions, on any member. Every operation runs on the leader. */
-import { BrokerError } from '../base/errors.ts'
+import { z } from 'zod'
 import type { HalfMessage, TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
-import type { AdminRouter } from '../routing/admin-router.ts'
-import type { AdminCall } from '../routing/internal-calls.ts'
+import type { Calls } from '../routing/calls/calls.ts'
+import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {
   EndOpenTransactionRequest,
   ListTransactionsRequest,
   TransactionList,
   TransactionRequest,
 } from '../rpc/generated/transactions-types.ts'
+import { leaderCall, leaderRead } from './admin-call.ts'
 
-/** How these calls are named on their way to the leader. */
-const PREFIX = 'transactions/'
+const transaction = z.object({ transactionId: z.string() })
 
-/** A transaction on its way: bytes as base64. */
-interface ShownTransaction {
-  readonly transaction: HalfMessage['transaction']
-  readonly stored: string
-}
+const LIST = leaderRead('transactions/list', json<ListTransactionsRequest>(), json<TransactionList>())
+/** `stored` is base64. */
+const SHOW = leaderRead(
+  'transactions/show',
+  json(transaction),
+  json<{ readonly transaction: HalfMessage['transaction']; readonly stored: string }>(),
+)
+const END = leaderCall('transactions/end', json(transaction.extend({ commit: z.boolean() })), EMPTY_JSON)
 
 export class TransactionOperations {
-  readonly #admin: TransactionAdmin
-  readonly #atLeader: AdminRouter
+  readonly #calls: Calls
 
-  constructor(admin: TransactionAdmin, atLeader: AdminRouter) {
-    this.#admin = admin
-    this.#atLeader = atLeader
+  constructor(admin: TransactionAdmin, calls: Calls) {
+    this.#calls = calls
+    calls.serve(LIST, (request) => admin.list(request))
+    calls.serve(SHOW, async ({ transactionId }) => {
+      const shown = await admin.show(transactionId)
+      return { transaction: shown.transaction, stored: Buffer.from(shown.stored).toString('base64') }
+    })
+    calls.serve(END, ({ transactionId, commit }) => admin.end(transactionId, commit))
   }
 
-  async list(request: ListTransactionsRequest): Promise<TransactionList> {
-    return (await this.#read('list', request)) as TransactionList
+  list(request: ListTransactionsRequest): Promise<TransactionList> {
+    return this.#calls.toLeader(LIST, request)
   }
 
   /** An open transaction with its stored half message. */
   async show(request: TransactionRequest): Promise<HalfMessage> {
-    const { transaction, stored } = (await this.#read('show', request)) as ShownTransaction
-    return { transaction, stored: Buffer.from(stored, 'base64') }
+    const shown = await this.#calls.toLeader(SHOW, request)
+    return { transaction: shown.transaction, stored: Buffer.from(shown.stored, 'base64') }
   }
 
   /** Commits or rolls back an open transaction. */
-  async end(request: EndOpenTransactionRequest): Promise<void> {
-    await this.#atLeader.call({ method: `${PREFIX}end`, request })
-  }
-
-  #read(name: string, request: unknown): Promise<unknown> {
-    return this.#atLeader.read({ method: `${PREFIX}${name}`, request })
-  }
-
-  /** Does `run` know the call? */
-  knows({ method }: AdminCall): boolean {
-    return method.startsWith(PREFIX)
-  }
-
-  /** Runs a call of another member on this one, which must lead. */
-  async run({ method, request }: AdminCall): Promise<unknown> {
-    switch (method) {
-      case `${PREFIX}list`:
-        return this.#admin.list(request as ListTransactionsRequest)
-      case `${PREFIX}show`: {
-        const shown = await this.#admin.show((request as TransactionRequest).transactionId)
-        return { transaction: shown.transaction, stored: Buffer.from(shown.stored).toString('base64') }
-      }
-      case `${PREFIX}end`: {
-        const { transactionId, commit } = request as EndOpenTransactionRequest
-        await this.#admin.end(transactionId, commit)
-        return {}
-      }
-      default:
-        throw new BrokerError('NOT_IMPLEMENTED', `there is no call ${method}`)
-    }
+  end(request: EndOpenTransactionRequest): Promise<void> {
+    return this.#calls.toLeader(END, request)
   }
 }

@@ -15,10 +15,10 @@ import type { EffectiveValue } from '../config/effective-config.ts'
 import type { KnownMembers } from '../dledger/membership/known-members.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import type { RequestMeter } from '../observe/request-meter.ts'
+import type { Calls } from '../routing/calls/calls.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { Links } from '../routing/groups/links.ts'
 import type { TopicRouteCache } from '../routing/groups/topic-routes.ts'
-import type { InternalCalls } from '../routing/internal-calls.ts'
 import type { ForwardedCalls } from './forwarded-calls.ts'
 
 /** A member that reopens, for example after a state transfer, gets a new core and new front ends. */
@@ -43,9 +43,9 @@ export interface Core {
   readonly members: KnownMembers
   /** The location of this group's leader. */
   readonly cluster: GroupCluster
-  /** Calls between the members of this group. */
-  readonly calls: InternalCalls
-  /** Calls to the other broker groups. */
+  /** Makes and serves calls between members, in any broker group. */
+  readonly calls: Calls
+  /** The connections to the other broker groups. */
   readonly links: Links
   readonly routes: TopicRouteCache
   /** Calls that other members make on a client's behalf. */

@@ -6,9 +6,9 @@ import type { AccessControl } from '../auth/access-control.ts'
 import { AccessRefusal } from '../auth/refusal.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
-import type { WireCaller } from '../routing/groups/link-codec.ts'
-import type { LinkServices } from '../routing/groups/link-server.ts'
-import { METHOD_MS_MAX } from '../routing/groups/links.ts'
+import type { WireCaller } from '../routing/calls/envelope.ts'
+import { METHOD_CALL } from '../routing/groups/link-calls.ts'
+import type { LinkServices } from '../routing/groups/links.ts'
 import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
 import { brokerErrorOf } from '../rpc/status.ts'
 
@@ -83,7 +83,7 @@ export class ForwardedCalls implements LinkServices {
       metadata: noMetadata,
       peer: `[${address}]:0`,
       localAddress: '',
-      deadlineMono: this.#control.clock.mono() + METHOD_MS_MAX,
+      deadlineMono: this.#control.clock.mono() + METHOD_CALL.timeoutMs,
       signal,
       forwarded: { group, user, address, proof },
     }

@@ -4,7 +4,6 @@ import type { MemberFacts } from '../admin/status/describe-member.ts'
 import type { AccessRules } from '../auth/rule.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import type { Family } from '../observe/prometheus.ts'
-import type { InternalHandlers } from '../routing/internal-calls.ts'
 import type { CheckOptions } from '../rpc/checks/checked-methods.ts'
 import type { Method } from '../rpc/service.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
@@ -18,7 +17,6 @@ import type { Core } from './core.ts'
 export type OpenFrontEnd = (core: Core) => FrontEnd
 
 export interface FrontEnd {
-  readonly calls?: Partial<InternalHandlers>
   /** Its services on the client port. */
   readonly grpc?: GrpcServices
   /** Serves the connections to the client port that are not HTTP. At most one front end has it. */

@@ -9,7 +9,7 @@ import { ledgerRules } from './access-rules.ts'
 import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
 import { APPEND_PATHS } from './cut-append.ts'
 import { EntryMover } from './entry-mover.ts'
-import { answerLedgerCall, ledgerCluster } from './forwarding.ts'
+import { ledgerCluster } from './forwarding.ts'
 import { LedgerLeader } from './ledger-leader.ts'
 import { LedgerService } from './service.ts'
 import { Sweeper } from './sweeper.ts'
@@ -36,7 +36,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     leaderPart,
     members: membersHandlers(core.admin.members),
     budget,
-    cluster: ledgerCluster(core.cluster, () => broker.log.role.leader, core.calls),
+    cluster: ledgerCluster(core.cluster, core.calls, leaderPart),
     leadership: () => broker.log.role,
   })
   const allGroups = new ClusterLedgers({
@@ -53,7 +53,6 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
   const logger = core.logger.child({ part: 'ledger' })
   const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
   return {
-    calls: { ledgerCall: (request) => answerLedgerCall(leaderPart, budget, request) },
     grpc: {
       names: [SERVICE],
       methods: clusterWide(allGroups.methods(), transfer, core),

@@ -73,7 +73,7 @@ export function encodeLedgerCall(head: LedgerHead, request: LedgerRequest): read
 
 /** A decoded call. */
 export interface LedgerCall {
-  readonly term: number
+  readonly head: LedgerHead
   readonly request: LedgerRequest
 }
 
@@ -82,9 +82,10 @@ export function decodeLedgerCall(bytes: Uint8Array): LedgerCall {
   const reader = new Reader(bytes)
   if (reader.uint8() !== VERSION) throw new BytesError('a ledger call of an unknown version')
   const method = reader.uint8()
-  reader.skip(4)
+  const remainingMs = reader.uint32()
   const term = reader.uint64()
-  return { term, request: readRequest(method, reader) }
+  const request = readRequest(method, reader)
+  return { head: { method: request.type, remainingMs, term }, request }
 }
 
 function readRequest(method: number, reader: Reader): LedgerRequest {

@@ -5,10 +5,11 @@ import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
+import type { CallHost } from '../routing/calls/calls.ts'
 import { ConsumerGroupCopies } from '../routing/groups/consumer-group-copies.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import { DirectoryRefresh, type DirectoryRefreshOptions } from '../routing/groups/directory-refresh.ts'
-import type { GroupReport } from '../routing/groups/link-codec.ts'
+import type { GroupReport } from '../routing/groups/link-calls.ts'
 import { Links } from '../routing/groups/links.ts'
 import { TopicRouteCache } from '../routing/groups/topic-routes.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
@@ -39,6 +40,7 @@ export interface BrokerGroupsOptions {
 export class MemberBrokerGroups {
   readonly links: Links
   readonly routes: TopicRouteCache
+  readonly callHost: CallHost
   readonly forwarded: ForwardedCalls
   readonly #options: BrokerGroupsOptions
   readonly #stop = new AbortController()
@@ -54,17 +56,24 @@ export class MemberBrokerGroups {
       // Uses the configured address, because after a move the log keeps the old one until `member update` runs.
       self: () => ({ id, peer: members.find((member) => member.id === id)?.peer ?? '' }),
       directory: () => broker.brokerGroups,
-      transport: link.transport,
-      own: { leaderPlace: () => cluster.leaderPlace(), leaderId: () => broker.log.role.leader },
+      channel: link.transport.cluster,
+      calls: link.calls,
+      own: cluster,
       services: this.forwarded,
       report: () => this.#report(),
       memberIdentity: () => access.memberIdentity,
       proofOf: (user) => access.proofOf(user),
-      budget: options.budget,
       graceMs: GRACE_ELECTIONS * raft.electionTicksMax * raft.tickMs,
       clock: options.clock,
       logger: options.logger,
     })
+    this.callHost = {
+      own: cluster,
+      links: this.links,
+      identity: () => access.memberIdentity,
+      authorize: (from, caller, kind) => this.forwarded.authorizeMember(from, caller, kind),
+      budget: options.budget,
+    }
     this.routes = new TopicRouteCache({
       links: this.links,
       view: broker.machine,

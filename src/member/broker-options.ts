@@ -8,6 +8,7 @@ import type { BrokerOptions } from '../broker/broker.ts'
 import { Raft } from '../raft/index.ts'
 import { examineRows } from '../broker/load-machine.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
+import { CLOCK_CALL, SPACE_CALL } from '../routing/replication-calls.ts'
 import type { MemberStorage } from './storage.ts'
 import {
   APPEND_BYTES_MAX,
@@ -51,9 +52,9 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     foundedAt: storage.identity.identity.foundedAt,
     autoCreateGroups: config.groups.autoCreate,
     diskReserveBytes: config.log.diskReserveBytes,
-    peerClocks: { peers, ask: (peer) => link.calls.clock(peer) },
+    peerClocks: { peers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
     peerLevels: { peers, levelOf: (peer) => link.levelOf(peer) },
-    peerSpaces: { peers, ask: (peer) => link.calls.space(peer) },
+    peerSpaces: { peers, ask: (peer) => link.calls.toMember(SPACE_CALL, peer, undefined) },
     retention: config.retention,
     states: {
       ...link.states(),

@@ -4,6 +4,7 @@ import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import { clusterOf } from '../core/cluster-wide.ts'
 import type { Core } from '../core/core.ts'
 import type { FrontEnd } from '../core/front-end.ts'
+import { CLIENT_CALL } from '../routing/client-call.ts'
 import { ClusterCheckRelay } from '../routing/groups/check-back.ts'
 import { addressOf } from '../routing/peer-link.ts'
 import { ProducerRelay } from '../routing/producer-relay.ts'
@@ -35,15 +36,11 @@ export function proxyFrontEnd(core: Core): FrontEnd {
     logger: logger.child({ part: 'proxy' }),
   })
   const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
+  core.calls.serve(CLIENT_CALL, ({ head, request }, signal) => runHere(head, request, signal))
   serveForwarded(core.forwarded, access, runHere)
   const relay = checkRelayOf(core, proxy)
   const sharedNames = new SharedNames(clock, logger.child({ part: 'namespaces' }))
   return {
-    calls: {
-      clientCall: (head, request, signal) =>
-        core.overload.budget.during(request.byteLength, () => runHere(head, request, signal)),
-      check: async (topic, id, stored) => proxy.commands.check(topic, id, stored),
-    },
     grpc: {
       names: ['apache.rocketmq.v2.MessagingService', 'apache.rocketmq.v2.Admin'],
       methods: [...proxy.methods, ...adminMethods(core, proxy, context.storeHost)],
@@ -86,10 +83,10 @@ function leaderContextOf(core: Core): LeaderContext {
   }
 }
 
-function checkRelayOf({ ownId, members, calls, links, access }: Core, { commands }: Proxy): CheckRelay {
+function checkRelayOf({ members, calls, links, access }: Core, { commands }: Proxy): CheckRelay {
   return new ClusterCheckRelay({
     links,
-    local: new ProducerRelay({ ownId, members: () => members.members.map(({ id }) => id), commands, calls }),
+    local: new ProducerRelay({ members: () => members.members.map(({ id }) => id), commands, calls }),
     isEnforcing: () => access.mode === 'enforce',
   })
 }

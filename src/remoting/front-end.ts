@@ -5,7 +5,6 @@ import { REMOTING_DEFAULTS } from '../config/config.ts'
 import type { LocalClients } from '../admin/client-admin.ts'
 import type { Core } from '../core/core.ts'
 import type { FrontEnd, FrontEndFacts, StoppingMember } from '../core/front-end.ts'
-import type { InternalHandlers } from '../routing/internal-calls.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { ListenerName } from './api.ts'
 import { withAliasAnswers } from './failover/alias.ts'
@@ -28,7 +27,6 @@ export function remotingFrontEnd(core: Core): FrontEnd {
 }
 
 class RemotingFrontEnd implements FrontEnd {
-  readonly calls: Partial<InternalHandlers>
   readonly clients: LocalClients
   readonly clientPortProtocol: OtherProtocol | undefined
   readonly #core: Core
@@ -42,14 +40,13 @@ class RemotingFrontEnd implements FrontEnd {
   #isLeaving = false
 
   constructor(core: Core) {
-    const { config, ownId, broker, cluster, calls, access, clock } = core
+    const { config, ownId, cluster, calls, access, clock } = core
     const { budget } = core.overload
     const logger = core.logger.child({ part: 'remoting' })
     const handlers = new HandlerTable()
     const group = new GroupRequests({
       ownId,
       members: () => core.members.members.map(({ id }) => id),
-      leader: () => broker.log.role.leader,
       cluster,
       calls,
       handlers,
@@ -76,11 +73,6 @@ class RemotingFrontEnd implements FrontEnd {
     })
     handlers.add(withAliasAnswers(this.#features.handlers))
     this.clients = this.#features.clients
-    this.calls = {
-      remotingAsLeader: (request, signal) =>
-        budget.during(request.byteLength, () => group.answerAsLeader(request, signal)),
-      remotingAsMember: (from, request, signal) => group.answerAsMember(from, request, signal),
-    }
     const port = config.remoting && addressOf(config.remoting.listen).port
     const isShared = port !== 0 && port === addressOf(config.listen.client).port
     this.clientPortProtocol = isShared ? this.#server.protocol('main') : undefined

@@ -5,11 +5,8 @@ import type { Signal } from '../base/signal.ts'
 /** Where this member believes the leader is. `never`: do not wait for one, as when the group rejects this member. */
 export type LeaderPlace = 'here' | 'elsewhere' | 'nobody' | 'never'
 
-/**
- * The broker group as one member sees it. Calls of the gRPC front end are a `CallHead` and bytes; other services
- * supply their own head, request and reply types.
- */
-export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
+/** The leadership of a broker group, as one member sees it. */
+export interface Leadership {
   leaderPlace(): LeaderPlace
   /** Why the place is `never`, unless the reason is that the group rejects this member. */
   readonly outage?: string
@@ -18,6 +15,14 @@ export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly
    * reason when it aborts.
    */
   leaderChange(signal: Signal): Promise<void>
+}
+
+/**
+ * A broker group for a `Router`. Calls of the gRPC front end are a `CallHead` and bytes; other services supply their
+ * own head, request and reply types.
+ */
+export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]>
+  extends Leadership {
   /**
    * Runs the call's leader part (`runLeaderCall`) on the leader and returns the bytes of each response message.
    * Throws the leader part's error, or `BrokerError` NOT_LEADER, NO_LEADER, BUSY or CLOSED if forwarding fails; the

@@ -1,15 +1,15 @@
 /** Implements `Cluster` for a member's own broker group: tracks the leader and forwards calls to it. */
 import type { NodeId } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { CallHead } from './call-head.ts'
 import { ChangeSignal } from './change-signal.ts'
 import type { Cluster, LeaderPlace } from './cluster.ts'
-import type { InternalCalls } from './internal-calls.ts'
+import type { Calls } from './calls/calls.ts'
+import { CLIENT_CALL } from './client-call.ts'
 
 /** The leadership state of this member's log. */
-export interface Leadership {
+interface LogLeadership {
   /** Whether this member is the leader and has applied all earlier entries. */
   readonly leading: boolean
   readonly role: Pick<RoleChange, 'leader'>
@@ -17,12 +17,11 @@ export interface Leadership {
   readonly refusal: string | null
 }
 
-/** Forwards client calls to another member. */
-export type LeaderCalls = Pick<InternalCalls, 'clientCall' | 'abandonClientCalls'>
+type LeaderCalls = Pick<Calls, 'forward' | 'abandon'>
 
 export class GroupCluster implements Cluster {
   readonly #ownId: NodeId
-  readonly #log: Leadership
+  readonly #log: LogLeadership
   readonly #calls: LeaderCalls
   readonly #changes = new ChangeSignal()
   /** The last known leader. */
@@ -30,7 +29,7 @@ export class GroupCluster implements Cluster {
   /** The place at the last change. */
   #place: LeaderPlace = 'nobody'
 
-  constructor(ownId: NodeId, log: Leadership, calls: LeaderCalls) {
+  constructor(ownId: NodeId, log: LogLeadership, calls: LeaderCalls) {
     this.#ownId = ownId
     this.#log = log
     this.#calls = calls
@@ -46,7 +45,7 @@ export class GroupCluster implements Cluster {
     if (leader !== 0 && leader !== this.#leader) {
       const earlier = this.#leader
       this.#leader = leader
-      if (earlier !== 0 && earlier !== this.#ownId) this.#calls.abandonClientCalls(earlier)
+      if (earlier !== 0 && earlier !== this.#ownId) this.#calls.abandon(earlier)
     }
     const before = this.#place
     this.#place = this.leaderPlace()
@@ -66,10 +65,12 @@ export class GroupCluster implements Cluster {
     await this.#changes.next(signal)
   }
 
-  async callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
-    const { leader } = this.#log.role
-    if (leader === 0 || leader === this.#ownId)
-      throw new BrokerError('NO_LEADER', 'there is currently no leader')
-    return this.#calls.clientCall(leader, head, request, signal)
+  /** 0 if none is known. */
+  leaderId(): NodeId | 0 {
+    return this.#log.role.leader
+  }
+
+  callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
+    return this.#calls.forward(CLIENT_CALL, { head, request }, { signal })
   }
 }

@@ -6,11 +6,10 @@
 import { randomInt, randomUUID } from 'node:crypto'
 import { assert, rethrowInvariant } from '../base/assert.ts'
 import { type LogIndex, nodeId, type NodeId } from '../base/brand.ts'
-import { BytesError } from '../base/bytes.ts'
 import { type BrokerConfig, splitEndpoint } from '../config/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { REPAIR_BYTES_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import type { Signal } from '../base/signal.ts'
 import { FailStopBoundary } from '../dledger/fail-stop-boundary.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { NEWEST_LEVEL } from '../broker/machine/index.ts'
@@ -28,16 +27,8 @@ import {
 import type { ConfigurationAt } from '../raft/types.ts'
 import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
-import { LinkCall } from './groups/link-codec.ts'
-import {
-  answerCall,
-  decodeMembership,
-  InternalCalls,
-  type InternalHandlers,
-  MEMBERS_CALL,
-  REMOTING_LEADER_CALL,
-  isReplicationCall,
-} from './internal-calls.ts'
+import { type CallHost, Calls } from './calls/calls.ts'
+import { CLOCK_CALL, FETCH_LOG_CALL, MEMBERS_CALL, STATE_CALL } from './replication-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 
@@ -45,11 +36,9 @@ import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 export interface LinkUser {
   onRaft: PeerHandlers['onRaft']
   onConnection: PeerHandlers['onConnection']
-  readonly calls: InternalHandlers
-  /** Answers `GroupLinks.call` from a member of the own group. */
-  readonly groupCall: (kind: number, body: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>
-  /** Charges the reply to forwarded Remoting requests to the client memory. Returns the function that releases it. */
-  readonly chargeReply?: (bytes: number) => () => void
+  readonly callHost: CallHost
+  /** Reads this member's log for a peer's repair. */
+  readonly fetchLog: Serve
   /** The group's format level. */
   readonly groupLevel: () => number
 }
@@ -60,7 +49,7 @@ interface OpenedLink {
   readonly members: KnownMembers
   readonly judge: PeerAdmission
   readonly transport: PeerTransport
-  readonly calls: InternalCalls
+  readonly calls: Calls
 }
 
 /** A joining member that does not answer the greeting within this time is considered unreachable. */
@@ -118,28 +107,31 @@ export class PeerLink {
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onPendingOverflow = (): void => this.onPendingOverflow()
     const parts = { identity, own, onPendingOverflow, tls: this.#tls }
-    const answer: PeerHandlers['onCall'] = (from, kind, body, signal) => {
-      if (kind === MEMBERS_CALL) return this.#told(from, body)
-      const isGroupCall = kind === LinkCall.toLeader || kind === LinkCall.toMember
-      if (isGroupCall && this.#user !== null) return this.#user.groupCall(kind, body, signal)
-      const handlers = this.#user?.calls ?? recovering(this.#serve, this.#clock)
-      return answerCall(handlers, from, kind, body, signal)
-    }
-    const failStop = this.#boundary.guard(answer)
+    const { group, id } = this.#config
     const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)
       },
-      onCall: (from, kind, body, signal) =>
-        (isReplicationCall(kind) ? failStop : answer)(from, kind, body, signal),
-      holdReply: (kind, reply) =>
-        kind === REMOTING_LEADER_CALL
-          ? this.#user?.chargeReply?.(reply.reduce((bytes, chunk) => bytes + chunk.byteLength, 0))
-          : undefined,
+      onCall: (from, kind, body, signal) => calls.registry.answer({ group, id: from }, kind, body, signal),
+      holdReply: (kind, reply) => calls.registry.holdReply(kind, reply),
       onConnection: (event) => this.#connectionChanged(event),
     })
-    this.#opened = { identity, members, judge, transport, calls: new InternalCalls(transport) }
+    const calls: Calls = new Calls({
+      ownGroup: group,
+      ownId: nodeId(id),
+      transport,
+      boundary: this.#boundary,
+      clock: this.#clock,
+    })
+    calls.serve(CLOCK_CALL, () => this.#clock.wall())
+    calls.serve(MEMBERS_CALL, (told, _signal, from) => this.#told(from.id, told))
+    calls.serve(FETCH_LOG_CALL, ({ first, bytesMax }) => {
+      const serve = this.#user?.fetchLog ?? this.#serve
+      if (serve === undefined) throw new BrokerError('NO_LEADER', 'this member is still recovering its log')
+      return serve(first, Math.min(bytesMax, REPAIR_BYTES_MAX))
+    })
+    this.#opened = { identity, members, judge, transport, calls }
     this.#follow()
   }
 
@@ -224,26 +216,17 @@ export class PeerLink {
   async #tell(peer: NodeId): Promise<void> {
     const { members, calls } = this.#parts
     try {
-      await calls.sendMembership(peer, members.advertised)
+      await calls.toMember(MEMBERS_CALL, peer, members.advertised)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       this.#logger.debug({ peer, error: error.message }, 'could not send the member list to a peer')
     }
   }
 
-  #told(from: NodeId, body: Uint8Array): Promise<readonly Uint8Array[]> {
-    let told: ConfigurationAt
-    try {
-      told = decodeMembership(body)
-    } catch (error) {
-      if (!(error instanceof BytesError)) throw error
-      return Promise.reject(new BrokerError('BAD_REQUEST', error.message, { cause: error }))
-    }
-    if (this.#parts.members.learn(told)) {
-      this.#logger.info({ peer: from, index: told.index }, 'members learned from a peer')
-      this.#follow()
-    }
-    return Promise.resolve([])
+  #told(peer: number, told: ConfigurationAt): void {
+    if (!this.#parts.members.learn(told)) return
+    this.#logger.info({ peer, index: told.index }, 'members learned from a peer')
+    this.#follow()
   }
 
   /** Updates the set of peers that this member dials and accepts messages from. */
@@ -269,7 +252,7 @@ export class PeerLink {
     return this.#parts.transport
   }
 
-  get calls(): InternalCalls {
+  get calls(): Calls {
     return this.#parts.calls
   }
 
@@ -277,6 +260,7 @@ export class PeerLink {
   attach(user: LinkUser): void {
     assert(this.#user === null, 'a link has one member')
     this.#user = user
+    this.calls.attach(user.callHost)
     for (const event of this.#missed.values()) user.onConnection(event)
   }
 
@@ -307,7 +291,7 @@ export class PeerLink {
       link: {
         call: async (to, request) => {
           await this.start()
-          return this.calls.stateCall(to, request)
+          return this.calls.toMember(STATE_CALL, to, request)
         },
       },
       source: this.repair().source,
@@ -327,7 +311,7 @@ export class PeerLink {
         },
         fetch: async (peer, first, bytesMax) => {
           await this.start()
-          return this.calls.fetchLog(peer, first, bytesMax)
+          return this.calls.toMember(FETCH_LOG_CALL, peer, { first, bytesMax })
         },
       },
       signal: this.#stop.signal,
@@ -375,26 +359,6 @@ function openTransport(
     },
     handlers,
   )
-}
-
-/** The handlers of a member that is still recovering its log. */
-function recovering(serve: Serve | undefined, clock: Clock): InternalHandlers {
-  const notYet = (): Promise<never> =>
-    Promise.reject(new BrokerError('NO_LEADER', 'this member is still recovering its log'))
-  return {
-    clientCall: notYet,
-    adminCall: notYet,
-    waitApplied: notYet,
-    fetchLog: serve ?? notYet,
-    clock: () => clock.wall(),
-    space: notYet,
-    memory: notYet,
-    stateCall: notYet,
-    ledgerCall: notYet,
-    remotingAsLeader: notYet,
-    remotingAsMember: notYet,
-    check: notYet,
-  }
 }
 
 /** Addresses stored in the data directory take precedence over those in the configuration file. */

@@ -2,14 +2,44 @@
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
-import type { InternalCalls } from './internal-calls.ts'
+import { Reader, Writer } from '../base/bytes.ts'
+import type { Call } from './calls/call.ts'
+import type { Calls } from './calls/calls.ts'
+import { FLAG } from './calls/codecs.ts'
+
+export interface TransactionCheck {
+  readonly topic: string
+  readonly transactionId: string
+  /** The half message. */
+  readonly stored: Uint8Array
+}
+
+/** Request: text16 topic, text16 transaction id, the stored half message. Reply: whether a producer was asked. */
+export const CHECK_CALL: Call<TransactionCheck, boolean> = {
+  name: 'check',
+  address: { envelope: 'peer', id: 12 },
+  request: {
+    encode: ({ topic, transactionId, stored }) => [
+      new Writer(64).text16(topic).text16(transactionId).done(),
+      stored,
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return { topic: reader.text16(), transactionId: reader.text16(), stored: reader.take(reader.left) }
+    },
+  },
+  reply: FLAG,
+  target: 'member',
+  permission: 'peer',
+  repeatable: false,
+  timeoutMs: 2_000,
+}
 
 export interface ProducerRelayOptions {
-  readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
   /** Reaches the clients on this member. */
   readonly commands: { check(topic: string, transactionId: string, stored: Uint8Array): boolean }
-  readonly calls: Pick<InternalCalls, 'check'>
+  readonly calls: Calls
 }
 
 export class ProducerRelay implements CheckRelay {
@@ -18,6 +48,9 @@ export class ProducerRelay implements CheckRelay {
 
   constructor(options: ProducerRelayOptions) {
     this.#options = options
+    options.calls.serve(CHECK_CALL, ({ topic, transactionId, stored }) =>
+      options.commands.check(topic, transactionId, stored),
+    )
   }
 
   /** Each check starts at a different member, so that checks are spread over all producers. */
@@ -26,17 +59,15 @@ export class ProducerRelay implements CheckRelay {
     const first = this.#turn++ % members.length
     for (let i = 0; i < members.length; i++) {
       const member = members[(first + i) % members.length]
-      if (member !== undefined && (await this.#checkAt(member, topic, transactionId, stored))) return true
+      if (member !== undefined && (await this.#checkAt(member, { topic, transactionId, stored }))) return true
     }
     return false
   }
 
   /** False also for a member that cannot be reached: others may have producers. */
-  async #checkAt(member: NodeId, topic: string, id: string, stored: Uint8Array): Promise<boolean> {
-    const { ownId, commands, calls } = this.#options
-    if (member === ownId) return commands.check(topic, id, stored)
+  async #checkAt(member: NodeId, check: TransactionCheck): Promise<boolean> {
     try {
-      return await calls.check(member, topic, id, stored)
+      return await this.#options.calls.toMember(CHECK_CALL, member, check)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return false

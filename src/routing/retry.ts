@@ -1,8 +1,37 @@
-/** Classifies errors by whether a retry of the same request can succeed. Pure. */
+/** The one loop that takes a call to the leader through elections, and the classes of errors that it tells apart. */
 import { BrokerError, type ErrorCode } from '../base/errors.ts'
+import type { Clock } from '../base/ports.ts'
+import type { Leadership } from './cluster.ts'
+import { type Deadline, DeadlineExceeded } from './deadline.ts'
+
+export interface RetriedCall {
+  readonly deadline: Deadline
+  /** Whether the call is safe to retry after an unknown outcome. */
+  readonly repeatable: boolean
+  /** Checked between attempts. True fails the call with NO_LEADER and the outcome so far, to try another group. */
+  readonly givesUp?: (mayHaveWorked: boolean) => boolean
+}
+
+/** The attempts of one call. */
+export interface Attempts<Reply> {
+  /** Starts the loop's own error messages. */
+  readonly prefix: string
+  /** Whether an attempt may have taken effect. Only the loop sets it. */
+  isUnknown: boolean
+  /** If the deadline interrupts the attempt, the promise rejects with `deadline.over`. */
+  start(place: 'here' | 'elsewhere'): Promise<Reply>
+  /** Called once for each failed attempt. Returns whether another one may succeed. */
+  failed(error: unknown): error is BrokerError
+}
+
+const PAUSE_MS_FIRST = 20
+const PAUSE_MS_MAX = 500
+const GIVE_UP_CHECK_MS = 100
+
+const LEADERSHIP: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'CLOSED'])
 
 /** Errors that concern reaching the leader, not the request itself. A retry may succeed. */
-const PASSING: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'TIMEOUT', 'CANCELLED', 'CLOSED'])
+const PASSING: ReadonlySet<ErrorCode> = new Set([...LEADERSHIP, 'TIMEOUT', 'CANCELLED'])
 
 /**
  * Refusals that depend on the leader's current state, not on the request itself. An earlier attempt of the same call
@@ -16,10 +45,54 @@ const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
   'WRONG_BROKER_GROUP',
 ])
 
+/**
+ * Throws NO_LEADER or TIMEOUT with the outcome so far at the deadline, and any error that `attempts` does not retry.
+ * Rule: once an attempt may have succeeded, only a verdict on the request itself is reported with outcome `none`.
+ */
+export async function retryAtLeader<Reply>(
+  leadership: Leadership,
+  clock: Clock,
+  call: RetriedCall,
+  attempts: Attempts<Reply>,
+): Promise<Reply> {
+  const { deadline } = call
+  for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    if (deadline.over !== undefined) throw overdue(leadership, attempts, deadline.over)
+    const place = leadership.leaderPlace()
+    if (place === 'never') {
+      // Fails fast, because the client is better off trying another member than waiting here.
+      throw failure(
+        attempts,
+        'NO_LEADER',
+        leadership.outage ?? 'the group rejects this node, try another one',
+      )
+    }
+    if (place !== 'nobody') {
+      try {
+        const reply = await attempts.start(place)
+        attempts.isUnknown = false
+        return reply
+      } catch (error) {
+        judge(leadership, call, attempts, error)
+      }
+    }
+    if (call.givesUp?.(attempts.isUnknown) === true) {
+      throw failure(attempts, 'NO_LEADER', 'the broker group has no leader')
+    }
+    const waitMs = place === 'nobody' ? Number.POSITIVE_INFINITY : pauseMs
+    await pause(leadership, clock, deadline, call.givesUp ? Math.min(waitMs, GIVE_UP_CHECK_MS) : waitMs)
+  }
+}
+
 /** Whether the request may be retried, later or on another leader, before the client gets a response. */
 export function isRetryable(error: unknown): error is BrokerError {
   if (!(error instanceof BrokerError) || error.code === 'INTERNAL') return false
   return error.outcome === 'unknown' || PASSING.has(error.code)
+}
+
+/** Whether the request failed because the member that received it does not lead, or was lost. */
+export function isAboutLeadership(error: unknown): error is BrokerError {
+  return error instanceof BrokerError && LEADERSHIP.has(error.code)
 }
 
 /** Whether the request was refused only because of the leader's current state. */
@@ -28,7 +101,67 @@ export function isTransientRefusal(error: unknown): error is BrokerError {
 }
 
 /** Gives a refusal the outcome `unknown`, because an earlier attempt may have succeeded. */
-export function mayHaveWorked(method: string, refusal: BrokerError): BrokerError {
-  const message = `${method}: an earlier attempt was not confirmed, and the retry failed: ${refusal.message}`
+function mayHaveWorked(prefix: string, refusal: BrokerError): BrokerError {
+  const message = `${prefix}an earlier attempt was not confirmed, and the retry failed: ${refusal.message}`
   return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })
+}
+
+/** Returns if the call should be retried; otherwise throws the error for the caller. */
+function judge(leadership: Leadership, call: RetriedCall, attempts: Attempts<unknown>, error: unknown): void {
+  const mayRetry = attempts.failed(error)
+  const { over } = call.deadline
+  if (over !== undefined && error === over) {
+    // The attempt was in progress, so it may have taken effect.
+    attempts.isUnknown = true
+    throw overdue(leadership, attempts, over)
+  }
+  if (!mayRetry) {
+    const isInconclusive = isTransientRefusal(error) || isRetryable(error)
+    throw attempts.isUnknown && isInconclusive ? mayHaveWorked(attempts.prefix, error) : error
+  }
+  if (error.outcome === 'unknown') {
+    attempts.isUnknown = true
+    if (!call.repeatable) throw error
+  }
+}
+
+function overdue(leadership: Leadership, attempts: Attempts<unknown>, over: BrokerError): BrokerError {
+  const nobody = leadership.leaderPlace() === 'nobody'
+  const message = attempts.isUnknown
+    ? 'the request was not confirmed in time'
+    : nobody
+      ? 'no leader was elected in time, nothing was done'
+      : 'the leader was not reached in time, nothing was done'
+  return failure(
+    attempts,
+    over instanceof DeadlineExceeded && nobody ? 'NO_LEADER' : over.code,
+    message,
+    over,
+  )
+}
+
+function failure(attempts: Attempts<unknown>, code: ErrorCode, message: string, cause?: Error): BrokerError {
+  const outcome = attempts.isUnknown ? 'unknown' : 'none'
+  return new BrokerError(code, attempts.prefix + message, { outcome, cause })
+}
+
+/** Waits for a leadership change, for at most `pauseMs` and not beyond the deadline. */
+async function pause(
+  leadership: Leadership,
+  clock: Clock,
+  deadline: Deadline,
+  pauseMs: number,
+): Promise<void> {
+  const aborter = new AbortController()
+  const cancelTimer = Number.isFinite(pauseMs) ? clock.timer(pauseMs, () => aborter.abort()) : undefined
+  const change = leadership.leaderChange(aborter.signal)
+  try {
+    await deadline.wait(change)
+  } catch (error) {
+    // The end of the pause and the expired deadline are handled by the loop. No other error is expected.
+    if (!aborter.signal.aborted && deadline.over === undefined) throw error
+  } finally {
+    cancelTimer?.()
+    aborter.abort()
+  }
 }

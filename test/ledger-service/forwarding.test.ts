@@ -2,21 +2,22 @@ import { expect, test } from 'vitest'
 import { logIndex, millis, type NodeId, nodeId } from '../../src/base/brand.ts'
 import { ledgerCluster } from '../../src/ledger-service/forwarding.ts'
 import { decodeLedgerCall, encodeLedgerAnswer } from '../../src/ledger-service/leader-calls.ts'
+import { testCalls } from '../support/test-calls.ts'
 
 const REQUEST = { type: 'confirm', byteLength: 0 } as const
 const ANSWER = { index: logIndex(9), value: 4, count: 1, stampMs: millis(5), repeated: false }
 
 function forward(leader: NodeId | 0, answer: Uint8Array, sent: unknown[] = []): Promise<unknown> {
-  const cluster = ledgerCluster(
-    { leaderPlace: () => 'elsewhere', leaderChange: async () => undefined },
-    () => leader,
-    {
-      ledgerCall: async (to, chunks, timeoutMs) => {
-        sent.push({ to, timeoutMs, ...decodeLedgerCall(Buffer.concat(chunks)) })
-        return answer
-      },
+  const calls = testCalls({
+    leader: () => leader,
+    route: ({ to, timeoutMs, body }) => {
+      const { head, request } = decodeLedgerCall(body)
+      sent.push({ to, timeoutMs, term: head.term, request })
+      return answer
     },
-  )
+  })
+  const own = { leaderPlace: () => 'elsewhere' as const, leaderChange: async () => undefined }
+  const cluster = ledgerCluster(own, calls, { run: () => expect.unreachable() })
   return cluster.callLeader(
     { method: 'confirm', remainingMs: 700, term: 3 },
     REQUEST,

@@ -13,7 +13,7 @@ import { encodeAppendBody } from '../../src/broker/machine/ledger/append-codec.t
 function travelled(request: LedgerRequest): LedgerRequest {
   const head = { method: request.type, remainingMs: 5, term: 2 ** 40 }
   const call = decodeLedgerCall(Buffer.concat(encodeLedgerCall(head, request)))
-  expect(call.term).toBe(head.term)
+  expect(call.head).toEqual(head)
   return call.request
 }
 

@@ -4,34 +4,34 @@ import { mutantsOf } from './mutant.ts'
 export const FRONT_END_MUTANTS = [
   ...mutantsOf('routing/retry.ts', null, [
     ['repeats a request that met a defect', " || error.code === 'INTERNAL') return false", ') return false'],
-  ]),
-  ...mutantsOf('routing/router.ts', null, [
-    ['repeats a call that must not be repeated', '      if (!call.repeatable) throw error\n', ''],
+    ['repeats a call that must not be repeated', '    if (!call.repeatable) throw error\n', ''],
     [
       'forgets that a timed-out attempt may have worked',
-      '      // The attempt was in progress, so it may have taken effect.\n      attempts.unknown = true\n',
+      '    // The attempt was in progress, so it may have taken effect.\n    attempts.isUnknown = true\n',
       '',
     ],
     [
       'reports a momentary refusal as final after a lost attempt',
-      'throw mayHaveWorked(call.head.method, error)',
-      'throw error',
+      'mayHaveWorked(attempts.prefix, error)',
+      'error',
     ],
+  ]),
+  ...mutantsOf('routing/router.ts', null, [
     [
       'keeps a finished call in the admission count',
       '      admission.leave(request.byteLength)\n',
       '      admission.leave(0)\n',
     ],
   ]),
-  ...mutantsOf('routing/admin-router.ts', null, [
+  ...mutantsOf('routing/calls/calls.ts', null, [
     [
       'forgets that an administrative change may have happened',
-      "if (error.outcome === 'unknown') outcome = 'unknown'",
-      'outcome = error.outcome',
+      "call.isReadOnly ? 'none' : error.outcome",
+      "'none'",
     ],
   ]),
-  ...mutantsOf('routing/internal-calls.ts', null, [
-    ['goes on after a violated invariant in a state transfer', ' || kind === STATE_CALL', ''],
+  ...mutantsOf('routing/calls/registry.ts', null, [
+    ['goes on after a violated invariant in a state transfer', 'this.#boundary.guard(answer)', 'answer'],
   ]),
   ...mutantsOf('routing/admission.ts', null, [
     ['admits one request beyond the limit', 'this.#count >= this.#countMax', 'this.#count > this.#countMax'],

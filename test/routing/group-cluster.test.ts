@@ -12,8 +12,8 @@ function groupOf(): {
   const abandoned: NodeId[] = []
   const log = { leading: false, role: { leader: 0 as NodeId | 0 }, refusal: null as string | null }
   const cluster = new GroupCluster(nodeId(1), log, {
-    clientCall: () => new Promise(() => undefined),
-    abandonClientCalls: (to) => abandoned.push(to),
+    forward: () => new Promise(() => undefined),
+    abandon: (to) => abandoned.push(to),
   })
   const leads = (leader: 0 | 1 | 2 | 3): void => {
     log.role = { leader: leader === 0 ? 0 : nodeId(leader) }

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { ProducerRelay } from '../../src/routing/producer-relay.ts'
+import { testCalls } from '../support/test-calls.ts'
+import type { Calls } from '../../src/routing/calls/calls.ts'
 
 /** Member 1 is local and member 2 is unreachable. Returns the result and the members asked, for each of two checks. */
 async function checkTwice(withProducers: readonly number[]): Promise<unknown[]> {
@@ -11,12 +13,14 @@ async function checkTwice(withProducers: readonly number[]): Promise<unknown[]> 
     if (member === 2) throw new BrokerError('CLOSED', 'unreachable')
     return withProducers.includes(member)
   }
-  const relay = new ProducerRelay({
-    ownId: nodeId(1),
-    members: () => [1, 2, 3].map(nodeId),
-    commands: { check: () => ask(1) },
-    calls: { check: async (member) => ask(member) },
-  })
+  const members = [1, 2, 3].map(nodeId)
+  const calls = new Map<unknown, Calls>()
+  const relayOf = (id: number): ProducerRelay => {
+    const own = testCalls({ id, route: ({ to }) => calls.get(to) })
+    calls.set(id, own)
+    return new ProducerRelay({ members: () => members, commands: { check: () => ask(id) }, calls: own })
+  }
+  const [relay] = [relayOf(1), relayOf(2), relayOf(3)] as const
   const check = async () => [await relay.check('orders', 'id', new Uint8Array(0)), asked.splice(0)]
   return [await check(), await check()]
 }

@@ -6,10 +6,8 @@ import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
 import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
-import { PeerTransport } from '../../src/dledger/peers/index.ts'
 import { ApacheAdmin } from '../../src/proxy/admin/service.ts'
 import { GroupCluster } from '../../src/routing/group-cluster.ts'
-import { InternalCalls } from '../../src/routing/internal-calls.ts'
 import { ledgerFrontEnd } from '../../src/ledger-service/front-end.ts'
 import { MemberChanges } from '../../src/admin/member-changes.ts'
 import { QueryAdmin } from '../../src/admin/query-admin.ts'
@@ -27,6 +25,7 @@ import { queryMethods } from '../../src/admin/grpc/query-service.ts'
 import { transactionsMethods } from '../../src/admin/grpc/transactions-service.ts'
 import { Administration } from '../../src/admin/administration.ts'
 import { localClients } from '../../src/proxy/session/local-clients.ts'
+import { testCalls } from './test-calls.ts'
 
 const OWN = nodeId(1)
 const MEMBERS: readonly NodeId[] = [OWN]
@@ -40,7 +39,7 @@ export interface SimAdmin {
 export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAdmin> {
   const { broker, clock, admin } = sim
   const logger = new QuietLogger()
-  const calls = new InternalCalls(nobody(sim, logger))
+  const calls = testCalls({ clock, leader: () => (broker.log.leading ? OWN : 0) })
   const cluster = new GroupCluster(OWN, broker.log, calls)
   const members = () => MEMBERS
   const administration = new Administration({
@@ -49,7 +48,6 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     broker,
     catalog: admin,
     changes: changesOf(sim),
-    cluster,
     calls,
     localClients: () => [localClients(facade.proxy, OWN, clock)],
     facts: () => {
@@ -137,33 +135,4 @@ function changesOf({ broker, clock, logger }: SimBroker): MemberChanges {
     clock,
     logger,
   })
-}
-
-/** The way to other members, of whom there are none. It is never started. */
-function nobody({ clock }: SimBroker, logger: QuietLogger): PeerTransport {
-  const identity = { folderId: 'folder', startCount: 1, processId: 'process', level: 1 }
-  const host = '127.0.0.1'
-  return new PeerTransport(
-    {
-      ownId: OWN,
-      members: [],
-      listen: { host, port: 0 },
-      clusterId: 'test',
-      group: 'group',
-      identity,
-      version: '0.0.0',
-      clock,
-      logger,
-      seed: 1,
-      redialMs: { min: 10, max: 50 },
-      connectTimeoutMs: 1_000,
-      silenceMs: 1_000,
-    },
-    {
-      judgePeer: () => ({ accepted: false, reason: 'nobody', folderRefused: false }),
-      onRaft: () => undefined,
-      onCall: async () => [],
-      onConnection: () => undefined,
-    },
-  )
 }

@@ -13,8 +13,8 @@ import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { ACCESS_LEVEL, encodeCommand } from '../../broker/machine/index.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { ReplicatedLog } from '../../broker/replicated-log.ts'
-import type { AdminRouter } from '../../routing/admin-router.ts'
-import type { AdminCall } from '../../routing/internal-calls.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { json } from '../../routing/calls/codecs.ts'
 import type {
   AccessChange,
   AclEntry,
@@ -24,16 +24,17 @@ import type {
   UserPolicy,
   UserSummary,
 } from '../../rpc/generated/access-types.ts'
+import { INDEX_JSON, leaderCall } from '../admin-call.ts'
 import { type ChangeRequest, commandOf } from './access-changes.ts'
 
-const CHANGE_CALL = 'access/change'
+const CHANGE = leaderCall('access/change', json<ChangeRequest>(), INDEX_JSON)
 /** A page of policies ends with the user that reaches this count, which keeps it below gRPC's default 4 MiB. */
 const PAGE_ENTRIES = POLICY_ENTRIES_PER_USER_MAX
 
 export interface AccessAdminOptions {
   readonly view: Pick<MachineView, 'users' | 'level'>
   readonly log: Pick<ReplicatedLog, 'propose'>
-  readonly atLeader: Pick<AdminRouter, 'call'>
+  readonly calls: Calls
   /** Resolves once this member has applied everything that was acknowledged before the call. */
   readonly caughtUp: () => Promise<void>
   /** Waits until the reachable members have applied an entry. */
@@ -48,11 +49,12 @@ export class AccessAdmin {
 
   constructor(options: AccessAdminOptions) {
     this.#options = options
+    options.calls.serve(CHANGE, (request) => this.#propose(request))
   }
 
   /** Applies a change once, even if it is proposed again after a change of leader. */
   async change(change: ChangeRequest): Promise<AccessChange> {
-    const { view, atLeader, caughtUp, serving } = this.#options
+    const { view, calls, caughtUp, serving } = this.#options
     const request = { ...change, requestId: change.requestId === '' ? randomUUID() : change.requestId }
     // Invalid input is rejected before it is forwarded.
     commandOf(request)
@@ -61,7 +63,7 @@ export class AccessAdmin {
       const message = `users and policies need format level ${ACCESS_LEVEL}, and the group is at level ${view.level}; the level rises once every member is connected and runs a version that supports it (see dledger-cli status)`
       throw new BrokerError('NOT_IMPLEMENTED', message)
     }
-    return serving((await atLeader.call({ method: CHANGE_CALL, request })) as LogIndex)
+    return serving(await calls.toLeader(CHANGE, request))
   }
 
   /** Throws USER_NOT_FOUND. */
@@ -95,16 +97,9 @@ export class AccessAdmin {
     return { policies, more: false }
   }
 
-  /** Whether `run` handles the call. */
-  knows({ method }: AdminCall): boolean {
-    return method === CHANGE_CALL
-  }
-
   /** Proposes a change on this member, which must be the leader. Returns the index of its entry. */
-  async run({ request }: AdminCall): Promise<LogIndex> {
-    const { index, reply } = await this.#options.log.propose(
-      encodeCommand(commandOf(request as ChangeRequest)),
-    )
+  async #propose(request: ChangeRequest): Promise<LogIndex> {
+    const { index, reply } = await this.#options.log.propose(encodeCommand(commandOf(request)))
     expectReply(reply, 'done')
     return index
   }

@@ -17,7 +17,7 @@ import type {
   ResetOffsetsResponse,
   UpdateGroupRequest,
 } from '../../rpc/generated/admin-types.ts'
-import { isWithoutDeadLetters, REDRIVEN_MAX } from '../consume-calls.ts'
+import { REDRIVEN_MAX } from '../broker-admin.ts'
 import {
   answersOf,
   changeGroups,
@@ -187,4 +187,9 @@ function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
 /** The start is no setting to compare: a broker group that the consumer group meets later can start it earlier. */
 function groupDifferences(copies: Copies<GroupSummary>): string[] {
   return differences(`consumer group "${copies[0].value.name}"`, copies, groupSettingsIn)
+}
+
+/** The wire has no code of its own for this refusal, and released leaders send the same text. */
+function isWithoutDeadLetters({ code, message }: BrokerError): boolean {
+  return code === 'BAD_REQUEST' && message.endsWith('has no dead letters')
 }

@@ -11,10 +11,7 @@ import type { TransactionsCalls } from '../../rpc/generated/transactions-types.t
 export type { CallerIdentity }
 
 /** What administration needs of the links between groups. */
-export type AdminLinks = Pick<
-  GroupLinks,
-  'ownGroup' | 'directory' | 'isAvailable' | 'callMethod' | 'call' | 'answer'
->
+export type AdminLinks = Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'callMethod' | 'calls'>
 
 /** The calls of one service by name. Throws `BrokerError`. */
 export type ServiceCaller<Calls extends Record<string, { request: object; response: object }>> = <

@@ -1,9 +1,8 @@
 /** The operations of `dledger.v1.Cluster`, on any member: joining, synchronizing, extending, draining and removing. */
 import { BROKER_GROUPS_MAX, type KnownGroup } from '../../base/cluster/broker-groups.ts'
-import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
-import type { GroupLinks } from '../../routing/groups/api.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
 import type {
   BrokerGroupList,
   ClusterChanges,
@@ -20,16 +19,10 @@ import { drainGroup } from './drain.ts'
 import { extendTopics } from './extend.ts'
 import { type ForwardWatchOptions, watchForwards } from './forward-watch.ts'
 import { removeGroup } from './remove.ts'
-import { type GroupSteps, type StepCall, stepsThrough } from './steps.ts'
+import { type GroupSteps, serveSteps, stepsAt } from './steps.ts'
 import { type ClusterAccess, knownGroup, takeSurvey } from './survey.ts'
 import { syncGroups } from './sync.ts'
 
-/** The kind of the call between groups that carries a `StepCall` as JSON. */
-const STEP_CALL = 70
-const ELECTION_MS_MAX = 10_000
-const RETRY_MS = 100
-const NEVER_ABORTED = new AbortController().signal
-const STEP_MS_MAX = 15_000
 const SALT_LENGTH = { min: 16, max: 128 } as const
 const FENCE_MS = { default: 30_000, max: 600_000 } as const
 const PROBED_MEMBERS_MAX = 16
@@ -38,7 +31,7 @@ export interface GrowthAdminOptions {
   readonly ownGroup: string
   /** The steps on this member, for when it leads. */
   readonly steps: GroupSteps
-  readonly links: Pick<GroupLinks, 'call' | 'answer' | 'isAvailable'>
+  readonly calls: Calls
   readonly clock: ClusterAccess['clock']
   /** Why this member cannot use a peer port of a group; `undefined` if it can. */
   readonly probePeer: (group: string, address: string) => Promise<string | undefined>
@@ -51,13 +44,8 @@ export class GrowthAdmin {
 
   constructor(options: GrowthAdminOptions) {
     this.#options = options
-    this.#own = this.#at(options.ownGroup)
-    options.links.answer(STEP_CALL, async (_from, bytes) => {
-      const { step, request } = JSON.parse(utf8Text(bytes)) as StepCall
-      if (!Object.hasOwn(this.#own, step))
-        throw new BrokerError('NOT_IMPLEMENTED', `this version has no step "${step}"`)
-      return [utf8(JSON.stringify((await options.steps[step](request as never)) ?? {}))]
-    })
+    this.#own = stepsAt(options.calls, options.ownGroup)
+    serveSteps(options.calls, options.steps)
   }
 
   async inventory(salt: string): Promise<GroupInventory> {
@@ -130,28 +118,8 @@ export class GrowthAdmin {
   }
 
   #access(signal: Signal): ClusterAccess {
-    const { ownGroup, clock } = this.#options
-    return { ownGroup, clock, signal, at: (group) => this.#at(group) }
-  }
-
-  /** Steps are idempotent, so they are repeated through an election. They outlast their caller, because a rollback must. */
-  #at(group: string): GroupSteps {
-    const { links, clock } = this.#options
-    return stepsThrough(async (call) => {
-      const request = [utf8(JSON.stringify(call))]
-      const deadline = clock.mono() + ELECTION_MS_MAX
-      for (;;) {
-        try {
-          return JSON.parse(utf8Text(await links.call(group, STEP_CALL, request, { timeoutMs: STEP_MS_MAX })))
-        } catch (error) {
-          const isElection =
-            error instanceof BrokerError && ['NOT_LEADER', 'NO_LEADER', 'CLOSED'].includes(error.code)
-          const isAwaited = group === this.#options.ownGroup || links.isAvailable(group)
-          if (!isElection || !isAwaited || clock.mono() > deadline) throw error
-        }
-        await clock.sleep(RETRY_MS, NEVER_ABORTED)
-      }
-    })
+    const { ownGroup, calls, clock } = this.#options
+    return { ownGroup, clock, signal, at: (group) => stepsAt(calls, group) }
   }
 }
 

@@ -2,6 +2,9 @@
 import type { User } from '../../base/access/access.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
 import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { type Codec, EMPTY_JSON, json } from '../../routing/calls/codecs.ts'
 import type {
   ForwardInventory,
   GroupBacklog,
@@ -58,39 +61,94 @@ export interface GroupSteps {
   stopForward(request: ForwardInventory): Promise<void>
 }
 
-/** One step on its way to a leader. */
-export interface StepCall {
-  readonly step: keyof GroupSteps
-  readonly request: unknown
+type Step = keyof GroupSteps
+type RequestOf<Name extends Step> = Parameters<GroupSteps[Name]> extends [infer Request] ? Request : void
+type ReplyOf<Name extends Step> = Awaited<ReturnType<GroupSteps[Name]>>
+type StepFunctions = { readonly [Name in Step]: (request: RequestOf<Name>) => Promise<ReplyOf<Name>> }
+
+const INVENTORY = json<GroupInventory>()
+
+const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>> } = {
+  inventory: step('inventory', json(), {
+    encode: INVENTORY.encode,
+    decode: (bytes) => withDefaults(INVENTORY.decode(bytes)),
+  }),
+  readers: step('readers', EMPTY_JSON, json()),
+  backlog: step('backlog', json(), json()),
+  record: step('record', json(), EMPTY_JSON),
+  replaceGroups: step('replaceGroups', json(), EMPTY_JSON),
+  setState: step('setState', json(), EMPTY_JSON),
+  forget: step('forget', json(), EMPTY_JSON),
+  progress: step('progress', json(), json()),
+  place: step('place', json(), EMPTY_JSON),
+  exportUsers: step('exportUsers', json(), json()),
+  importUsers: step('importUsers', json(), EMPTY_JSON),
+  deleteUsers: step('deleteUsers', json(), EMPTY_JSON),
+  exportConsumerGroups: step('exportConsumerGroups', json(), json()),
+  importConsumerGroups: step('importConsumerGroups', json(), EMPTY_JSON),
+  addTopic: step('addTopic', json(), EMPTY_JSON),
+  deleteTopic: step('deleteTopic', json(), EMPTY_JSON),
+  forwards: step('forwards', EMPTY_JSON, json()),
+  startForward: step('startForward', json(), EMPTY_JSON),
+  stopForward: step('stopForward', json(), EMPTY_JSON),
 }
 
-/** The steps of a leader that `send` reaches. */
-export function stepsThrough(send: (call: StepCall) => Promise<unknown>): GroupSteps {
-  const through =
-    <Result>(step: keyof GroupSteps) =>
-    async (request: unknown = {}): Promise<Result> =>
-      (await send({ step, request })) as Result
+/** Serves the steps of this member, for when it leads. */
+export function serveSteps(calls: Calls, steps: StepFunctions): void {
+  const serve = <Name extends Step>(name: Name): void =>
+    calls.serve(STEP_CALLS[name], (request) => steps[name](request))
+  for (const name of Object.keys(STEP_CALLS)) if (isStep(name)) serve(name)
+}
+
+/** The steps of a group's leader. They take no signal, because a rollback must outlast its caller. */
+export function stepsAt(calls: Calls, group: string): GroupSteps {
+  const at =
+    <Name extends Step>(name: Name) =>
+    (request: RequestOf<Name>): Promise<ReplyOf<Name>> =>
+      calls.toLeader(STEP_CALLS[name], request, { group })
   return {
-    inventory: async (request) => withDefaults(await through<GroupInventory>('inventory')(request)),
-    readers: through('readers'),
-    backlog: through('backlog'),
-    record: through('record'),
-    replaceGroups: through('replaceGroups'),
-    setState: through('setState'),
-    forget: through('forget'),
-    progress: through('progress'),
-    place: through('place'),
-    exportUsers: through('exportUsers'),
-    importUsers: through('importUsers'),
-    deleteUsers: through('deleteUsers'),
-    exportConsumerGroups: through('exportConsumerGroups'),
-    importConsumerGroups: through('importConsumerGroups'),
-    addTopic: through('addTopic'),
-    deleteTopic: through('deleteTopic'),
-    forwards: through('forwards'),
-    startForward: through('startForward'),
-    stopForward: through('stopForward'),
+    inventory: at('inventory'),
+    readers: at('readers'),
+    backlog: at('backlog'),
+    record: at('record'),
+    replaceGroups: at('replaceGroups'),
+    setState: at('setState'),
+    forget: at('forget'),
+    progress: at('progress'),
+    place: at('place'),
+    exportUsers: at('exportUsers'),
+    importUsers: at('importUsers'),
+    deleteUsers: at('deleteUsers'),
+    exportConsumerGroups: at('exportConsumerGroups'),
+    importConsumerGroups: at('importConsumerGroups'),
+    addTopic: at('addTopic'),
+    deleteTopic: at('deleteTopic'),
+    forwards: at('forwards'),
+    startForward: at('startForward'),
+    stopForward: at('stopForward'),
   }
+}
+
+function step<Request, Reply>(
+  name: Step,
+  request: Codec<Request>,
+  reply: Codec<Reply>,
+): Call<Request, Reply> {
+  return {
+    name,
+    address: { envelope: 'step', id: name },
+    request,
+    reply,
+    target: 'leader',
+    permission: 'administrative',
+    repeatable: true,
+    timeoutMs: 15_000,
+    searchMs: 10_000,
+  }
+}
+
+function isStep(name: string): name is Step {
+  return Object.hasOwn(STEP_CALLS, name)
 }
 
 /** Adds the fields that a leader of an earlier version omits. */

@@ -41,7 +41,7 @@ export function openGrowth(core: Core): MemberGrowth {
     clock,
     logger,
   }
-  const admin = new GrowthAdmin({ ownGroup, steps, links, clock, probePeer })
+  const admin = new GrowthAdmin({ ownGroup, steps, calls: links.calls, clock, probePeer })
   const forwards = { view: broker.machine, now: () => broker.now(), isLeading: watch.isLeading, logger }
   return {
     methods: clusterMethods(admin),

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import { json } from '../../routing/calls/codecs.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type {
   ClusterEvents,
@@ -14,14 +15,7 @@ import type {
 import type { GroupFacts } from '../status/status-facts.ts'
 import type { Journal } from './journal.ts'
 import { JournalCopy } from './journal-copy.ts'
-import {
-  decodeJson,
-  encodeJson,
-  JOURNAL_CALL,
-  MemberCalls,
-  type MonitorLinks,
-  whyNoAnswer,
-} from './member-calls.ts'
+import { MemberCalls, monitorCall, type MonitorLinks, whyNoAnswer } from './member-calls.ts'
 import { mergeEvents, mergeTerms } from './merge-events.ts'
 import { mergeHistory } from './merge-history.ts'
 import { cursorSchema, EVENTS_MAX, excerptSchema, SAMPLE_INTERVAL_MS, SAMPLES_MAX } from './records.ts'
@@ -34,6 +28,13 @@ export const FRESH_MS = 1_000
 /** A member copies the journals of its own group this often, so that a leader's history survives its crash. */
 export const COPY_INTERVAL_MS = 15_000
 const EVENTS_DEFAULT = 200
+
+const JOURNAL_CALL = monitorCall(
+  'journal',
+  73,
+  z.object({ cursor: cursorSchema.optional() }),
+  json(excerptSchema),
+)
 
 export interface MonitorOptions {
   /** This member, and all others of its group and of the directory. */
@@ -57,9 +58,7 @@ export class Monitor {
     const { members, links, journal, clock } = options
     this.#options = options
     this.#calls = new MemberCalls(links, members().self.id, clock)
-    this.#calls.serve(JOURNAL_CALL, z.object({ cursor: cursorSchema.optional() }), ({ cursor }) =>
-      encodeJson(journal.after(cursor)),
-    )
+    this.#calls.serve(JOURNAL_CALL, ({ cursor }) => journal.after(cursor))
     const collector = new StatusCollector(this.#calls, options.status)
     const collect = async (): Promise<{ groups: readonly GroupFacts[]; timeMs: number }> => {
       const { self, others } = members()
@@ -121,7 +120,7 @@ export class Monitor {
       this.#copies.set(keyOf(member), copy)
       try {
         const reply = await this.#calls.call(member, known, JOURNAL_CALL, { cursor: copy.cursor })
-        copy.add(decodeJson(excerptSchema, reply), askedMs, clock.wall())
+        copy.add(reply, askedMs, clock.wall())
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         copy.error = whyNoAnswer(error, self)

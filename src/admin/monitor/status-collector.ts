@@ -8,11 +8,12 @@
 import { z } from 'zod'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { BYTES } from '../../routing/calls/codecs.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { GroupFacts } from '../status/status-facts.ts'
 import { gather } from '../status/status-gather.ts'
 import { type CatalogLists, driftOnly, type GroupCatalog } from './catalog-drift.ts'
-import { type MemberCalls, type MemberRef, STATUS_CALL, whyNoAnswer } from './member-calls.ts'
+import { type MemberCalls, type MemberRef, monitorCall, whyNoAnswer } from './member-calls.ts'
 
 const NO_LISTS: CatalogLists = { topics: [], consumerGroups: [] }
 
@@ -41,6 +42,9 @@ interface Answer {
   readonly catalog: TaggedCatalog | undefined
 }
 
+/** Reply: text16 catalog tag, the encoded `MemberStatus`. */
+const STATUS_CALL = monitorCall('status', 72, z.object({ catalogTag: z.string() }), BYTES)
+
 export class StatusCollector {
   readonly #calls: MemberCalls
   readonly #source: StatusSource
@@ -51,7 +55,7 @@ export class StatusCollector {
   constructor(calls: MemberCalls, source: StatusSource) {
     this.#calls = calls
     this.#source = source
-    calls.serve(STATUS_CALL, z.object({ catalogTag: z.string() }), ({ catalogTag }) => {
+    calls.serve(STATUS_CALL, ({ catalogTag }) => {
       const tag = source.catalogTag()
       return Buffer.concat([new Writer(64).text16(tag).done(), source.encoded(tag !== catalogTag)])
     })

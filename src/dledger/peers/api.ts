@@ -166,8 +166,8 @@ export interface PeerTransportOptions {
 export interface CallOptions {
   readonly timeoutMs: number
   /** `call` if not given. */
-  readonly channel?: 'call' | 'bulk'
-  readonly signal?: Signal
+  readonly channel?: 'call' | 'bulk' | undefined
+  readonly signal?: Signal | undefined
   /** How long a reply is still accepted after `signal` aborts, because it may already be in flight. Default: 0. */
   readonly lingerMs?: number
 }

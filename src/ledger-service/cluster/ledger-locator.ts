@@ -1,22 +1,17 @@
 /**
  * Finds the broker group that holds a ledger, and keeps ledger names unique in the cluster. No group records another
  * group's ledgers: a lookup asks all of them.
- *
- * Calls between groups:
- *   56 holds    request: the name. Reply: u8, 1 if the group has the ledger.
- *   57 reserve  request: u8 1 to reserve or 0 to release, text16 name, text16 group, text16 token. Reply: the group
- *               for which the name is reserved.
  */
 import { randomUUID } from 'node:crypto'
-import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import { FLAG, TEXT } from '../../routing/calls/codecs.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import { ledgerMissing } from '../ledger-leader.ts'
 
-const HOLDS = 56
-const RESERVE = 57
 const ASK_MS_MAX = 4_000
 /** Longer than any call waits for a leader. */
 const RESERVATION_MS = 90_000
@@ -25,10 +20,48 @@ const LOCATIONS_MAX = 65_536
 /** Longer than any valid name. */
 const NAME_LENGTH_MAX = 1_024
 
-export type LedgerLinks = Pick<
-  GroupLinks,
-  'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'callMethod' | 'answer'
->
+interface ReserveRequest {
+  /** False releases the name. */
+  readonly isReserving: boolean
+  readonly name: string
+  readonly group: string
+  readonly token: string
+}
+
+const ASKS_LEADER = { target: 'leader', permission: 'peer', repeatable: true, timeoutMs: ASK_MS_MAX } as const
+
+/** Whether the group has the ledger of that name. */
+const HOLDS: Call<string, boolean> = {
+  ...ASKS_LEADER,
+  name: 'holdsLedger',
+  address: { envelope: 'link', id: 56 },
+  request: TEXT,
+  reply: FLAG,
+}
+
+/** Request: u8 1 to reserve, text16 name, text16 group, text16 token. Reply: the group for which the name is reserved. */
+const RESERVE: Call<ReserveRequest, string> = {
+  ...ASKS_LEADER,
+  name: 'reserveLedger',
+  address: { envelope: 'link', id: 57 },
+  request: {
+    encode: ({ isReserving, name, group, token }) => [
+      new Writer(128).uint8(Number(isReserving)).text16(name).text16(group).text16(token).done(),
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return {
+        isReserving: reader.uint8() === 1,
+        name: reader.text16(),
+        group: reader.text16(),
+        token: reader.text16(),
+      }
+    },
+  },
+  reply: TEXT,
+}
+
+export type LedgerLinks = Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'calls' | 'callMethod'>
 
 /** Whether the local group has the ledger, as confirmed by its leader. */
 export type Holds = (caller: { deadlineMono: number; signal: Signal }, name: string) => Promise<boolean>
@@ -51,10 +84,8 @@ export class LedgerLocator {
     this.#links = links
     this.#holds = holds
     this.#clock = clock
-    links.answer(HOLDS, async (_from, request, signal) => [
-      Uint8Array.of(Number(await this.#holdsHere(utf8Text(request), signal))),
-    ])
-    links.answer(RESERVE, (_from, request) => Promise.resolve([Buffer.from(this.#reserveHere(request))]))
+    links.calls.serve(HOLDS, (name, signal) => this.#holdsHere(name, signal))
+    links.calls.serve(RESERVE, (request) => this.#reserveHere(request))
   }
 
   /**
@@ -94,11 +125,9 @@ export class LedgerLocator {
       )
     const arbiter = this.#groups()[0] ?? ownGroup
     const token = randomUUID()
-    const reserve = async (flag: number): Promise<string> => {
-      const request = new Writer(128).uint8(flag).text16(name).text16(ownGroup).text16(token).done()
-      return utf8Text(await this.#links.call(arbiter, RESERVE, [request], { timeoutMs: ASK_MS_MAX }))
-    }
-    const owner = await reserve(1).catch((error: unknown) => {
+    const reserve = (isReserving: boolean): Promise<string> =>
+      this.#links.calls.toLeader(RESERVE, { isReserving, name, group: ownGroup, token }, { group: arbiter })
+    const owner = await reserve(true).catch((error: unknown) => {
       throw error instanceof BrokerError && error.code !== 'BUSY' ? refuse([arbiter]) : error
     })
     if (owner !== ownGroup) {
@@ -123,7 +152,7 @@ export class LedgerLocator {
       throw error
     } finally {
       // A creation that may still commit keeps its reservation, and one that cannot be released expires.
-      if (isSettled) await reserve(0).catch(() => undefined)
+      if (isSettled) await reserve(false).catch(() => undefined)
     }
   }
 
@@ -157,11 +186,7 @@ export class LedgerLocator {
     if (!this.#links.isAvailable(group)) return undefined
     try {
       if (group === this.#links.ownGroup) return await this.#holdsHere(name, signal)
-      const reply = await this.#links.call(group, HOLDS, [Buffer.from(name)], {
-        timeoutMs: ASK_MS_MAX,
-        signal,
-      })
-      return reply[0] === 1
+      return await this.#links.calls.toLeader(HOLDS, name, { group, signal })
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return undefined
@@ -172,10 +197,7 @@ export class LedgerLocator {
     return this.#holds({ deadlineMono: this.#clock.mono() + ASK_MS_MAX, signal }, name)
   }
 
-  #reserveHere(request: Uint8Array): string {
-    const reader = new Reader(request)
-    const isReserving = reader.uint8() === 1
-    const [name, group, token] = [reader.text16(), reader.text16(), reader.text16()]
+  #reserveHere({ isReserving, name, group, token }: ReserveRequest): string {
     const nowMono = this.#clock.mono()
     for (const [key, { untilMono }] of this.#reservations) {
       if (untilMono <= nowMono) this.#reservations.delete(key)

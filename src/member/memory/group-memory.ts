@@ -8,9 +8,15 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { mebibytes, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { MemoryReport } from '../../routing/internal-calls.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { SendQuota } from './send-quota.ts'
+
+/** A member's memory status, as reported to the leader. */
+export interface MemoryReport {
+  /** Infinity without a limit. */
+  readonly limitBytes: number
+  readonly isExhausted: boolean
+}
 
 /** The interval at which the leader polls the other members for their memory reports. */
 export const ASK_EVERY_MS = 1_000

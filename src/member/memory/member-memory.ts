@@ -5,19 +5,45 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import type { BrokerMachine } from '../../broker/machine/index.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import type { MemoryReport } from '../../routing/internal-calls.ts'
-import { GroupMemory } from './group-memory.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { EMPTY } from '../../routing/calls/codecs.ts'
+import { GroupMemory, type MemoryReport } from './group-memory.ts'
 import { MemoryGuard } from './memory-guard.ts'
 import type { ProcessMemory } from './process-memory.ts'
 
 const PREFIX = 'rocketmq_dledger_memory_'
+
+/** Reply: u64 the member's memory limit in bytes, 0 without one; u8 1 while its memory is exhausted. */
+export const MEMORY_CALL: Call<void, MemoryReport> = {
+  name: 'memory',
+  address: { envelope: 'peer', id: 30 },
+  request: EMPTY,
+  reply: {
+    encode: ({ limitBytes, isExhausted }) => [
+      new Writer(9)
+        .uint64(Number.isFinite(limitBytes) ? limitBytes : 0)
+        .uint8(Number(isExhausted))
+        .done(),
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return { limitBytes: reader.uint64() || Number.POSITIVE_INFINITY, isExhausted: reader.uint8() === 1 }
+    },
+  },
+  target: 'member',
+  permission: 'peer',
+  repeatable: true,
+  timeoutMs: 1_000,
+}
 
 export interface MemberMemoryOptions {
   readonly config: Pick<BrokerConfig, 'id' | 'memory' | 'clients'>
   readonly machine: BrokerMachine
   readonly process: ProcessMemory
   readonly peers: () => readonly NodeId[]
-  readonly ask: (peer: NodeId) => Promise<MemoryReport>
+  readonly calls: Calls
   /** Called when the in-flight limit rises, so that waiting receivers can be served. */
   readonly capacityRose: () => void
   readonly clock: Clock
@@ -31,7 +57,8 @@ export class MemberMemory {
   readonly #fault: string | undefined
 
   constructor(options: MemberMemoryOptions) {
-    const { config, machine, process, clock } = options
+    const { config, machine, process, calls, clock } = options
+    calls.serve(MEMORY_CALL, () => this.report())
     const plan = planMemory(config.memory?.limitBytes)
     this.#plan = plan
     this.#fault = memoryFault(plan.limitBytes, config.clients.memoryBytes)
@@ -46,6 +73,7 @@ export class MemberMemory {
     this.group = new GroupMemory({
       ...options,
       ownId: nodeId(config.id),
+      ask: (peer) => calls.toMember(MEMORY_CALL, peer, undefined),
       own: () => this.report(),
       dedupeIds: () => machine.dedupeWindow().ids,
       setInFlightCapacity: (messages) => {

@@ -18,7 +18,7 @@ export interface ProducerOptions {
     storeTime(): number
   }
   readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
-  readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'call' | 'answer'>
+  readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'calls'>
   /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
   readonly groupClients: () => GroupClients | undefined
   readonly clock: Pick<Clock, 'wall'>

@@ -1,17 +1,15 @@
 /**
  * Request-reply: a responder's reply (324, 325) is pushed to the requester (326), on any member of any broker group of the
  * cluster. Replies are not stored, because nobody can use one after its request has timed out.
- *
- * The call between groups:
- *   request   u32 length and JSON of `Push`, the body
- *   response  u8 1 if the requester took the reply, 0 if it is not connected there
  */
 import { onTopic, onSome } from '../../auth/permission.ts'
-import { Reader, utf8Text, Writer } from '../../base/bytes.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
 import { ownedClientId, splitClientId } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { timerToken } from '../../broker/classic/message-token.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import { byteLengthOf, FLAG, json } from '../../routing/calls/codecs.ts'
 import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
@@ -22,8 +20,6 @@ import { offsetMessageId } from '../message/record.ts'
 import type { ProducerOptions } from './options.ts'
 import { fieldNames, sendHeaderOf } from './send-header.ts'
 
-/** The kind of `GroupLinks.call`. */
-const PUSH_REPLY_CALL = 44
 /** A responder waits 3 s by default. */
 const PUSH_MS = 2_000
 const REPLY_SUFFIX = '_REPLY_TOPIC'
@@ -47,13 +43,32 @@ interface Push {
   readonly fields: NonNullable<Reply['fields']>
 }
 
+const PUSH_JSON = json<Push>()
+
+/** Request: u32 length and JSON of `Push`, the body. Reply: whether the requester is connected there and took it. */
+const PUSH_REPLY_CALL: Call<{ readonly push: Push; readonly body: Uint8Array }, boolean> = {
+  name: 'pushReply',
+  address: { envelope: 'link', id: 44 },
+  request: {
+    encode: ({ push, body }) => {
+      const head = PUSH_JSON.encode(push)
+      return [new Writer(4).uint32(byteLengthOf(head)).done(), ...head, body]
+    },
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return { push: PUSH_JSON.decode(reader.bytes32()), body: reader.take(reader.left) }
+    },
+  },
+  reply: FLAG,
+  target: 'leader',
+  permission: 'peer',
+  repeatable: false,
+  timeoutMs: PUSH_MS,
+}
+
 /** Also answers the calls of the other broker groups. */
 export function replyHandlers(options: ProducerOptions): Handler[] {
-  options.links.answer(PUSH_REPLY_CALL, async (_group, request) => {
-    const reader = new Reader(request)
-    const push = JSON.parse(utf8Text(reader.take(reader.uint32()))) as Push
-    return [Uint8Array.of((await pushHere(options, push, reader.take(reader.left))) ? 1 : 0)]
-  })
+  options.links.calls.serve(PUSH_REPLY_CALL, ({ push, body }) => pushHere(options, push, body))
   return [RequestCode.SEND_REPLY_MESSAGE, RequestCode.SEND_REPLY_MESSAGE_V2].map((code) => ({
     code,
     at: 'entry',
@@ -126,12 +141,10 @@ async function pushElsewhere(
   push: Push,
   body: Uint8Array,
 ): Promise<boolean> {
-  const json = Buffer.from(JSON.stringify(push))
-  const request = [new Writer(4).uint32(json.length).done(), json, body]
   for (const group of links.directory.groups.keys()) {
     if (group === brokerName || !links.isAvailable(group)) continue
     try {
-      if ((await links.call(group, PUSH_REPLY_CALL, request, { timeoutMs: PUSH_MS }))[0] === 1) return true
+      if (await links.calls.toLeader(PUSH_REPLY_CALL, { push, body }, { group })) return true
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
     }

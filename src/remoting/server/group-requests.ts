@@ -3,15 +3,17 @@
  * request key, and `member` handlers on any member. It is both the calling and the answering side.
  */
 import type { AccessControl } from '../../auth/access-control.ts'
-import type { NodeId } from '../../base/brand.ts'
+import { nodeId, type NodeId } from '../../base/brand.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { Admission } from '../../routing/admission.ts'
-import type { Cluster } from '../../routing/cluster.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { CLIENT_CALL_MS_MAX } from '../../routing/client-call.ts'
+import type { Leadership } from '../../routing/cluster.ts'
 import { Deadline, DeadlineExceeded } from '../../routing/deadline.ts'
-import type { InternalCalls } from '../../routing/internal-calls.ts'
 import { RequestKeys } from '../../routing/request-keys.ts'
 import { isRetryable } from '../../routing/retry.ts'
 import { Router } from '../../routing/router.ts'
@@ -37,10 +39,8 @@ import { outcomeOf } from './status.ts'
 export interface GroupRequestsOptions {
   readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
-  /** 0: none is known. */
-  readonly leader: () => NodeId | 0
-  readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
-  readonly calls: Pick<InternalCalls, 'remotingToLeader' | 'remotingToMember'>
+  readonly cluster: Leadership
+  readonly calls: Calls
   readonly handlers: HandlerTable
   readonly access: AccessControl | undefined
   readonly clock: Clock
@@ -79,6 +79,34 @@ const EXPIRED_IN_LANE = new BrokerError(
   'flow limit: the request expired behind earlier requests of its connection, try again later',
 )
 
+/** The sender encodes the batch, because a request that cannot be encoded fails alone (forward-codec.ts). */
+const LEADER_CALL: Call<readonly Uint8Array[], readonly Result[]> = {
+  name: 'remotingToLeader',
+  address: { envelope: 'peer', id: 17 },
+  request: { encode: (chunks) => chunks, decode: (bytes) => [bytes] },
+  reply: { encode: encodeResults, decode: decodeResults },
+  target: 'leader',
+  permission: 'peer',
+  repeatable: true,
+  timeoutMs: CLIENT_CALL_MS_MAX,
+  charges: 'requestAndReply',
+}
+
+/** The request is one Remoting frame, and the reply has one result. */
+const MEMBER_CALL: Call<Request, readonly Result[]> = {
+  name: 'remotingToMember',
+  address: { envelope: 'peer', id: 18 },
+  request: {
+    encode: (request) => [encodeHead(request, 0, 0, 'json'), ...chunksOf(request)],
+    decode: (body) => decodeFrame(bodyOf({ body })),
+  },
+  reply: LEADER_CALL.reply,
+  target: 'member',
+  permission: 'peer',
+  repeatable: false,
+  timeoutMs: REQUEST_MS,
+}
+
 export class GroupRequests implements Members {
   readonly ownId: NodeId
   readonly keys = new RequestKeys()
@@ -92,7 +120,11 @@ export class GroupRequests implements Members {
   constructor(options: GroupRequestsOptions) {
     this.ownId = options.ownId
     this.#options = options
-    const { cluster, clock } = options
+    const { cluster, calls, clock } = options
+    calls.serve(LEADER_CALL, (body, signal) => this.#answerAsLeader(bodyOf({ body }), signal))
+    calls.serve(MEMBER_CALL, async (request, signal, from) => [
+      await this.#handleAsMember(nodeId(from.id), commandOf(request), signal),
+    ])
     this.#router = new Router<Head, Batch, void>({
       clock,
       cluster: {
@@ -130,16 +162,7 @@ export class GroupRequests implements Members {
   }
 
   async toMember(member: NodeId, request: Request, timeoutMs = REQUEST_MS): Promise<Reply> {
-    let result: Result | undefined
-    if (member === this.ownId) {
-      const call = this.#ownCall(timeoutMs)
-      result = await this.#handleAsMember(member, commandOf(request), call.signal).finally(() =>
-        call.finish(),
-      )
-    } else {
-      const frame = [encodeHead(request, 0, 0, 'json'), ...chunksOf(request)]
-      result = decodeResults(await this.#options.calls.remotingToMember(member, frame, timeoutMs))[0]
-    }
+    const [result] = await this.#options.calls.toMember(MEMBER_CALL, member, request, { timeoutMs })
     if (result === undefined || result instanceof BrokerError) throw result ?? noResult()
     return {
       code: result.code,
@@ -162,8 +185,7 @@ export class GroupRequests implements Members {
     return replies
   }
 
-  /** Answers another member's `remotingToLeader`. */
-  async answerAsLeader(bytes: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
+  async #answerAsLeader(bytes: Uint8Array, signal: Signal): Promise<readonly Result[]> {
     const { cluster, clock } = this.#options
     if (cluster.leaderPlace() !== 'here') throw new BrokerError('NOT_LEADER', 'this member does not lead')
     const { remainingMs, requests } = decodeBatch(bytes)
@@ -172,12 +194,7 @@ export class GroupRequests implements Members {
       const call = new RunningCall({ ...request, caller: this.#callerOf(request), dueMono }, clock, signal)
       return this.#handle(call, request.command).finally(() => call.finish())
     }
-    return encodeResults(await Promise.all(requests.map(run)))
-  }
-
-  /** Answers another member's `remotingToMember`. */
-  async answerAsMember(from: NodeId, bytes: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
-    return encodeResults([await this.#handleAsMember(from, decodeFrame(bodyOf({ body: bytes })), signal)])
+    return await Promise.all(requests.map(run))
   }
 
   /** Ends the requests that wait for a leader, and refuses new ones. */
@@ -253,17 +270,15 @@ export class GroupRequests implements Members {
   }
 
   async #forward({ remainingMs }: Head, batch: Batch, signal: Signal): Promise<void> {
-    const leader = this.#options.leader()
-    if (leader === 0 || leader === this.ownId) throw new BrokerError('NO_LEADER', 'the group has no leader')
     const chunks = encodeBatch(
       remainingMs,
       batch.requests.filter(({ isSettled }) => !isSettled),
       finish,
     )
     const open = batch.requests.filter(({ isSettled }) => !isSettled)
-    let answer: Uint8Array
+    let results: readonly Result[]
     try {
-      answer = await this.#options.calls.remotingToLeader(leader, chunks, signal)
+      results = await this.#options.calls.forward(LEADER_CALL, chunks, { signal })
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       if (error.outcome === 'unknown') for (const request of open) request.isUnknown = true
@@ -274,7 +289,7 @@ export class GroupRequests implements Members {
         { cause: error },
       )
     }
-    settle(open, decodeResults(answer))
+    settle(open, results)
   }
 
   #callerOf({ identity, peer, command }: Forwarded): Caller | undefined {

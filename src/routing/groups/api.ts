@@ -2,6 +2,7 @@
 import type { GroupDirectory, Placement } from '../../base/cluster/broker-groups.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CallHead } from '../call-head.ts'
+import type { Calls } from '../calls/calls.ts'
 import type { Cluster } from '../cluster.ts'
 
 /** The caller on whose behalf a call goes to another group, which authorizes it again under its own policies. */
@@ -23,6 +24,7 @@ export interface GroupCallHead extends CallHead {
 export interface GroupLinks {
   readonly ownGroup: string
   readonly directory: GroupDirectory
+  readonly calls: Calls
   /** Reaches another group's leader, for a `Router`. Its place is never `here`. */
   leaderOf(group: string): Cluster<GroupCallHead>
   /** False once the group has had no reachable leader for longer than an election takes. Also for the own group. */
@@ -39,21 +41,6 @@ export interface GroupLinks {
     identity: CallerIdentity | undefined,
     signal: Signal,
   ): Promise<Uint8Array>
-  /**
-   * Runs a call between members on the group's leader or on the member `to`. The group may be the own one. Kinds below 64
-   * are outside access control. The others are administrative, and are authorized as the member's own calls.
-   */
-  call(
-    group: string,
-    kind: number,
-    request: readonly Uint8Array[],
-    options: { readonly to?: number; readonly timeoutMs: number; readonly signal?: Signal },
-  ): Promise<Uint8Array>
-  /** Registers the handler of one kind of `call`. */
-  answer(
-    kind: number,
-    handler: (fromGroup: string, request: Uint8Array, signal: Signal) => Promise<readonly Uint8Array[]>,
-  ): void
 }
 
 /** The state of this member's connections to another group. */

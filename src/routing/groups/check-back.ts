@@ -1,22 +1,34 @@
-/**
- * Relays a transaction check to a producer that is connected to any broker group of the cluster.
- *
- *   request   u8 1 if the producer must be authenticated, text16 topic, text16 transaction id, the stored half message
- *   response  u8 1 if a producer was asked
- */
-import { Reader, Writer } from '../../base/bytes.ts'
+/** Relays a transaction check to a producer that is connected to any broker group of the cluster. */
+import { Reader } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { withGroup } from '../../base/cluster/group-handle.ts'
 import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts'
+import type { Call } from '../calls/call.ts'
+import { FLAG } from '../calls/codecs.ts'
+import { CHECK_CALL, type TransactionCheck } from '../producer-relay.ts'
 import type { GroupLinks } from './api.ts'
 
-/** The kind of `GroupLinks.call`. */
-const CHECK_CALL = 41
-/** The other leader may first wait 2 s for one of its members. */
-const TIMEOUT_MS = 3_000
+/** Request: u8 1 if the producer must be authenticated, then as `CHECK_CALL`. Reply: whether a producer was asked. */
+const GROUP_CHECK_CALL: Call<TransactionCheck & { readonly isEnforced: boolean }, boolean> = {
+  name: 'groupCheck',
+  address: { envelope: 'link', id: 41 },
+  request: {
+    encode: (check) => [...FLAG.encode(check.isEnforced), ...CHECK_CALL.request.encode(check)],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return { isEnforced: reader.uint8() !== 0, ...CHECK_CALL.request.decode(reader.take(reader.left)) }
+    },
+  },
+  reply: FLAG,
+  target: 'leader',
+  permission: 'peer',
+  repeatable: false,
+  // The other leader may first wait for one of its members.
+  timeoutMs: CHECK_CALL.timeoutMs + 1_000,
+}
 
 export interface ClusterCheckRelayOptions {
-  readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'answer'>
+  readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'calls'>
   /** Reaches the producers on the members of the own group. */
   readonly local: CheckRelay
   /** Whether this member enforces access control. */
@@ -30,13 +42,10 @@ export class ClusterCheckRelay implements CheckRelay {
 
   constructor(options: ClusterCheckRelayOptions) {
     this.#options = options
-    options.links.answer(CHECK_CALL, async (_group, request) => {
-      const reader = new Reader(request)
+    options.links.calls.serve(GROUP_CHECK_CALL, ({ isEnforced, topic, transactionId, stored }) => {
       // A check contains the message, and a group that does not enforce would hand it to any client.
-      const isAllowed = reader.uint8() === 0 || options.isEnforcing()
-      const asked =
-        isAllowed && (await options.local.check(reader.text16(), reader.text16(), reader.take(reader.left)))
-      return [Uint8Array.of(asked ? 1 : 0)]
+      const isAllowed = !isEnforced || options.isEnforcing()
+      return isAllowed && options.local.check(topic, transactionId, stored)
     })
   }
 
@@ -58,13 +67,9 @@ export class ClusterCheckRelay implements CheckRelay {
     const { links, local, isEnforcing } = this.#options
     if (group === links.ownGroup) return local.check(topic, id, stored)
     if (!links.isAvailable(group)) return false
-    const head = new Writer(128)
-      .uint8(isEnforcing() ? 1 : 0)
-      .text16(topic)
-      .text16(id)
+    const check = { isEnforced: isEnforcing(), topic, transactionId: id, stored }
     try {
-      const answer = await links.call(group, CHECK_CALL, [head.done(), stored], { timeoutMs: TIMEOUT_MS })
-      return answer[0] === 1
+      return await links.calls.toLeader(GROUP_CHECK_CALL, check, { group })
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       return false

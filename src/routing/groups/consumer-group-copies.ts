@@ -6,7 +6,7 @@
  *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
  */
 import type { Millis } from '../../base/brand.ts'
-import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
   type ConsumerGroupCopy,
@@ -21,11 +21,40 @@ import {
 } from '../../broker/machine/catalog/catalog-codec.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
+import type { Call } from '../calls/call.ts'
 
-const CALL_KIND = 48
-const TIMEOUT_MS = 1_000
 const READS_TOPIC = 1
 const AUTOMATIC = 2
+
+interface CopyRequest {
+  readonly group: string
+  readonly topic: string
+  readonly knownFlags: number
+}
+
+/** The reply has zero or one copies. */
+const COPIES_CALL: Call<CopyRequest, readonly ConsumerGroupCopy[]> = {
+  name: 'consumerGroupCopies',
+  address: { envelope: 'link', id: 48 },
+  request: {
+    encode: ({ group, topic, knownFlags }) => [
+      new Writer(128).text16(group).text16(topic).uint8(knownFlags).done(),
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      const [group, topic] = [reader.text16(), reader.text16()]
+      return { group, topic, knownFlags: reader.left > 0 ? reader.uint8() : READS_TOPIC }
+    },
+  },
+  reply: {
+    encode: (copies) => copies.map(encodeCopy),
+    decode: (bytes) => (bytes.byteLength === 0 ? [] : [decodeCopy(bytes)]),
+  },
+  target: 'leader',
+  permission: 'peer',
+  repeatable: true,
+  timeoutMs: 1_000,
+}
 
 /** Queries the other groups, and answers their queries from `view`. */
 export class ConsumerGroupCopies implements ConsumerGroupPeers {
@@ -36,10 +65,10 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   constructor(links: GroupLinks, routes: TopicRoutes, view: MachineView, now: () => Millis) {
     this.#links = links
     this.#routes = routes
-    links.answer(CALL_KIND, async (_from, request) => {
-      const reader = new Reader(request)
-      const copy = localCopy(view, reader.text16(), reader.text16(), now())
-      return copy === undefined ? [] : [encodeCopy(copy, reader.left > 0 ? reader.uint8() : READS_TOPIC)]
+    links.calls.serve(COPIES_CALL, ({ group, topic, knownFlags }) => {
+      const copy = localCopy(view, group, topic, now())
+      if (copy === undefined) return []
+      return [(knownFlags & AUTOMATIC) === 0 ? { ...copy, isAutomatic: false } : copy]
     })
   }
 
@@ -49,11 +78,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
 
   async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
     const { directory, ownGroup } = this.#links
-    const request = new Writer(128)
-      .text16(group)
-      .text16(topic ?? '')
-      .uint8(READS_TOPIC | AUTOMATIC)
-      .done()
+    const request = { group, topic: topic ?? '', knownFlags: READS_TOPIC | AUTOMATIC }
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
     const shards = topic === undefined ? undefined : this.#routes.cached(topic)?.shards
@@ -65,24 +90,20 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   }
 
   /** Zero or one copies; `undefined` if the group did not answer. */
-  async #ask(name: string, request: Uint8Array): Promise<ConsumerGroupCopy[] | undefined> {
+  async #ask(name: string, request: CopyRequest): Promise<readonly ConsumerGroupCopy[] | undefined> {
     if (!this.#links.isAvailable(name)) return undefined
     try {
-      const reply = await this.#links.call(name, CALL_KIND, [request], { timeoutMs: TIMEOUT_MS })
-      return reply.byteLength === 0 ? [] : [decodeCopy(reply)]
+      return await this.#links.calls.toLeader(COPIES_CALL, request, { group: name })
     } catch (error) {
-      if (error instanceof BrokerError || error instanceof BytesError) return undefined
+      if (error instanceof BrokerError) return undefined
       throw error
     }
   }
 }
 
-function encodeCopy(
-  { definition, startAgeMs, isAutomatic = false }: ConsumerGroupCopy,
-  knownFlags: number,
-): Uint8Array {
+function encodeCopy({ definition, startAgeMs, isAutomatic = false }: ConsumerGroupCopy): Uint8Array {
   const flags = (startAgeMs === undefined ? 0 : READS_TOPIC) | (isAutomatic ? AUTOMATIC : 0)
-  const writer = new Writer(128).uint8(flags & knownFlags).uint64(Math.ceil(startAgeMs ?? 0))
+  const writer = new Writer(128).uint8(flags).uint64(Math.ceil(startAgeMs ?? 0))
   writeCreateGroup(writer.uint8(catalogVersionOf(definition) ?? 1), definition)
   return writer.done()
 }

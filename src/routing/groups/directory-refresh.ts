@@ -7,7 +7,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import type { GroupReport, MemberAddress } from './link-codec.ts'
+import type { GroupReport, MemberAddress } from './link-calls.ts'
 import type { Links } from './links.ts'
 
 export const REFRESH_MS = 1_000

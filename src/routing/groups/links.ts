@@ -1,40 +1,54 @@
 /** `GroupLinks` over the peer port. It holds a `RemoteGroup` for each other group of the directory. */
-import { nodeId, type NodeId } from '../../base/brand.ts'
 import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import { Aborter, type Signal } from '../../base/signal.ts'
+import type { Signal } from '../../base/signal.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import type { CallOptions, ClusterChannel, PeerTransport } from '../../dledger/peers/index.ts'
-import type { Cluster } from '../cluster.ts'
-import { CLIENT_CALL_MS_MAX, RECEIVE_LINGER_MS, unframed } from '../internal-calls.ts'
-import type { CallerIdentity, GroupCallHead, GroupLinks, GroupReachability } from './api.ts'
+import type { CallOptions, ClusterChannel } from '../../dledger/peers/index.ts'
+import type { CallHead } from '../call-head.ts'
+import type { Calls, Recipient } from '../calls/calls.ts'
+import type { WireCaller } from '../calls/envelope.ts'
 import { ChangeSignal } from '../change-signal.ts'
+import type { Cluster, Leadership } from '../cluster.ts'
+import { Deadline } from '../deadline.ts'
+import type { CallerIdentity, GroupCallHead, GroupLinks, GroupReachability } from './api.ts'
 import {
-  encodeClientCall,
-  encodeMemberCall,
-  encodeMethodCall,
+  GROUP_CLIENT_CALL,
   type GroupReport,
-  LinkCall,
   type MemberAddress,
-  type WireCaller,
-} from './link-codec.ts'
-import { byteLengthOf, LINK_BYTES_MAX, LinkServer, type LinkServerOptions } from './link-server.ts'
+  METHOD_CALL,
+  WATCH_CALL,
+} from './link-calls.ts'
 import { IDLE_MS, RemoteGroup } from './remote-group.ts'
+import { ReportServer } from './report-server.ts'
 
-/** A method call normally ends through the caller's signal. This limit only frees a call that is never aborted. */
-export const METHOD_MS_MAX = 600_000
-const RETRY_MS = 20
+/** The services for callers in other groups. They authorize the caller. */
+export interface LinkServices {
+  clientCall(
+    group: string,
+    caller: WireCaller,
+    head: CallHead,
+    request: Uint8Array,
+    signal: Signal,
+  ): Promise<readonly Uint8Array[]>
+  methodCall(
+    group: string,
+    caller: WireCaller,
+    path: string,
+    request: Uint8Array,
+    signal: Signal,
+  ): Promise<Uint8Array>
+}
 
-export interface LinksOptions extends Pick<LinkServerOptions, 'services' | 'report' | 'budget'> {
+export interface LinksOptions {
   readonly ownGroup: string
   readonly self: () => MemberAddress
   readonly directory: () => GroupDirectory
-  readonly transport: Pick<PeerTransport, 'call'> & {
-    readonly cluster: Pick<ClusterChannel, 'serve' | 'dial' | 'groupsChanged'>
-  }
-  /** The own group's leadership. */
-  readonly own: Pick<Cluster, 'leaderPlace'> & { leaderId(): NodeId | 0 }
+  readonly channel: Pick<ClusterChannel, 'serve' | 'dial' | 'groupsChanged'>
+  readonly calls: Calls
+  readonly services: LinkServices
+  readonly report: () => GroupReport
+  readonly own: Pick<Leadership, 'leaderPlace'>
   /** The caller of this member's own calls. */
   readonly memberIdentity: () => WireCaller
   /** The proof of a user's current secret, for an identity that has none. */
@@ -47,8 +61,9 @@ export interface LinksOptions extends Pick<LinkServerOptions, 'services' | 'repo
 
 export class Links implements GroupLinks {
   readonly ownGroup: string
+  readonly calls: Calls
   readonly #options: LinksOptions
-  readonly #server: LinkServer
+  readonly #reports: ReportServer
   readonly #remotes = new Map<string, { readonly remote: RemoteGroup; clusterId: string }>()
   readonly #ownChanges = new ChangeSignal()
   #version: number | undefined
@@ -60,11 +75,19 @@ export class Links implements GroupLinks {
     this.ownGroup = options.ownGroup
     this.#options = options
     this.#ownLeaderlessMono = options.clock.mono()
-    this.#server = new LinkServer({
-      ...options,
-      isLeading: () => options.own.leaderPlace() === 'here',
-      hint: (group, member) => this.hint(group, [member]),
+    this.#reports = new ReportServer(options.report, options.clock)
+    const { calls, services } = options
+    this.calls = calls
+    calls.serve(WATCH_CALL, ({ version, from }, signal, { group }) => {
+      if (version === 0) this.hint(group, [from])
+      return this.#reports.watch(version, signal)
     })
+    calls.serve(GROUP_CLIENT_CALL, ({ caller, head, request }, signal, { group }) =>
+      services.clientCall(group, caller, head, request, signal),
+    )
+    calls.serve(METHOD_CALL, ({ caller, path, request }, signal, { group }) =>
+      services.methodCall(group, caller, path, request, signal),
+    )
   }
 
   get directory(): GroupDirectory {
@@ -74,9 +97,9 @@ export class Links implements GroupLinks {
   /** Connects to the recorded groups and admits them. The transport must be running. */
   start(): void {
     this.#state = 'running'
-    this.#options.transport.cluster.serve({
+    this.#options.channel.serve({
       clusterIdOf: (group) => this.directory.groups.get(group)?.clusterId,
-      onCall: (group, kind, body, signal) => this.#server.answer(group, kind, body, signal),
+      onCall: (group, kind, body, signal) => this.calls.registry.answer({ group, id: 0 }, kind, body, signal),
       onAccepted: (group) => this.#remote(group)?.heardFrom(),
     })
     this.followDirectory()
@@ -99,16 +122,15 @@ export class Links implements GroupLinks {
       this.#remotes.delete(name)
       remote.close('it was removed from the cluster')
     }
-    const { transport } = this.#options
     for (const known of groups.values()) {
       if (known.name === this.ownGroup) continue
       const existing = this.#remotes.get(known.name)?.remote
-      const remote = existing ?? new RemoteGroup(known, { ...this.#options, channel: transport.cluster })
+      const remote = existing ?? new RemoteGroup(known, this.#options)
       this.#remotes.set(known.name, { remote, clusterId: known.clusterId })
       existing?.setKnown(known)
     }
-    transport.cluster.groupsChanged()
-    this.#server.refreshReport()
+    this.#options.channel.groupsChanged()
+    this.#reports.refresh()
     if (this.#cancelPrune === undefined) this.#prune()
   }
 
@@ -117,13 +139,8 @@ export class Links implements GroupLinks {
     const place = this.#options.own.leaderPlace()
     if (place === 'here' || place === 'elsewhere') this.#ownLeaderlessMono = undefined
     else this.#ownLeaderlessMono ??= this.#options.clock.mono()
-    if (this.#state === 'running') this.#server.refreshReport()
+    if (this.#state === 'running') this.#reports.refresh()
     this.#ownChanges.notify()
-  }
-
-  /** Answers `call` from a member of the own group. */
-  answerOwnGroup(kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
-    return this.#server.answer(this.ownGroup, kind, body, signal)
   }
 
   /** One entry for each other group. */
@@ -150,12 +167,12 @@ export class Links implements GroupLinks {
       },
       leaderPlace: () => remote()?.place ?? 'never',
       leaderChange: (signal) => (remote()?.changes ?? this.#ownChanges).next(signal),
-      callLeader: async (head, request, signal) => {
-        const body = encodeClientCall(this.#caller(head.identity), head, request)
-        const lingerMs = head.method === 'receiveMessage' ? RECEIVE_LINGER_MS : 0
-        const options = { timeoutMs: CLIENT_CALL_MS_MAX, signal, lingerMs }
-        return unframed(await this.#require(group).callLeader(LinkCall.client, bounded(body), options))
-      },
+      callLeader: (head, request, signal) =>
+        this.calls.forward(
+          GROUP_CLIENT_CALL,
+          { caller: this.#caller(head.identity), head, request },
+          { group, signal },
+        ),
     }
   }
 
@@ -167,118 +184,53 @@ export class Links implements GroupLinks {
     return clock.mono() - (this.#ownLeaderlessMono ?? clock.mono()) < graceMs
   }
 
-  async callMethod(
+  callMethod(
     group: string,
     path: string,
     request: Uint8Array,
     identity: CallerIdentity | undefined,
     signal: Signal,
   ): Promise<Uint8Array> {
-    const caller = this.#caller(identity)
-    if (group === this.ownGroup)
-      return this.#options.services.methodCall(group, caller, path, request, signal)
-    const remote = this.#require(group)
-    const body = bounded(encodeMethodCall(caller, path, request))
-    const wait = { timeoutMs: METHOD_MS_MAX, signal }
-    const options = await this.#waitWhile(() => remote.place === 'nobody', remote.changes, wait)
-    return remote.callMember(undefined, LinkCall.method, body, options)
+    return this.calls.toMember(
+      METHOD_CALL,
+      'any',
+      { caller: this.#caller(identity), path, request },
+      { group, signal },
+    )
   }
 
-  async call(
+  /** Sends one call frame to another group. A call to a member first waits for the connection to it. */
+  send(
     group: string,
-    kind: number,
-    request: readonly Uint8Array[],
-    { to, ...options }: Parameters<GroupLinks['call']>[3],
-  ): Promise<Uint8Array> {
-    const body = bounded(encodeMemberCall(this.#options.memberIdentity(), kind, request))
-    if (to === undefined) return this.#callLeader(group, body, options)
-    if (group === this.ownGroup) return this.#callOwn(nodeId(to), LinkCall.toMember, body, options)
-    const remote = this.#require(group)
-    const left = await this.#waitWhile(() => remote.isDialing(to), remote.changes, options)
-    return remote.callMember(to, LinkCall.toMember, body, left)
-  }
-
-  answer(kind: number, handler: Parameters<GroupLinks['answer']>[1]): void {
-    this.#server.register(kind, handler)
-  }
-
-  /** Waits through an election, and retries if the call reached a member that is no longer the leader. */
-  async #callLeader(group: string, body: readonly Uint8Array[], options: CallOptions): Promise<Uint8Array> {
-    const { clock } = this.#options
-    const endMono = clock.mono() + options.timeoutMs
-    for (;;) {
-      try {
-        return await this.#tryLeader(group, body, { ...options, timeoutMs: endMono - clock.mono() })
-      } catch (error) {
-        const isDeposed =
-          error instanceof BrokerError && error.code === 'NOT_LEADER' && error.outcome === 'none'
-        if (!isDeposed || clock.mono() + RETRY_MS >= endMono) throw error
-        await new Promise<void>((resolve) => void clock.timer(RETRY_MS, resolve))
-      }
-    }
-  }
-
-  async #tryLeader(group: string, body: readonly Uint8Array[], options: CallOptions): Promise<Uint8Array> {
-    if (group !== this.ownGroup) {
-      const remote = this.#require(group)
-      const left = await this.#waitWhile(() => remote.place === 'nobody', remote.changes, options)
-      return remote.callLeader(LinkCall.toLeader, body, left)
-    }
-    const { own } = this.#options
-    const isElecting = (): boolean => own.leaderPlace() === 'nobody' && this.isAvailable(group)
-    const left = await this.#waitWhile(isElecting, this.#ownChanges, options)
-    const leader = own.leaderId()
-    if (leader === 0) throw new BrokerError('NO_LEADER', `broker group "${group}" has no leader`)
-    return this.#callOwn(leader, LinkCall.toLeader, body, left)
-  }
-
-  async #callOwn(
-    to: NodeId,
+    to: Recipient,
     kind: number,
     body: readonly Uint8Array[],
     options: CallOptions,
   ): Promise<Uint8Array> {
-    if (to !== this.#options.self().id) return this.#options.transport.call(to, kind, body, options)
-    return this.#within(options, 'unknown', async (signal) => {
-      const reply = this.answerOwnGroup(kind, Buffer.concat(body), signal)
-      return Buffer.concat(await Promise.race([reply, new ChangeSignal().next(signal).then(() => [])]))
-    })
+    const remote = this.#remote(group)
+    if (remote === undefined) return Promise.reject(notInCluster(group))
+    return to === 'leader'
+      ? remote.callLeader(kind, body, options)
+      : this.#sendToMember(remote, to, kind, body, options)
   }
 
-  /** Returns the options with the remaining timeout. Throws TIMEOUT or CANCELLED with outcome `none`. */
-  async #waitWhile(
-    mustWait: () => boolean,
-    changes: ChangeSignal,
+  async #sendToMember(
+    remote: RemoteGroup,
+    to: number | 'any',
+    kind: number,
+    body: readonly Uint8Array[],
     options: CallOptions,
-  ): Promise<CallOptions> {
-    if (!mustWait()) return options
+  ): Promise<Uint8Array> {
     const { clock } = this.#options
-    const endMono = clock.mono() + options.timeoutMs
-    await this.#within(options, 'none', async (signal) => {
-      while (mustWait()) await changes.next(signal)
-    })
-    return { ...options, timeoutMs: Math.max(1, endMono - clock.mono()) }
-  }
-
-  /** Runs `work` with a signal that aborts with a `BrokerError` when the call is cancelled or times out. */
-  async #within<T>(
-    { timeoutMs, signal }: CallOptions,
-    outcome: 'none' | 'unknown',
-    work: (signal: Signal) => Promise<T>,
-  ): Promise<T> {
-    if (signal?.aborted === true) throw new BrokerError('CANCELLED', 'the call was cancelled')
-    const over = new Aborter()
-    const cancel = (): void => over.abort(new BrokerError('CANCELLED', 'the call was cancelled', { outcome }))
-    const cancelTimer = this.#options.clock.timer(timeoutMs, () => {
-      over.abort(new BrokerError('TIMEOUT', 'the broker group did not answer in time', { outcome }))
-    })
-    signal?.addEventListener('abort', cancel)
+    const deadline = new Deadline(clock, clock.mono() + options.timeoutMs, options.signal)
     try {
-      return await work(over)
+      while (to === 'any' ? remote.place === 'nobody' : remote.isDialing(to))
+        await remote.changes.next(deadline.signal)
     } finally {
-      cancelTimer()
-      signal?.removeEventListener('abort', cancel)
+      deadline.close()
     }
+    const timeoutMs = Math.max(1, deadline.remainingMs())
+    return remote.callMember(to === 'any' ? undefined : to, kind, body, { ...options, timeoutMs })
   }
 
   #caller(identity: CallerIdentity | undefined): WireCaller {
@@ -292,12 +244,6 @@ export class Links implements GroupLinks {
     return this.#remotes.get(group)?.remote
   }
 
-  #require(group: string): RemoteGroup {
-    const remote = this.#remote(group)
-    if (remote === undefined) throw notInCluster(group)
-    return remote
-  }
-
   #prune(): void {
     for (const { remote } of this.#remotes.values()) remote.prune()
     const isJoined = this.#remotes.size > 0
@@ -307,12 +253,4 @@ export class Links implements GroupLinks {
 
 function notInCluster(group: string): BrokerError {
   return new BrokerError('NO_LEADER', `this member has no link to a broker group "${group}"`)
-}
-
-function bounded(body: readonly Uint8Array[]): readonly Uint8Array[] {
-  if (byteLengthOf(body) <= LINK_BYTES_MAX) return body
-  throw new BrokerError(
-    'LIMIT_REACHED',
-    `a request between broker groups has at most ${LINK_BYTES_MAX} bytes`,
-  )
 }

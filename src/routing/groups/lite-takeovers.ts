@@ -11,10 +11,21 @@ import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { LiteTaken } from '../../broker/machine/view.ts'
 import type { GroupLinks } from './api.ts'
+import type { Call } from '../calls/call.ts'
+import { EMPTY } from '../calls/codecs.ts'
 
-const CALL_KIND = 49
-const TIMEOUT_MS = 2_000
 const CLIENT_HASH_BYTES = 8
+
+const LITE_TAKEOVERS_CALL: Call<readonly LiteTaken[], void> = {
+  name: 'liteTakeovers',
+  address: { envelope: 'link', id: 49 },
+  request: { encode: (taken) => [encode(taken)], decode },
+  reply: EMPTY,
+  target: 'leader',
+  permission: 'peer',
+  repeatable: false,
+  timeoutMs: 2_000,
+}
 
 /** Notifies the clients on all members of the local broker group. */
 type Notify = (taken: readonly LiteTaken[]) => void
@@ -29,10 +40,7 @@ export class LiteTakeovers {
     this.#links = links
     this.#notify = notify
     this.#logger = logger
-    links.answer(CALL_KIND, async (_from, request) => {
-      notify(decode(request))
-      return []
-    })
+    links.calls.serve(LITE_TAKEOVERS_CALL, notify)
   }
 
   /** Notifies the clients of the whole cluster, without waiting for the result. */
@@ -41,12 +49,10 @@ export class LiteTakeovers {
     const { directory, ownGroup } = this.#links
     for (const group of directory.groups.keys()) {
       if (group === ownGroup) continue
-      this.#links
-        .call(group, CALL_KIND, [encode(taken)], { timeoutMs: TIMEOUT_MS })
-        .catch((error: unknown) => {
-          rethrowInvariant(error)
-          this.#logger.debug({ brokerGroup: group, error: messageOf(error) }, 'lite takeover not delivered')
-        })
+      this.#links.calls.toLeader(LITE_TAKEOVERS_CALL, taken, { group }).catch((error: unknown) => {
+        rethrowInvariant(error)
+        this.#logger.debug({ brokerGroup: group, error: messageOf(error) }, 'lite takeover not delivered')
+      })
     }
   }
 }

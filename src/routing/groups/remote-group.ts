@@ -18,10 +18,9 @@ import type {
 import type { LeaderPlace } from '../cluster.ts'
 import type { GroupReachability } from './api.ts'
 import { ChangeSignal } from '../change-signal.ts'
-import { decodeReport, encodeWatch, type GroupReport, LinkCall, type MemberAddress } from './link-codec.ts'
+import { frameKindOf, LINK_TO_LEADER } from '../calls/envelope.ts'
+import { GROUP_CLIENT_CALL, type GroupReport, type MemberAddress, WATCH_CALL } from './link-calls.ts'
 
-/** A member answers a watch after this time even if nothing has changed. */
-export const WATCH_MS = 30_000
 /** A connection to a member that does not lead is closed after this time without a call. */
 export const IDLE_MS = 10_000
 const WATCH_RETRY_MS = 250
@@ -245,10 +244,11 @@ export class RemoteGroup {
     const { epoch } = link
     for (let seen = 0; link.epoch === epoch; ) {
       try {
-        const request = [encodeWatch(seen, this.#options.self())]
-        const reply = await link.connection.call(LinkCall.watch, request, { timeoutMs: 2 * WATCH_MS })
+        const request = WATCH_CALL.request.encode({ version: seen, from: this.#options.self() })
+        const kind = frameKindOf(WATCH_CALL.address, false)
+        const reply = await link.connection.call(kind, request, { timeoutMs: WATCH_CALL.timeoutMs })
         if (link.epoch !== epoch) return
-        const { version, report } = decodeReport(reply)
+        const { version, report } = WATCH_CALL.reply.decode(reply)
         seen = version
         link.report = report
         this.#update()
@@ -298,7 +298,8 @@ export class RemoteGroup {
     this.#lastLeader = leader
     if (deposed === undefined || deposed.id === leader.id) return
     const reason = `member ${deposed.id} no longer leads broker group "${this.name}"`
-    for (const kind of [LinkCall.client, LinkCall.toLeader]) deposed.connection.abandonCalls(kind, reason)
+    for (const kind of [frameKindOf(GROUP_CLIENT_CALL.address, true), LINK_TO_LEADER])
+      deposed.connection.abandonCalls(kind, reason)
   }
 
   #startGrace(): void {

@@ -5,13 +5,23 @@
  *   response  for each name: u16 queue count (0: no such topic, and nothing follows), u8 message type, u8 permission,
  *             u64 placement epoch (0: no placement, and nothing follows), the groups, the next groups (empty: no change)
  *
- * A list of groups has the layout of the request. Pure.
+ * A list of groups has the layout of the request.
  */
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+import type { Call } from '../calls/call.ts'
 
-/** The kind of `GroupLinks.call`. */
-export const TOPIC_PARTS_CALL = 40
+/** The reply has one part for each name; `null` stands for a topic that the group does not have. */
+export const TOPIC_PARTS_CALL: Call<readonly string[], readonly (TopicPart | null)[]> = {
+  name: 'topicParts',
+  address: { envelope: 'link', id: 40 },
+  request: { encode: (topics) => [writeNames(new Writer(), topics).done()], decode: decodeTopicNames },
+  reply: { encode: (parts) => [encodeTopicParts(parts)], decode: decodeTopicParts },
+  target: 'leader',
+  permission: 'peer',
+  repeatable: true,
+  timeoutMs: 1_000,
+}
 
 /** One group's settings for a topic. */
 export interface TopicPart {
@@ -21,21 +31,14 @@ export interface TopicPart {
   readonly placement: Placement | undefined
 }
 
-/** The request. */
-export function encodeTopicNames(topics: readonly string[]): Uint8Array {
-  return writeNames(new Writer(), topics).done()
-}
-
-/** Throws `BytesError`. */
-export function decodeTopicNames(bytes: Uint8Array): string[] {
+function decodeTopicNames(bytes: Uint8Array): string[] {
   const reader = new Reader(bytes)
   const topics = readNames(reader)
   reader.end()
   return topics
 }
 
-/** The response; `null` stands for a topic that the group does not have. */
-export function encodeTopicParts(parts: readonly (TopicPart | null)[]): Uint8Array {
+function encodeTopicParts(parts: readonly (TopicPart | null)[]): Uint8Array {
   const writer = new Writer()
   for (const part of parts) {
     writer.uint16(part?.queueCount ?? 0)
@@ -48,11 +51,10 @@ export function encodeTopicParts(parts: readonly (TopicPart | null)[]): Uint8Arr
   return writer.done()
 }
 
-/** Reads exactly `count` parts. Throws `BytesError`. */
-export function decodeTopicParts(bytes: Uint8Array, count: number): (TopicPart | null)[] {
+function decodeTopicParts(bytes: Uint8Array): (TopicPart | null)[] {
   const reader = new Reader(bytes)
-  const parts = Array.from({ length: count }, () => readPart(reader))
-  reader.end()
+  const parts: (TopicPart | null)[] = []
+  while (reader.left > 0) parts.push(readPart(reader))
   return parts
 }
 

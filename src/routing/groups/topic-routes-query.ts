@@ -2,7 +2,6 @@
  * Batches topic queries to one broker group. One call is in flight at a time, so responses arrive in order, and each
  * query is answered by a call that started after it.
  */
-import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 
 const TOPICS_PER_CALL_MAX = 2_000
@@ -47,7 +46,7 @@ export class RouteQuery {
       }
       return true
     } catch (error) {
-      if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
+      if (!(error instanceof BrokerError)) throw error
       return false
     }
   }

@@ -8,14 +8,7 @@ import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { Deadline, DeadlineExceeded } from '../deadline.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
-import {
-  decodeTopicNames,
-  decodeTopicParts,
-  encodeTopicNames,
-  encodeTopicParts,
-  TOPIC_PARTS_CALL,
-  type TopicPart,
-} from './topic-routes-codec.ts'
+import { TOPIC_PARTS_CALL, type TopicPart } from './topic-routes-codec.ts'
 import { isSamePart, type MergedRoute, mergeRoute } from './topic-routes-merge.ts'
 import { RouteQuery } from './topic-routes-query.ts'
 
@@ -23,7 +16,6 @@ export const ROUTE_REFRESH_MS = 1_000
 /** Longer than a long poll, and than the 30 s between the route queries of a client. */
 export const ROUTE_IDLE_MS = 180_000
 const ROUTES_MAX = 20_000
-const CALL_TIMEOUT_MS = 1_000
 /** Once a group has reported the topic, a lookup waits this long for the others. */
 const STRAGGLER_MS = 500
 /** Covers an election in the only group that has the topic, within a client's deadline of 3 s. */
@@ -39,7 +31,7 @@ interface LocalTopic {
 }
 
 export interface TopicRouteCacheOptions {
-  readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'call' | 'answer'>
+  readonly links: Pick<GroupLinks, 'ownGroup' | 'directory' | 'isAvailable' | 'calls'>
   readonly view: { topic(name: string): LocalTopic | undefined }
   /** Resolves once `view` holds everything that the own group acknowledged before the call. */
   readonly barrier: (signal: AbortSignal) => Promise<void>
@@ -69,11 +61,7 @@ export class TopicRouteCache implements TopicRoutes {
 
   constructor(options: TopicRouteCacheOptions) {
     this.#options = options
-    options.links.answer(TOPIC_PARTS_CALL, async (_group, request) => {
-      const topics = decodeTopicNames(request)
-      await this.#barrier()
-      return [encodeTopicParts(topics.map((topic) => this.#localPart(topic)))]
-    })
+    options.links.calls.serve(TOPIC_PARTS_CALL, (topics) => this.#localParts(topics))
   }
 
   /** The number of cached topics, including those that exist in no group. */
@@ -206,22 +194,24 @@ export class TopicRouteCache implements TopicRoutes {
     }
   }
 
-  async #partsOf(group: string, topics: readonly string[]): Promise<(TopicPart | null)[]> {
+  async #partsOf(group: string, topics: readonly string[]): Promise<readonly (TopicPart | null)[]> {
     const { links } = this.#options
-    if (group === links.ownGroup) {
-      await this.#barrier()
-      return topics.map((topic) => this.#localPart(topic))
-    }
-    const request = [encodeTopicNames(topics)]
-    const reply = await links.call(group, TOPIC_PARTS_CALL, request, { timeoutMs: CALL_TIMEOUT_MS })
-    return decodeTopicParts(reply, topics.length)
+    if (group === links.ownGroup) return this.#localParts(topics)
+    const parts = await links.calls.toLeader(TOPIC_PARTS_CALL, topics, { group })
+    if (parts.length === topics.length) return parts
+    throw new BrokerError('BAD_REQUEST', `broker group "${group}" did not answer for every topic`)
+  }
+
+  async #localParts(topics: readonly string[]): Promise<(TopicPart | null)[]> {
+    await this.#barrier()
+    return topics.map((topic) => this.#localPart(topic))
   }
 
   /** Without it, a deposed leader or a member that replays its log could deny a topic that exists. */
   async #barrier(): Promise<void> {
     const { barrier, clock } = this.#options
     const aborter = new AbortController()
-    const deadline = new Deadline(clock, clock.mono() + CALL_TIMEOUT_MS)
+    const deadline = new Deadline(clock, clock.mono() + TOPIC_PARTS_CALL.timeoutMs)
     try {
       await deadline.wait(barrier(aborter.signal))
     } finally {

@@ -4,8 +4,10 @@ import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-
 import { accessMethods } from '../../../src/admin/grpc/access-service.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
-import type { AdminCall } from '../../../src/routing/internal-calls.ts'
+import { Aborter } from '../../../src/base/signal.ts'
+import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { bodyText, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'secret-root' }
 
@@ -18,12 +20,18 @@ interface Scene {
 /** Every change reaches the leader twice, as JSON, as it does after an unknown outcome. */
 async function start(options: SimBrokerOptions = {}): Promise<Scene> {
   const sim = await SimBroker.start({ firstUser: () => ROOT, ...options })
-  const forward = (call: AdminCall): Promise<unknown> =>
-    admin.run(JSON.parse(JSON.stringify(call)) as AdminCall)
+  const calls: Calls = testCalls({
+    clock: sim.clock,
+    leader: () => 2,
+    route: async ({ kind, body }) => {
+      await calls.registry.answer({ group: 'a', id: 1 }, kind, body, new Aborter())
+      return calls
+    },
+  })
   const admin: AccessAdmin = new AccessAdmin({
     view: sim.broker.machine,
     log: sim.broker.log,
-    atLeader: { call: (call) => forward(call).then(() => forward(call)) },
+    calls,
     caughtUp: () => Promise.resolve(),
     serving: () => Promise.resolve({ serving: [1], unreachable: [] }),
     clusterName: () => 'main',

@@ -23,6 +23,8 @@ import { withGroup } from '../../../src/base/cluster/group-handle.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { callsOf, codecOf } from '../../../src/rpc/protos.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
+import { testCalls } from '../../support/test-calls.ts'
+import { openFrame } from '../../../src/routing/calls/envelope.ts'
 
 /** A group's reply to each method, by name. Any other call fails as it does in a group that is down. */
 type Script = Record<string, object | ErrorCode>
@@ -35,12 +37,14 @@ interface World {
 
 function world(a: Script, b: Script): World {
   const calls: World['calls'] = []
+  const silent = new Set<string>()
   const reply = (group: string, path: string, request?: Uint8Array): Uint8Array => {
     const [, service = '', name = ''] = path.split('/')
     const call = callsOf(service)[name]
     if (call === undefined) throw new Error(`there is no method ${path}`)
     if (request !== undefined) calls.push({ to: `${group} ${name}`, request: call.request.decode(request) })
     const answer = (group === 'a' ? a : b)[name] ?? 'NO_LEADER'
+    if (answer === 'NO_LEADER') silent.add(group)
     if (typeof answer === 'string') throw new BrokerError(answer, answer)
     return call.response.encode(answer)
   }
@@ -52,8 +56,15 @@ function world(a: Script, b: Script): World {
     },
     isAvailable: () => true,
     callMethod: async (group, path, request) => reply(group, path, request),
-    call: async (group, kind) => reply(group, `/dledger.v1.Admin/Describe${kind === 64 ? 'Topic' : 'Group'}`),
-    answer: () => {},
+    // The leader is another member, so that the look-ups in the own group are frames too.
+    calls: testCalls({
+      leader: () => 2,
+      route: ({ group, kind, body }) => {
+        const { id } = openFrame('peer', kind, body)
+        return reply(group, `/dledger.v1.Admin/Describe${id === 64 ? 'Topic' : 'Group'}`)
+      },
+      isAvailable: (group) => !silent.has(group),
+    }),
   }
   return { cluster: groupClients({ links, identity: undefined, signal: new Aborter() }), calls }
 }

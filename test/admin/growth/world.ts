@@ -6,7 +6,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import type { ClusterCall, GroupAccess } from '../../../src/cli/cluster/cluster-client.ts'
 import { type JoinResult, joinGroups } from '../../../src/cli/cluster/join.ts'
 import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
-import type { GroupLinks } from '../../../src/routing/groups/api.ts'
+import type { Calls } from '../../../src/routing/calls/calls.ts'
 import type {
   GroupInventory,
   RecordGroupsRequest,
@@ -14,6 +14,8 @@ import type {
 } from '../../../src/rpc/generated/cluster-types.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
+import { testCalls } from '../../support/test-calls.ts'
+import { serveSteps } from '../../../src/admin/growth/steps.ts'
 
 export const SALT = 'sixteen-characters'
 export const NEVER = new AbortController().signal
@@ -43,7 +45,7 @@ export class World {
   /** Every call fails once this many more have been made. */
   callsLeft = Infinity
   readonly #groups = new Map<string, SimGroup>()
-  readonly #handlers = new Map<string, Parameters<GroupLinks['answer']>[1]>()
+  readonly #calls = new Map<string, Calls>()
 
   /** Each group has the first user `root` with a secret of its own. */
   static async start(...names: readonly string[]): Promise<World> {
@@ -151,27 +153,27 @@ export class World {
         isolatesNamespaces: false,
       }),
     })
-    const links: Pick<GroupLinks, 'call' | 'answer' | 'isAvailable'> = {
-      isAvailable: (group) => {
-        const target = this.#hostOf(this.at(host), name, group)
-        return target !== undefined && !this.down.has(target)
-      },
-      answer: (_kind, handler) => void this.#handlers.set(host, handler),
-      call: async (group, _kind, request) => {
-        const target = this.#hostOf(this.at(host), name, group) ?? ''
-        const handler = this.#handlers.get(target)
-        if (this.callsLeft-- <= 0) throw new BrokerError('TIMEOUT', 'interrupted')
-        if (handler === undefined || this.down.has(target)) throw new BrokerError('NO_LEADER', 'down')
-        return Buffer.concat(await handler(name, Buffer.concat(request), NEVER))
-      },
+    const route = ({ group }: { group: string }): Calls | undefined => {
+      const target = this.#hostOf(this.at(host), name, group) ?? ''
+      if (this.callsLeft-- <= 0) throw new BrokerError('TIMEOUT', 'interrupted')
+      return this.down.has(target) ? undefined : this.#calls.get(target)
     }
+    const isAvailable = (group: string): boolean => {
+      const target = this.#hostOf(this.at(host), name, group)
+      return target !== undefined && !this.down.has(target)
+    }
+    // The steps of the own group take the network too, so that they can be interrupted.
+    const calls = testCalls({ group: name, id: 2, leader: () => 1, clock, route, isAvailable })
+    const leader = testCalls({ group: name, clock })
+    serveSteps(leader, steps)
+    this.#calls.set(host, leader)
     const probePeer = (): Promise<undefined> => Promise.resolve(undefined)
     this.#groups.set(host, {
       clusterId,
       sim,
       steps,
       ledgers,
-      admin: new GrowthAdmin({ ownGroup: name, steps, links, clock, probePeer }),
+      admin: new GrowthAdmin({ ownGroup: name, steps, calls, clock, probePeer }),
     })
   }
 }

@@ -1,7 +1,7 @@
 /** The monitors of whole groups on a simulated network: status, history and events from any member. */
 import { describe, expect, test } from 'vitest'
 import { Journal } from '../../../src/admin/monitor/journal.ts'
-import { STATUS_CALL } from '../../../src/admin/monitor/member-calls.ts'
+import { frameBodyOf, frameKindOf } from '../../../src/routing/calls/envelope.ts'
 import { COPY_INTERVAL_MS, FRESH_MS, Monitor } from '../../../src/admin/monitor/monitor.ts'
 import type { KnownMember } from '../../../src/admin/monitor/status-collector.ts'
 import { judgeCluster } from '../../../src/admin/status/cluster-verdict.ts'
@@ -11,12 +11,13 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import type { Clock } from '../../../src/base/ports.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { millis } from '../../../src/base/brand.ts'
-import type { GroupLinks } from '../../../src/routing/groups/api.ts'
+import type { Calls } from '../../../src/routing/calls/calls.ts'
 import type { MemberStatus, TopicPlacementSummary } from '../../../src/rpc/generated/admin-types.ts'
 import type { ClusterStatus } from '../../../src/rpc/generated/monitor-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { state } from '../../cli/made-up.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { type Frame, testCalls } from '../../support/test-calls.ts'
 
 const codec = codecOf<MemberStatus>('dledger.v1.MemberStatus')
 const ALL_EVENTS = { sinceMs: 0, limit: 0 }
@@ -26,8 +27,8 @@ interface Node extends KnownMember {
   journal: Journal
   readonly monitor: Monitor
   readonly clock: Clock
-  readonly handlers: Map<number, Parameters<GroupLinks['answer']>[1]>
-  condition: 'up' | 'dead' | 'paused' | 'old'
+  readonly calls: Calls
+  condition: 'up' | 'dead' | 'paused' | 'old' | 'garbled'
   catalogTag: string
   skewMs: number
 }
@@ -52,14 +53,10 @@ class Network {
         sleep: (ms, signal) => this.clock.sleep(ms, signal),
         timer: (ms, run) => this.clock.timer(ms, run),
       }
-      const handlers: Node['handlers'] = new Map()
+      const calls = testCalls({ ...self, clock, route: (frame) => this.#call(self, frame) })
       const monitor = new Monitor({
         members: () => ({ self, others: places.filter((place) => place !== self) }),
-        links: {
-          ownGroup: self.group,
-          answer: (kind, handler) => void handlers.set(kind, handler),
-          call: (group, kind, request, options) => this.#call(self, group, kind, request, options),
-        },
+        links: { ownGroup: self.group, calls },
         status: {
           encoded: (withLists) => {
             const { status } = node
@@ -81,7 +78,7 @@ class Network {
         journal,
         monitor,
         clock,
-        handlers,
+        calls,
         condition: 'up',
         catalogTag: '0',
         skewMs: 0,
@@ -135,21 +132,19 @@ class Network {
     return total.map((point) => point.messagesInPerSecond)
   }
 
-  async #call(
-    from: KnownMember,
-    ...[group, kind, request, { to, timeoutMs }]: Parameters<GroupLinks['call']>
-  ): Promise<Uint8Array> {
+  async #call(from: KnownMember, { group, to, kind, body, timeoutMs }: Frame): Promise<Uint8Array> {
     const target = this.nodes.find((node) => node.group === group && node.id === to) as Node
     if (target.condition === 'dead' || this.cut.has(`${from.id}>${to}`)) {
       throw new BrokerError('NO_LEADER', 'not connected')
     }
+    if (target.condition === 'garbled') return Uint8Array.of(9)
     if (target.condition === 'old') throw new BrokerError('NOT_IMPLEMENTED', 'unknown kind')
     const timeout = new Promise<never>((_resolve, reject) => {
       this.clock.timer(timeoutMs, () => reject(new BrokerError('TIMEOUT', 'late')))
     })
     if (target.condition === 'paused') return timeout
-    const answer = target.handlers.get(kind)?.(from.group, Buffer.concat(request), new Aborter())
-    const reply = Buffer.concat((await Promise.race([answer, timeout])) ?? [])
+    const answer = target.calls.registry.answer(from, kind, body, new Aborter())
+    const reply = Buffer.concat(await Promise.race([answer, timeout]))
     this.calls.push({ kind, replyBytes: reply.byteLength })
     return reply
   }
@@ -227,14 +222,20 @@ describe('status', () => {
 
   test('a malformed call or reply between members is an error of that call only', async () => {
     const network = new Network()
-    const handler = network.node(1).handlers.get(STATUS_CALL)
+    const status = { envelope: 'link', id: 72 } as const
     for (const text of ['', '{', '{"relayTo":0,"body":7}']) {
-      await expect(handler?.('g', Buffer.from(text), new Aborter())).rejects.toMatchObject({
+      const body = Buffer.concat(
+        frameBodyOf(status, [Buffer.from(text)], () => ({ user: '', address: '', proof: '' })),
+      )
+      await expect(
+        network
+          .node(1)
+          .calls.registry.answer(network.node(2), frameKindOf(status, false), body, new Aborter()),
+      ).rejects.toMatchObject({
         code: 'BAD_REQUEST',
       })
     }
-    for (const kind of network.node(3).handlers.keys())
-      network.node(3).handlers.set(kind, async () => [Uint8Array.of(9)])
+    network.node(3).condition = 'garbled'
     expect((await network.status(2)).groups[0]?.members[2]?.error).toBe('its reply cannot be read')
     expect((await network.node(2).monitor.events(ALL_EVENTS)).missing).toMatchObject([{ id: 3 }])
   })

@@ -10,9 +10,10 @@ import {
 } from '../../../src/broker/machine/index.ts'
 import { memoryWarnings } from '../../../src/config/config-checks.ts'
 import { resolveBrokerConfig } from '../../../src/config/config-file.ts'
-import { MemberMemory } from '../../../src/member/memory/member-memory.ts'
+import { MEMORY_CALL, MemberMemory } from '../../../src/member/memory/member-memory.ts'
 import { PROCESS_MEMORY } from '../../../src/member/memory/process-memory.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 const MIB = 1024 * 1024
 const FILE = 'id: 1\ndata: /data\nmembers: [{ id: 1, client: "a:1", peer: "a:2" }]\n'
@@ -65,7 +66,7 @@ test('a limited leader sizes its machine, and reports its limit and refusals', (
     machine,
     process: PROCESS_MEMORY,
     peers: () => [],
-    ask: () => Promise.reject(new Error('it has no peers')),
+    calls: testCalls(),
     capacityRose: () => undefined,
     clock: new ManualClock(),
     logger: new QuietLogger(),
@@ -79,4 +80,11 @@ test('a limited leader sizes its machine, and reports its limit and refusals', (
   expect(memory.problems()).toEqual([expect.stringMatching(/exceeded the rate.*1 refused/)])
   const valueOf = (name: string) => memory.metrics().find((one) => one.name.endsWith(name))?.samples[0]?.value
   expect([valueOf('limit_bytes'), valueOf('rejections_total')]).toEqual([plan.limitBytes, 1])
+})
+
+test.each([
+  { limitBytes: 5_000_000_000, isExhausted: true },
+  { limitBytes: Number.POSITIVE_INFINITY, isExhausted: false },
+])('a memory report is read back: %o', (report) => {
+  expect(MEMORY_CALL.reply.decode(Buffer.concat(MEMORY_CALL.reply.encode(report)))).toEqual(report)
 })

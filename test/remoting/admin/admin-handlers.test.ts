@@ -8,8 +8,8 @@ import { Rates } from '../../../src/remoting/admin/rates.ts'
 import type { EntryCall, EntryHandler, Request } from '../../../src/remoting/api.ts'
 import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
-import type { AdminCall } from '../../../src/routing/internal-calls.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 let sim: SimBroker
 let rates: Rates
@@ -19,11 +19,8 @@ beforeEach(async () => {
   sim = await SimBroker.start()
   await sim.run(2_000)
   const { broker, clock } = sim
-  const atLeader = {
-    call: (call: AdminCall): Promise<unknown> => (access.knows(call) ? access : admin).run(call),
-    read: (call: AdminCall): Promise<unknown> => admin.run(call),
-  }
-  const options = { ownId: 1, members: () => [1], broker, catalog: sim.admin, atLeader }
+  const calls = testCalls({ clock })
+  const options = { members: () => [1], broker, catalog: sim.admin, calls }
   const admin = new BrokerAdmin({
     ...options,
     routesPublished: async () => undefined,
@@ -32,7 +29,7 @@ beforeEach(async () => {
   const access: AccessAdmin = new AccessAdmin({
     view: broker.machine,
     log: broker.log,
-    atLeader,
+    calls,
     caughtUp: async () => undefined,
     serving: (index) => admin.serving(index),
     clusterName: () => 'test',

@@ -23,8 +23,8 @@ import type { CreateTopicRequest } from '../../../src/rpc/generated/admin-types.
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { batchBody, decodeRecord, type Properties, propertiesText } from '../message/classic-messages.ts'
-
-type LinkHandler = Parameters<ProducerOptions['links']['answer']>[1]
+import type { Calls } from '../../../src/routing/calls/calls.ts'
+import { leaderCalls } from '../../support/test-calls.ts'
 
 const signal = new AbortController().signal
 
@@ -41,12 +41,7 @@ class Group {
   readonly options: ProducerOptions
   readonly #handlers: Handler[]
 
-  constructor(
-    sim: SimBroker,
-    brokerName: string,
-    links: Map<string, LinkHandler>,
-    autoCreateTopics: boolean,
-  ) {
+  constructor(sim: SimBroker, brokerName: string, links: Map<string, Calls>, autoCreateTopics: boolean) {
     this.sim = sim
     this.options = {
       broker: sim.broker,
@@ -67,9 +62,7 @@ class Group {
       links: {
         directory: { groups: links } as unknown as ProducerOptions['links']['directory'],
         isAvailable: () => true,
-        answer: (_kind, handler) => links.set(brokerName, handler),
-        call: async (group, _kind, request) =>
-          Buffer.concat((await links.get(group)?.(brokerName, Buffer.concat(request), signal)) ?? []),
+        calls: leaderCalls(links, brokerName),
       },
       groupClients: () => this.cluster,
       clock: { wall: () => 1000 },
@@ -84,7 +77,7 @@ class Group {
     this.#handlers = producerHandlers(this.options)
   }
 
-  static async start(name = 'a', links = new Map<string, LinkHandler>(), autoCreate = true): Promise<Group> {
+  static async start(name = 'a', links = new Map<string, Calls>(), autoCreate = true): Promise<Group> {
     return new Group(await SimBroker.start({}), name, links, autoCreate)
   }
 
@@ -261,7 +254,7 @@ test('a send to a retry topic is retried, or is a dead letter above its maximum'
 })
 
 test('a reply reaches a requester that is connected to another broker group', async () => {
-  const links = new Map<string, LinkHandler>()
+  const links = new Map<string, Calls>()
   const [a, b] = [await Group.start('a', links), await Group.start('b', links)]
   const reply = send({ REPLY_TO_CLIENT: 'client@1' }, { b: 'east_REPLY_TOPIC', e: 0 }, 325)
   expect(await a.ask(reply)).toMatchObject({ code: 1, remark: 'the requester client@1 is not connected' })

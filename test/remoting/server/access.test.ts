@@ -11,6 +11,7 @@ import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
 import { Caller } from '../../../src/remoting/server/access.ts'
 import { World } from '../../auth/support/world.ts'
 import { ConsumerHarness } from '../consumer/harness.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 /** The caller of a request that has been allowed with `needs`. */
 function allowed(entries: readonly string[], needs: readonly Permission[], world = new World()): Caller {
@@ -64,7 +65,7 @@ test('a member that may have missed a revocation refuses retryably', () => {
 
 test('the reference lists exactly the requests that are served, and marks the audited ones', async () => {
   const group = await ConsumerHarness.start()
-  const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { answer: () => undefined } }
+  const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { calls: testCalls() } }
   const served = [
     ...group.member(1).handlers,
     ...producerHandlers(parts as unknown as ProducerOptions),

@@ -15,6 +15,7 @@ import { GroupRequests } from '../../../src/remoting/server/group-requests.ts'
 import { HandlerTable } from '../../../src/remoting/server/handler-table.ts'
 import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import { GivenClock } from '../../namesrv/given-clock.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 function follower() {
   const clock = new GivenClock()
@@ -22,18 +23,17 @@ function follower() {
   const group = new GroupRequests({
     ownId: nodeId(1),
     members: () => [nodeId(1), nodeId(2)],
-    leader: () => nodeId(2),
     cluster: { leaderPlace: () => 'elsewhere', leaderChange: (signal) => new ChangeSignal().next(signal) },
-    calls: {
-      remotingToLeader: (_to, batch) =>
+    calls: testCalls({
+      leader: () => 2,
+      route: ({ body }) =>
         new Promise((resolve) => {
-          const { requests } = decodeBatch(Buffer.concat(batch))
+          const { requests } = decodeBatch(body)
           const answer = (result: Result = { code: 0 }) =>
             resolve(Buffer.concat(encodeResults(requests.map(() => result))))
           forwarded.push({ count: requests.length, answer })
         }),
-      remotingToMember: () => Promise.reject(new Error('not expected')),
-    },
+    }),
     handlers: new HandlerTable().add([
       { code: 10, at: 'leader', permissions: () => [], orderKey: () => 'queue', handle: () => ({ code: 0 }) },
     ]),

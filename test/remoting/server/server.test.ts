@@ -23,6 +23,8 @@ import { recordDefects } from '../../support/defects.ts'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Calls } from '../../../src/routing/calls/calls.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 const clock = new RealClock()
 const ignore = (): void => undefined
@@ -79,20 +81,13 @@ async function start(
     settings: { mode },
   })
   const handlers = new HandlerTable().add(list)
+  const leaderCalls: Calls = testCalls({ id: 2, clock })
   const member = (id: number, place: 'here' | 'elsewhere'): GroupRequests =>
     new GroupRequests({
       ownId: nodeId(id),
       members: () => [nodeId(1), nodeId(2)],
-      leader: () => nodeId(2),
       cluster: { leaderPlace: () => place, leaderChange: (signal) => sleepOn(clock, 60_000, signal) },
-      calls: {
-        remotingToLeader: async (_to, batch, signal) =>
-          Buffer.concat(await leader.answerAsLeader(Buffer.concat(batch), signal)),
-        remotingToMember: async (_to, frame) =>
-          Buffer.concat(
-            await leader.answerAsMember(nodeId(id), Buffer.concat(frame), new AbortController().signal),
-          ),
-      },
+      calls: id === 2 ? leaderCalls : testCalls({ id, clock, leader: () => 2, route: () => leaderCalls }),
       handlers,
       access,
       clock,

@@ -9,6 +9,7 @@ import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
 import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
 import { type Answer, answerOf, hasFailureRow } from '../../../src/remoting/server/status.ts'
 import { ConsumerHarness } from '../consumer/harness.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 const JAVA_4 = { language: 'JAVA', version: 409 }
 const JAVA_5 = { language: 'JAVA', version: 413 }
@@ -43,7 +44,7 @@ function codesOf(all: readonly Answer[]): Set<number | 'silence'> {
 
 test('every request that a client can send has a row', async () => {
   const group = await ConsumerHarness.start()
-  const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { answer: () => undefined } }
+  const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { calls: testCalls() } }
   const handlers = [
     ...group.member(1).handlers,
     ...producerHandlers(parts as unknown as ProducerOptions),

@@ -2,28 +2,20 @@ import { expect, test } from 'vitest'
 import type { GroupLinks, TopicRoutes } from '../../../src/routing/groups/api.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
 import { bodyText, groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
-
-type Handler = Parameters<GroupLinks['answer']>[1]
+import type { Calls } from '../../../src/routing/calls/calls.ts'
+import { leaderCalls } from '../../support/test-calls.ts'
 
 /** Two brokers with the topic `t`, over an in-memory link. */
 async function linked(): Promise<{ a: SimBroker; b: SimBroker; down: Set<string> }> {
   const sims = { a: await SimBroker.start(), b: await SimBroker.start() }
-  const handlers = new Map<string, Handler>()
+  const leaders = new Map<string, Calls>()
   const down = new Set<string>()
   for (const [ownGroup, sim] of Object.entries(sims)) {
     const links = {
       ownGroup,
       directory: { groups: new Map(Object.entries(sims)), version: 1 },
       isAvailable: (group: string) => !down.has(group),
-      answer: (_kind: number, handler: Handler) => handlers.set(ownGroup, handler),
-      call: async (group: string, _kind: number, request: Uint8Array[]) => {
-        const reply = await handlers.get(group)?.(
-          ownGroup,
-          Buffer.concat(request),
-          new AbortController().signal,
-        )
-        return Buffer.concat(reply ?? [])
-      },
+      calls: leaderCalls(leaders, ownGroup),
     } as unknown as GroupLinks
     const routes = { cached: () => undefined } as unknown as TopicRoutes
     const { broker } = sim

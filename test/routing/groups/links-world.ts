@@ -4,12 +4,29 @@ import type { GroupState, KnownGroup } from '../../../src/base/cluster/broker-gr
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Aborter, type Signal } from '../../../src/base/signal.ts'
 import type { GroupConnectionEvent } from '../../../src/dledger/peers/index.ts'
-import type { GroupReport } from '../../../src/routing/groups/link-codec.ts'
+import type { GroupReport } from '../../../src/routing/groups/link-calls.ts'
 import { Links, type LinksOptions } from '../../../src/routing/groups/links.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import type { Call } from '../../../src/routing/calls/call.ts'
+import { Calls } from '../../../src/routing/calls/calls.ts'
+import { BYTES, TEXT } from '../../../src/routing/calls/codecs.ts'
+import { ChangeSignal } from '../../../src/routing/change-signal.ts'
+import type { LeaderPlace } from '../../../src/routing/cluster.ts'
 
 export const GRACE_MS = 1_800
-type Channel = LinksOptions['transport']['cluster']
+type Channel = LinksOptions['channel']
+
+/** The reply names the caller's group and the answering member. */
+export const WHO: Call<Uint8Array, string> = {
+  name: 'who',
+  address: { envelope: 'link', id: 40 },
+  request: BYTES,
+  reply: TEXT,
+  target: 'leader',
+  permission: 'peer',
+  repeatable: false,
+  timeoutMs: 10_000,
+}
 
 export function groupOf(name: string, count: number, host = name): KnownGroup {
   const members = Array.from({ length: count }, (_, at) => ({
@@ -32,51 +49,73 @@ export class Node {
   usedBytes = 0
   clientCall = (_signal: Signal): Promise<readonly Uint8Array[]> => Promise.resolve([Uint8Array.of(this.id)])
   readonly id: number
+  readonly #changes = new ChangeSignal()
 
   constructor(world: LinksWorld, own: KnownGroup, id: number) {
     this.own = own
     this.id = id
+    const leadership = {
+      leaderPlace: (): LeaderPlace =>
+        this.leader === id ? 'here' : this.leader === 0 ? 'nobody' : 'elsewhere',
+      leaderId: () => nodeId(this.leader),
+      leaderChange: (signal: Signal) => this.#changes.next(signal),
+    }
+    const identity = () => ({ user: '(member)', address: '', proof: 'off' })
+    const calls = new Calls({
+      ownGroup: own.name,
+      ownId: nodeId(id),
+      transport: {
+        call: async (to, kind, body) => {
+          const { registry } = world.node(own.name, to).links.calls
+          return Buffer.concat(
+            await registry.answer({ group: own.name, id }, kind, Buffer.concat(body), new Aborter()),
+          )
+        },
+        abandonCalls: () => undefined,
+      },
+      boundary: { guard: (run) => run },
+      clock: world.clock,
+    })
     this.links = new Links({
       ownGroup: own.name,
       self: () => ({ id, peer: this.peer }),
       directory: () => this.directory,
-      transport: {
-        cluster: {
-          serve: (handlers) => void (this.handlers = handlers),
-          groupsChanged: () => undefined,
-          dial: (_group, { host, port }, onEvent) => new Wire(world, this, `${host}:${port}`, onEvent),
-        },
-        call: async (to, kind, body) =>
-          Buffer.concat(
-            await world.node(own.name, to).links.answerOwnGroup(kind, Buffer.concat(body), new Aborter()),
-          ),
+      channel: {
+        serve: (handlers) => void (this.handlers = handlers),
+        groupsChanged: () => undefined,
+        dial: (_group, { host, port }, onEvent) => new Wire(world, this, `${host}:${port}`, onEvent),
       },
-      own: {
-        leaderPlace: () => (this.leader === id ? 'here' : this.leader === 0 ? 'nobody' : 'elsewhere'),
-        leaderId: () => nodeId(this.leader),
-      },
-      memberIdentity: () => ({ user: '(member)', address: '', proof: 'off' }),
+      calls,
+      own: leadership,
+      memberIdentity: identity,
       services: {
-        authorizeMember: () => {
-          throw new BrokerError('FORBIDDEN', 'the caller does not enforce')
-        },
         clientCall: (_group, _caller, _head, _request, signal) => this.clientCall(signal),
         methodCall: async (group, { user, proof }, path) =>
           Buffer.from(`${group}>${own.name}${id} ${user} ${proof} ${path}`),
       },
       report: () => this.report,
       proofOf: (user) => `proof-of-${user}`,
+      graceMs: GRACE_MS,
+      clock: world.clock,
+      logger: new QuietLogger(),
+    })
+    calls.attach({
+      own: leadership,
+      links: this.links,
+      identity,
+      authorize: () => {
+        throw new BrokerError('FORBIDDEN', 'the caller does not enforce')
+      },
       budget: {
         during: (bytes, work) => {
           this.usedBytes += bytes
           return work().finally(() => (this.usedBytes -= bytes))
         },
+        overdraw: () => undefined,
+        release: () => undefined,
       },
-      graceMs: GRACE_MS,
-      clock: world.clock,
-      logger: new QuietLogger(),
     })
-    this.links.answer(40, async (from) => [Buffer.from(`${from}>${own.name}${id}`)])
+    calls.serve(WHO, (_request, _signal, from) => `${from.group}>${own.name}${id}`)
   }
 
   get peer(): string {
@@ -98,6 +137,7 @@ export class Node {
     this.leader = leader
     this.term = term
     this.links.ownGroupChanged()
+    this.#changes.notify()
   }
 }
 

@@ -1,10 +1,11 @@
 /** Leader tracking and calls between broker groups. */
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
-import { LINK_BYTES_MAX } from '../../../src/routing/groups/link-server.ts'
-import { IDLE_MS, WATCH_MS } from '../../../src/routing/groups/remote-group.ts'
+import { LINK_BYTES_MAX } from '../../../src/routing/calls/registry.ts'
+import { WATCH_MS } from '../../../src/routing/groups/link-calls.ts'
+import { IDLE_MS } from '../../../src/routing/groups/remote-group.ts'
 import { headFor } from '../../proxy/support/facade-world.ts'
-import { GRACE_MS, groupOf, LinksWorld } from './links-world.ts'
+import { GRACE_MS, groupOf, LinksWorld, WHO } from './links-world.ts'
 
 const NOTHING = new Uint8Array(0)
 
@@ -25,9 +26,10 @@ async function start() {
         (error: unknown) => error,
       ),
     ask: (group: string, to?: number) =>
-      links
-        .call(group, 40, [], { timeoutMs: 10_000, ...(to && { to }) })
-        .then(String, (error: unknown) => error),
+      (to === undefined
+        ? links.calls.toLeader(WHO, NOTHING, { group })
+        : links.calls.toMember(WHO, to, NOTHING, { group })
+      ).catch((error: unknown) => error),
   }
 }
 
@@ -178,22 +180,28 @@ test('the calls within a group, unknown kinds and malformed calls are refused', 
     await expect(call(kind)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
   for (const kind of [32, 33, 34, 35, 36])
     await expect(call(kind)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
-  await expect(links.call('b', 41, [], { timeoutMs: 100 })).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
+  const unknown = { ...WHO, address: { envelope: 'link', id: 41 } } as const
+  await expect(links.calls.toLeader(unknown, NOTHING, { group: 'b' })).rejects.toMatchObject({
+    code: 'NOT_IMPLEMENTED',
+  })
 })
 
 test('a request or reply that exceeds a frame is an error', async () => {
   const { links, b, send } = await start()
-  const huge = [new Uint8Array(LINK_BYTES_MAX)]
-  await expect(links.call('b', 40, huge, { timeoutMs: 100 })).rejects.toMatchObject({
+  const huge = new Uint8Array(LINK_BYTES_MAX)
+  await expect(links.calls.toLeader(WHO, huge, { group: 'b' })).rejects.toMatchObject({
     code: 'LIMIT_REACHED',
     outcome: 'none',
   })
-  b(1).clientCall = () => Promise.resolve(huge)
+  b(1).clientCall = () => Promise.resolve([huge])
   expect(await send()).toMatchObject({ code: 'LIMIT_REACHED', outcome: 'unknown' })
 })
 
 test('an administrative call is authorized before its handler runs', async () => {
   const { links, b } = await start()
-  b(1).links.answer(64, () => Promise.resolve([]))
-  await expect(links.call('b', 64, [], { timeoutMs: 100 })).rejects.toMatchObject({ code: 'FORBIDDEN' })
+  const call = { ...WHO, address: { envelope: 'link', id: 39 }, permission: 'administrative' } as const
+  b(1).links.calls.serve(call, () => expect.unreachable())
+  await expect(links.calls.toLeader(call, NOTHING, { group: 'b' })).rejects.toMatchObject({
+    code: 'FORBIDDEN',
+  })
 })

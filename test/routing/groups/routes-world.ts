@@ -4,6 +4,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import type { GroupLinks } from '../../../src/routing/groups/api.ts'
 import { TopicRouteCache } from '../../../src/routing/groups/topic-routes.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { testCalls } from '../../support/test-calls.ts'
 
 export const NEVER = new AbortController().signal
 
@@ -34,7 +35,6 @@ export class RoutesWorld {
     throw new Error('this world has no leaders')
   }
   readonly #groups = new Map<string, FakeGroup>()
-  readonly #handlers = new Map<string, Parameters<GroupLinks['answer']>[1]>()
 
   constructor(names: readonly string[], routesMax = 100) {
     for (const name of names) this.#add(name, routesMax)
@@ -77,14 +77,16 @@ export class RoutesWorld {
       leaderOf: (group) => this.leaderOf(group),
       isAvailable: (group) => this.group(group).health !== 'down',
       callMethod: () => Promise.reject(new Error('this world has no client ports')),
-      answer: (kind, handler) => void this.#handlers.set(`${name}/${kind}`, handler),
-      call: async (group, kind, request, { timeoutMs }) => {
-        this.group(group).calls += 1
-        await this.#reach(group, timeoutMs)
-        const handler = this.#handlers.get(`${group}/${kind}`)
-        if (handler === undefined) throw new BrokerError('NOT_IMPLEMENTED', 'no such call')
-        return Buffer.concat(await handler(name, Buffer.concat(request), NEVER))
-      },
+      calls: testCalls({
+        group: name,
+        clock: this.clock,
+        isAvailable: (group) => links.isAvailable(group),
+        route: async ({ group, timeoutMs }) => {
+          this.group(group).calls += 1
+          await this.#reach(group, timeoutMs)
+          return this.group(group).links.calls
+        },
+      }),
     }
     const topics = new Map<string, FakeTopic>()
     const view = { topic: (topic: string) => topics.get(topic) }

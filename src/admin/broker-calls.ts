@@ -1,0 +1,86 @@
+/** The calls with which `BrokerAdmin` reaches the leader and the other members. */
+import { z } from 'zod'
+import { type LogIndex, logIndex } from '../base/brand.ts'
+import { Reader, Writer } from '../base/bytes.ts'
+import type { RedriveRequest } from '../broker/consume/dead-letter-operations.ts'
+import type { ForwardingRequest } from '../broker/forward/forward-admin.ts'
+import type { Call } from '../routing/calls/call.ts'
+import { BYTES, EMPTY, EMPTY_JSON, json } from '../routing/calls/codecs.ts'
+import type {
+  CreateGroupRequest,
+  CreateTopicRequest,
+  RedriveDeadLettersResponse,
+  ResetOffsetsRequest,
+  ResetOffsetsResponse,
+  StopForwardRequest,
+  UpdateGroupRequest,
+  UpdateTopicRequest,
+} from '../rpc/generated/admin-types.ts'
+import { INDEX_JSON, leaderCall, leaderRead } from './admin-call.ts'
+
+const NAME = json(z.object({ name: z.string() }))
+
+export const READ_INDEX = leaderRead('readIndex', EMPTY_JSON, INDEX_JSON)
+
+// A repeated creation succeeds if the settings are the same.
+export const CREATE_TOPIC = leaderCall('createTopic', json<CreateTopicRequest>(), INDEX_JSON)
+export const UPDATE_TOPIC = leaderCall('updateTopic', json<UpdateTopicRequest>(), INDEX_JSON)
+export const DELETE_TOPIC = leaderCall('deleteTopic', NAME, INDEX_JSON)
+export const CREATE_GROUP = leaderCall('createGroup', json<CreateGroupRequest>(), INDEX_JSON)
+export const UPDATE_GROUP = leaderCall('updateGroup', json<UpdateGroupRequest>(), INDEX_JSON)
+export const DELETE_GROUP = leaderCall('deleteGroup', NAME, INDEX_JSON)
+export const LEAVE_TOPIC = leaderCall(
+  'leaveTopic',
+  json(z.object({ group: z.string(), topic: z.string() })),
+  INDEX_JSON,
+)
+export const START_FORWARD = leaderCall('startForward', json<ForwardingRequest>(), INDEX_JSON)
+export const STOP_FORWARD = leaderCall('stopForward', json<StopForwardRequest>(), INDEX_JSON)
+
+/** `key` is the request key of all attempts, in hexadecimal. */
+export const RESET_OFFSETS = leaderCall(
+  'resetOffsets',
+  json<ResetOffsetsRequest & { readonly key: string }>(),
+  json<ResetOffsetsResponse['queues']>(),
+)
+
+export const PLAN_REDRIVE = leaderCall(
+  'planRedrive',
+  json(z.object({ group: z.string(), max: z.number() })),
+  json<RedriveRequest['until']>(),
+)
+/** A plan may be carried out twice, and moves each message once. */
+export const REDRIVE = leaderCall('redrive', json<RedriveRequest>(), json<RedriveDeadLettersResponse>())
+
+/** Request: u64 index. The member replies once it has applied that entry. */
+export const APPLIED: Call<LogIndex, void> = {
+  name: 'applied',
+  address: { envelope: 'peer', id: 3 },
+  request: {
+    encode: (index) => [new Writer(8).uint64(index).done()],
+    decode: (bytes) => logIndex(new Reader(bytes).uint64()),
+  },
+  reply: EMPTY,
+  target: 'member',
+  permission: 'peer',
+  repeatable: true,
+  timeoutMs: 3_000,
+}
+
+// The look-ups of a cluster-wide change, in any group. Request and reply are those of the gRPC method of the same name.
+export const DESCRIBE_TOPIC: Call<Uint8Array, Uint8Array> = {
+  name: 'DescribeTopic',
+  address: { envelope: 'link', id: 64 },
+  request: BYTES,
+  reply: BYTES,
+  target: 'leader',
+  permission: 'administrative',
+  repeatable: true,
+  isReadOnly: true,
+  timeoutMs: 10_000,
+}
+export const DESCRIBE_GROUP: typeof DESCRIBE_TOPIC = {
+  ...DESCRIBE_TOPIC,
+  name: 'DescribeGroup',
+  address: { envelope: 'link', id: 65 },
+}

@@ -1,0 +1,57 @@
+/** The codecs that calls between members share. */
+import type { ZodType } from 'zod'
+import { BytesError, Reader, utf8, utf8Text } from '../../base/bytes.ts'
+
+export interface Codec<Value> {
+  /** The chunks are sent without being copied. */
+  readonly encode: (value: Value) => readonly Uint8Array[]
+  /** Throws `BytesError`. The value may be a view of `bytes`. */
+  readonly decode: (bytes: Uint8Array) => Value
+}
+
+export const EMPTY: Codec<void> = { encode: () => [], decode: () => undefined }
+
+export const BYTES: Codec<Uint8Array> = { encode: (bytes) => [bytes], decode: (bytes) => bytes }
+
+/** UTF-8 without a length. */
+export const TEXT: Codec<string> = { encode: (text) => [utf8(text)], decode: utf8Text }
+
+/** One byte, 1 for true. */
+export const FLAG: Codec<boolean> = {
+  encode: (flag) => [Uint8Array.of(flag ? 1 : 0)],
+  decode: (bytes) => new Reader(bytes).uint8() === 1,
+}
+
+/** No value, written as `{}`. */
+export const EMPTY_JSON: Codec<void> = { encode: () => [utf8('{}')], decode: () => undefined }
+
+/** JSON. Without a schema, the sender is trusted to use the same definition. A schema must allow unknown fields. */
+export function json<Value>(schema?: ZodType<Value>): Codec<Value> {
+  return {
+    encode: (value) => [utf8(JSON.stringify(value))],
+    decode: (bytes) => {
+      const value = parseJson(bytes)
+      if (schema === undefined) return value as Value
+      const { success, data, error } = schema.safeParse(value)
+      if (success) return data
+      const [issue] = error.issues
+      throw new BytesError(`invalid JSON value at "${issue?.path.join('.')}": ${issue?.message}`)
+    },
+  }
+}
+
+/** The total length of `chunks`. */
+export function byteLengthOf(chunks: readonly Uint8Array[]): number {
+  let bytes = 0
+  for (const chunk of chunks) bytes += chunk.byteLength
+  return bytes
+}
+
+function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(utf8Text(bytes))
+  } catch {
+    // The parser's message quotes the input, which may contain a secret.
+    throw new BytesError('the bytes are not valid JSON')
+  }
+}

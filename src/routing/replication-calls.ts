@@ -1,0 +1,98 @@
+/** The calls of the replicated log and its broker, which lie below this layer. */
+import { type LogIndex, logIndex, millis, type Millis } from '../base/brand.ts'
+import { Reader, Writer } from '../base/bytes.ts'
+import type { DiskSpace } from '../broker/retention/group-disk-space.ts'
+import { decodeConfiguration, encodeConfiguration } from '../dledger/membership/configuration-codec.ts'
+import {
+  decodeFetch,
+  decodeFetched,
+  encodeFetch,
+  encodeFetched,
+  type FetchedLog,
+} from '../dledger/repair/repair-codec.ts'
+import type { ConfigurationAt } from '../raft/types.ts'
+import type { Call } from './calls/call.ts'
+import { BYTES, EMPTY } from './calls/codecs.ts'
+
+const TO_PEER = { target: 'member', permission: 'peer', repeatable: true } as const
+
+/** Fetches raw log records for repair. */
+export const FETCH_LOG_CALL: Call<{ readonly first: LogIndex; readonly bytesMax: number }, FetchedLog> = {
+  ...TO_PEER,
+  name: 'fetchLog',
+  address: { envelope: 'peer', id: 4 },
+  request: { encode: ({ first, bytesMax }) => [encodeFetch(first, bytesMax)], decode: decodeFetch },
+  reply: { encode: encodeFetched, decode: decodeFetched },
+  timeoutMs: 3_000,
+  channel: 'bulk',
+  isFailStop: true,
+  isServedInRecovery: true,
+}
+
+/** Offers a state, or asks for a part of one (dledger/snapshot/state-calls.ts). */
+export const STATE_CALL: Call<Uint8Array, Uint8Array> = {
+  ...TO_PEER,
+  name: 'state',
+  address: { envelope: 'peer', id: 5 },
+  request: BYTES,
+  reply: BYTES,
+  timeoutMs: 5_000,
+  channel: 'bulk',
+  isFailStop: true,
+}
+
+/** Sends the group's configuration: u64 its index, its bytes. */
+export const MEMBERS_CALL: Call<ConfigurationAt, void> = {
+  ...TO_PEER,
+  name: 'members',
+  address: { envelope: 'peer', id: 8 },
+  request: {
+    encode: ({ index, configuration }) => [
+      new Writer(8).uint64(index).done(),
+      encodeConfiguration(configuration),
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return {
+        index: logIndex(reader.uint64()),
+        configuration: decodeConfiguration(reader.take(reader.left)),
+      }
+    },
+  },
+  reply: EMPTY,
+  timeoutMs: 3_000,
+  isFailStop: true,
+  isServedInRecovery: true,
+}
+
+/** Reply: u64 milliseconds since 1970 by the member's clock. */
+export const CLOCK_CALL: Call<void, Millis> = {
+  ...TO_PEER,
+  name: 'clock',
+  address: { envelope: 'peer', id: 28 },
+  request: EMPTY,
+  reply: {
+    encode: (wallMs) => [new Writer(8).uint64(wallMs).done()],
+    decode: (bytes) => millis(new Reader(bytes).uint64()),
+  },
+  timeoutMs: 1_000,
+  isServedInRecovery: true,
+}
+
+/** Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves. */
+export const SPACE_CALL: Call<void, DiskSpace> = {
+  ...TO_PEER,
+  name: 'space',
+  address: { envelope: 'peer', id: 29 },
+  request: EMPTY,
+  reply: {
+    encode: ({ freeBytes, reserveBytes }) => [
+      new Writer(16).uint64(Math.min(freeBytes, Number.MAX_SAFE_INTEGER)).uint64(reserveBytes).done(),
+    ],
+    decode: (bytes) => {
+      const reader = new Reader(bytes)
+      return { freeBytes: reader.uint64(), reserveBytes: reader.uint64() }
+    },
+  },
+  timeoutMs: 1_000,
+}
