@@ -89,6 +89,20 @@ export class RawClient {
     return this.#client.call('AckMessage', request, this.#with(10_000))
   }
 
+  /** Returns the message with its new receipt handle. */
+  async changeInvisible(topic: string, group: string, message: Message, seconds: number): Promise<Message> {
+    const { systemProperties: system } = message
+    const request = {
+      group: { name: group, resourceNamespace: '' },
+      topic: { name: topic, resourceNamespace: '' },
+      messageId: system?.messageId ?? '',
+      receiptHandle: system?.receiptHandle ?? '',
+      invisibleDuration: { seconds, nanos: 0 },
+    }
+    const { receiptHandle } = await this.#client.call('ChangeInvisibleDuration', request, this.#with(10_000))
+    return { ...message, systemProperties: system && { ...system, receiptHandle } }
+  }
+
   route(topic: string, timeoutMs = 10_000): Promise<QueryRouteResponse> {
     const request = {
       topic: { name: topic, resourceNamespace: '' },
@@ -104,11 +118,14 @@ export class RawClient {
     return status?.code
   }
 
-  /** Everything that is in the topic for the group, acknowledged. */
-  async drain(topic: string, group: string): Promise<Message[]> {
+  /**
+   * Everything that is in the topic for the group, acknowledged. After `expectedCount` messages it waits only briefly
+   * for more.
+   */
+  async drain(topic: string, group: string, expectedCount = Infinity): Promise<Message[]> {
     const all: Message[] = []
     for (;;) {
-      const { messages } = await this.receive(topic, group)
+      const { messages } = await this.receive(topic, group, all.length < expectedCount ? {} : { waitMs: 500 })
       if (messages.length === 0) return all
       all.push(...messages)
       await this.ack(topic, group, messages)

@@ -134,11 +134,11 @@ test('a message that is given up is a dead letter of its group, comes back by a 
   expect(await redrive()).toMatchObject({ moved: 2, reason: '' })
   await killLeader()
   expect(await redrive()).toMatchObject({ moved: 0, reason: '' })
-  expect(sorted(await atFollower((client) => client.drain('orders', 'shop')))).toEqual(['one', 'two'])
+  expect(sorted(await atFollower((client) => client.drain('orders', 'shop', 2)))).toEqual(['one', 'two'])
   const reset = { group: 'shop', topic: 'orders', to: 'earliest' }
   await atFollower((_, { admin }) => admin.call('ResetOffsets', reset))
   await killLeader()
-  expect(await atFollower((client) => client.drain('orders', 'shop'))).toHaveLength(2)
+  expect(await atFollower((client) => client.drain('orders', 'shop', 2))).toHaveLength(2)
 })
 
 /**

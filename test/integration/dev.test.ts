@@ -128,11 +128,13 @@ test('a killed leader is named, replaced by another member and started again', a
   const leader = status().members.find(({ role }) => role === 'leader')
   if (leader === undefined) throw new Error('nobody leads')
   process.kill(leader.processId, 'SIGKILL')
+  // The member is restarted after 3 s, so one answer must show both.
+  let seen: Status | undefined
   await until(
-    () => status().verdict === 'degraded',
+    () => (seen = status()).verdict === 'degraded',
     () => 'a new leader',
   )
-  expect(status().members.find(({ id }) => id === leader.id)).toMatchObject({ role: 'unreachable' })
+  expect(seen?.members.find(({ id }) => id === leader.id)).toMatchObject({ role: 'unreachable' })
   await dev.says(new RegExp(`member ${leader.id} \\(pid ${leader.processId}\\) was killed by SIGKILL`))
   await dev.says(new RegExp(`member ${leader.id} was restarted`))
   await until(

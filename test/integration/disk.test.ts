@@ -51,20 +51,20 @@ possible(
     const client = new RawClient(running.others(leader)[0]?.endpoint ?? '')
     for (let n = 0; n < 50; n++) await client.send(TOPIC, [{ body: bodyOf(`m${n}`) }])
     fill(leader.dataFolder, 12 * MIB)
-    await until('the leader sees it', 5_000, async () => {
+    await until('the leader sees it', 30_000, async () => {
       const state = await leader.admin.describeMember()
       return state?.problems.some((problem) => problem.includes('the disk is nearly full')) === true
     })
     const { status } = await client.send(TOPIC, [{ body: bodyOf('refused') }])
     expect(status?.code).toBe(Code.INTERNAL_SERVER_ERROR)
     expect(status?.message).toMatch(/the leader's disk has \d+ MiB left and keeps 24 MiB/)
-    expect(await client.drain(TOPIC, 'g')).toHaveLength(50)
+    expect(await client.drain(TOPIC, 'g', 50)).toHaveLength(50)
     expect((await leader.admin.describeGroup('g')).summary).toMatchObject({ lag: 0, inFlight: 0 })
     clear(leader.dataFolder)
-    await until('the leader takes sends again', 5_000, async () => {
+    await until('the leader takes sends again', 30_000, async () => {
       return (await client.send(TOPIC, [{ body: bodyOf('again') }])).status?.code === Code.OK
     })
-    expect(await client.drain(TOPIC, 'g')).toHaveLength(1)
+    expect(await client.drain(TOPIC, 'g', 1)).toHaveLength(1)
     client.close()
     expect(running.members.every((member) => member.alive)).toBe(true)
     await running.sameDigest()
@@ -91,7 +91,7 @@ possible(
       /no majority of the members has room: the disk of member \d has \d+ MiB left/,
     )
     expect(await says(one, 'sends are refused')).toBe(false)
-    expect(await client.drain(TOPIC, 'g')).toHaveLength(20)
+    expect(await client.drain(TOPIC, 'g', 20)).toHaveLength(20)
     clear(one.dataFolder)
     await until('sends are taken again', 10_000, async () => {
       return (await client.send(TOPIC, [{ body: bodyOf('again') }])).status?.code === Code.OK

@@ -3,6 +3,7 @@ import { execFile, execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import { projectFolder, startLogged } from '../../harness/processes.ts'
@@ -95,18 +96,18 @@ possible(
 async function delays({ members }: Namespaces, from: number, to: number): Promise<number[]> {
   const [sender, receiver] = [members[from - 1], members[to - 1]]
   const listen = `const s=require('dgram').createSocket('udp4'),d=[];s.on('message',(m)=>d.push(Date.now()-Number(m)));
-    s.bind(7000,()=>process.stdout.write(' '));setTimeout(()=>{console.log(JSON.stringify(d));process.exit()},6000)`
+    s.bind(7000,()=>process.stdout.write(' '));
+    process.stdin.resume().on('end',()=>setTimeout(()=>{console.log(JSON.stringify(d));process.exit()},1500))`
   const speak = `const s=require('dgram').createSocket('udp4');let n=0;
     setInterval(()=>{if(n++<${PACKETS})s.send(String(Date.now()),7000,'${receiver?.host}');else process.exit()},10)`
-  const node = (prefix: readonly string[] = [], script: string): Promise<string> =>
-    new Promise((resolve, reject) => {
-      const [program, ...rest] = [...prefix, process.execPath, '-e', script]
-      execFile(program, rest, (error, out) => (error === null ? resolve(out) : reject(error)))
-    })
+  const node = (prefix: readonly string[] = [], script: string) => {
+    const [program, ...rest] = [...prefix, process.execPath, '-e', script]
+    return promisify(execFile)(program, rest)
+  }
   const heard = node(receiver?.prefix, listen)
-  await new Promise((resolve) => setTimeout(resolve, 1_500))
-  await node(sender?.prefix, speak)
-  return JSON.parse(await heard) as number[]
+  await Promise.race([heard, new Promise((resolve) => heard.child.stdout?.once('data', resolve))])
+  await node(sender?.prefix, speak).finally(() => heard.child.stdin?.end())
+  return JSON.parse((await heard).stdout) as number[]
 }
 
 possible('a slow member is late and a flaky one loses packets, one way only, until heal', async () => {
@@ -121,15 +122,16 @@ possible('a slow member is late and a flaky one loses packets, one way only, unt
 
   await runScript(nodes, 'slow', slow ?? '', '300', '50')
   await runScript(nodes, 'flaky', flaky ?? '', '50')
+  // The way back is not shaped, so it can be measured while the switch starts.
+  const back = await delays(spaces, 3, 1)
+  expect(back).toHaveLength(PACKETS)
+  expect(Math.min(...back)).toBeLessThan(100)
   const late = await delays(spaces, 1, 3)
   expect(late).toHaveLength(PACKETS)
   expect(Math.min(...late)).toBeGreaterThanOrEqual(245)
   const some = await delays(spaces, 2, 3)
   expect(some.length).toBeGreaterThan(PACKETS / 4)
   expect(some.length).toBeLessThan((3 * PACKETS) / 4)
-  const back = await delays(spaces, 3, 1)
-  expect(back).toHaveLength(PACKETS)
-  expect(Math.min(...back)).toBeLessThan(100)
 
   await runScript(nodes, 'heal')
   const healed = await delays(spaces, 1, 3)

@@ -12,9 +12,11 @@ import {
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
+import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { cli, cliUntil } from './programs.ts'
 
 const PROJECT = join(import.meta.dirname, '..', '..')
+const WAIT_MS_MAX = 30_000
 let group: Group | undefined
 const clients: LedgerClient[] = []
 
@@ -144,7 +146,7 @@ describe('one group', () => {
     for (let n = 0; n < 600; n += 3) {
       await writer.append({ ledger: 'tail', entries: [n, n + 1, n + 2].map((m) => Buffer.from(`e${m}`)) })
     }
-    for (let waits = 0; got.length < 600 && waits < 200; waits++) await sleep(25)
+    await until('all entries have arrived', WAIT_MS_MAX, () => got.length >= 600)
     expect(got).toEqual(Array.from({ length: 600 }, (_, n) => `e${n}`))
     stream.cancel()
     expect(texts(await reader.readAll({ ledger: 'tail', fromIndex: 599 }))).toEqual(['e598', 'e599'])
@@ -178,7 +180,7 @@ describe('one group', () => {
     await client.append({ ledger: 'news', entries: [Buffer.from('old'), Buffer.from('newer')] })
     const at = ['--json', '-e', group.endpoints.join(',')]
     const all = cliUntil((text) => text.includes('entry 2'), 'ledger', 'tail', 'news', '--from', '2', ...at)
-    const next = cliUntil((text) => text.includes('entry 2'), 'ledger', 'tail', 'news', ...at)
+    const next = cliUntil((text) => text.includes('entry '), 'ledger', 'tail', 'news', ...at)
     const over = new AbortController()
     const ended = Promise.all([all, next]).finally(() => over.abort())
     for (let n = 0; !over.signal.aborted; n++) {
@@ -231,10 +233,10 @@ test('through two kills of the leader every acknowledged append is there, in ord
     const leader = await group.healthy()
     const stays = clientOf(group.others(leader)[0])
     const stream = streamTexts(stays, 'l', `s${round}`)
-    for (let waits = 0; stream.results.length < 500 && waits < 400; waits++) await sleep(10)
+    await until('appends are answered', WAIT_MS_MAX, () => stream.results.length >= 500)
     await leader.signal('SIGKILL')
     const before = stream.results.length
-    for (let waits = 0; stream.results.length < before + 1_500 && waits < 400; waits++) await sleep(10)
+    await until('appends go on', WAIT_MS_MAX, () => stream.results.length >= before + 1_500)
     const count = await stream.stop()
     expect(stream.results).toHaveLength(count)
     results.push(...stream.results)

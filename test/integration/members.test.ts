@@ -133,6 +133,11 @@ test('members are added, lead, and are removed, each by one command, and what ca
   expect(away.code).not.toBe(0)
   expect(away.text).toContain('member 4 does not answer at 127.0.0.1:1: start it first')
   const added = await group.joining(4)
+  await until(
+    'the new member answers',
+    20_000,
+    async () => (await added.admin.describeMember()) !== undefined,
+  )
   const again = await cli('member', 'add', '--id', '3', ...addresses(added), ...asked)
   expect(again.text).toContain('member 3 already exists with different settings')
   const done = await cli('member', 'add', ...addresses(added), ...asked)

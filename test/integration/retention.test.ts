@@ -45,7 +45,7 @@ test('a log beyond the retention size loses its oldest segments on every member,
   await leader.admin.createTopic(TOPIC, 1)
   const client = new RawClient(running.others(leader)[0]?.endpoint ?? '')
   await sendSome(client, 0, 3)
-  const held = await client.receive(TOPIC, 'g', { batchSize: 2, invisibleS: 60 })
+  const held = await client.receive(TOPIC, 'g', { batchSize: 2, invisibleS: 600 })
   expect(held.messages.map((one) => nameOf(one.body))).toEqual(['m0', 'm1'])
   await sendSome(client, 3, 130)
   await until('the first segments are gone everywhere', 60_000, async () => {
@@ -56,7 +56,10 @@ test('a log beyond the retention size loses its oldest segments on every member,
   await sendSome(client, 133, 20)
   victim?.start()
   await running.healthy()
-  await client.ack(TOPIC, 'g', held.messages.slice(0, 1))
+  // Both would now come again soon, m0 first, but m0 is acknowledged.
+  const renewed = []
+  for (const message of held.messages) renewed.push(await client.changeInvisible(TOPIC, 'g', message, 15))
+  expect((await client.ack(TOPIC, 'g', renewed.slice(0, 1))).status?.code).toBe(Code.OK)
   await leader.signal('SIGKILL')
   leader.start()
   await running.healthy()

@@ -94,5 +94,5 @@ test('500 flipped bits under the running leader are found by its scrub and repai
   const status = await cli('status', '--endpoints', group.endpoints.join(','))
   expect(status.text).toContain(`${after?.repairedRecords} repaired`)
   expect(leader.log()).toContain('log scrubbed')
-  expect(await client.drain(TOPIC, 'g')).toHaveLength(MESSAGES + 20)
+  expect(await client.drain(TOPIC, 'g', MESSAGES + 20)).toHaveLength(MESSAGES + 20)
 })

@@ -72,7 +72,7 @@ test('a group that was saved from one stopped member is a new group with all tha
   const [state] = [...(await group.states()).values()]
   expect(state?.problems).toEqual([])
   const client = new RawClient(group.member(2).endpoint)
-  const got = (await client.drain(TOPIC, 'g')).map((message) => message.body.toString())
+  const got = (await client.drain(TOPIC, 'g', names.length)).map((message) => message.body.toString())
   expect(got.toSorted()).toEqual(names.toSorted())
   client.close()
   await send(['new'])

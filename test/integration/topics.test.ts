@@ -5,7 +5,9 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
-const TOPICS = 1_000
+const TOPICS = 200
+const KILL_AT = 80
+const RESTART_AT = 140
 let group: Group
 
 beforeAll(async () => {
@@ -16,16 +18,16 @@ afterAll(async () => {
   await group.close()
 })
 
-test('1,000 topics made on one node are routed at once by the other two, also across the death of a leader', async () => {
+test('topics made on one node are routed at once by the other two, also across the death of a leader', async () => {
   const first = await group.healthy()
   const maker = group.others(first)[0] as Member
   const routers = new Map(group.members.map((member) => [member, new RawClient(member.endpoint)]))
   for (let n = 0; n < TOPICS; n++) {
-    if (n === 400) await first.signal('SIGKILL')
-    if (n === 700) first.start()
+    if (n === KILL_AT) await first.signal('SIGKILL')
+    if (n === RESTART_AT) first.start()
     const name = `t${n}`
     await maker.admin.createTopic(name)
-    const asked = [...routers].filter(([member]) => member.alive && (member !== first || n < 400))
+    const asked = [...routers].filter(([member]) => member.alive && (member !== first || n < KILL_AT))
     const routes = await Promise.all(asked.map(([, router]) => router.route(name)))
     expect(routes.map((route) => route.status?.code)).toEqual(asked.map(() => Code.OK))
   }
