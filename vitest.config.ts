@@ -67,6 +67,7 @@ const CONCURRENT = integration([
   'fifo',
   'folders',
   'forward',
+  'front-end',
   'growth',
   'group-links',
   'grpc-js-transport',

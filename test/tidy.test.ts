@@ -107,7 +107,6 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'con
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/', 'test/browser uses the pages in Chromium'],
-  ['member/', 'test/integration starts whole members'],
   ...[
     'admin/grpc/cluster-wide.ts',
     'admin/grpc/front-end.ts',

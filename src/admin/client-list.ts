@@ -14,11 +14,11 @@ export function withLiteTopics(client: ConnectedClient, names: readonly string[]
  * name no protocol use gRPC.
  */
 export function distinctClients(reported: readonly ConnectedClient[]): ConnectedClient[] {
-  const grpc: ConnectedClient[] = []
+  const others: ConnectedClient[] = []
   const classic = new Map<string, ConnectedClient>()
   for (const client of reported) {
     if (client.protocol !== 'remoting') {
-      grpc.push({ ...client, protocol: 'grpc' })
+      others.push({ ...client, protocol: client.protocol || 'grpc' })
       continue
     }
     const key = JSON.stringify([client.clientId, client.group])
@@ -26,7 +26,7 @@ export function distinctClients(reported: readonly ConnectedClient[]): Connected
     const topics = [...new Set([...known.topics, ...client.topics])]
     classic.set(key, { ...(client.silentMs < known.silentMs ? client : known), topics })
   }
-  return [...grpc, ...classic.values()]
+  return [...others, ...classic.values()]
 }
 
 /** Whether a list that is asked for has the client. */

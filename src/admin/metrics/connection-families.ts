@@ -24,7 +24,7 @@ export function connectionFamilies(clients: readonly Client[], labelSetsMax: num
     const labels = {
       language: isListed ? language : OTHER,
       version: isListed ? version : OTHER,
-      protocol_type: client.protocol === 'remoting' ? 'remoting' : 'grpc',
+      protocol_type: client.protocol ?? 'grpc',
     }
     if (client.kind === 'producer') {
       producers.add(labels)
