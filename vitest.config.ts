@@ -72,6 +72,7 @@ const CONCURRENT = integration([
   'group-links',
   'grpc-js-transport',
   'member-addresses',
+  'member-calls',
   'message-options',
   'monitor',
   'namespaces',

@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { BrokerError } from '../base/errors.ts'
+import { networkFailureOf } from '../client/error-description.ts'
 import { parseDurationMs } from '../base/text/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { exposedFileWarning } from '../config/credentials-file.ts'
@@ -156,7 +157,8 @@ function timeoutOption(): Option {
 function isOutcomeUnknown(error: unknown): boolean {
   if (!(error instanceof BrokerError) || error.outcome !== 'unknown' || error.code === 'INCOMPLETE')
     return false
-  return !/connection refused|host name is unknown/.test(error.message)
+  const failure = networkFailureOf(error)
+  return failure !== 'refused' && failure !== 'unknownHost'
 }
 
 async function exitTimedOut(timeoutMs: number, mayHaveChanged: boolean, code: number): Promise<never> {

@@ -1,18 +1,39 @@
 /** Why a call failed, in words for a person who asks "why does it not answer?". Pure. */
-import type { BrokerError } from '../base/errors.ts'
+import { BrokerError } from '../base/errors.ts'
 import { describeTlsFailure } from './access-failure.ts'
+
+export type NetworkFailure = 'refused' | 'unknownHost' | 'handshakeClosed' | 'reset' | 'unreachable'
+
+/** grpc-js reports a failed connection only as the text of Node's error, so this is the one place that reads it. */
+const NETWORK_FAILURES: readonly (readonly [NetworkFailure, RegExp, description: string])[] = [
+  ['refused', /ECONNREFUSED/, 'connection refused, nothing listens there'],
+  ['unknownHost', /ENOTFOUND|EAI_AGAIN|Name resolution failed/, 'the host name is unknown'],
+  // A server that is stopping or overloaded does the same, so this is no certain failure of TLS.
+  [
+    'handshakeClosed',
+    /before secure TLS connection was established/,
+    'the server closed the connection during the TLS handshake; check that it offers TLS',
+  ],
+  ['reset', /ECONNRESET|socket hang up|EPIPE/, 'the connection was reset'],
+  ['unreachable', /EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, 'the host cannot be reached'],
+]
+
+/** The member answered. A network error in its text is about its connection to the other group. */
+const OTHER_GROUP = /broker group "[^"]+" is unavailable/
 
 /** `waitedMs` is how long the caller was ready to wait. */
 export function describeError(error: BrokerError, waitedMs: number): string {
   if (error.code === 'TIMEOUT') return `no answer within ${waitedMs / 1_000} s`
-  // The member answered. A network error in its text is about its connection to the other group.
-  if (/broker group "[^"]+" is unavailable/.test(error.message)) return error.message
-  if (/ECONNREFUSED/.test(error.message)) return 'connection refused, nothing listens there'
-  if (/ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(error.message)) return 'the host name is unknown'
-  // A server that is stopping or overloaded does the same, so this is no certain failure of TLS.
-  if (/before secure TLS connection was established/.test(error.message))
-    return 'the server closed the connection during the TLS handshake; check that it offers TLS'
-  if (/ECONNRESET|socket hang up|EPIPE/.test(error.message)) return 'the connection was reset'
-  if (/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/.test(error.message)) return 'the host cannot be reached'
-  return describeTlsFailure(error) ?? error.message
+  if (OTHER_GROUP.test(error.message)) return error.message
+  return rowOf(error)?.[2] ?? describeTlsFailure(error) ?? error.message
+}
+
+/** The failure of the caller's own connection behind an error or one of its causes. */
+export function networkFailureOf(error: unknown): NetworkFailure | undefined {
+  if (!(error instanceof BrokerError) || OTHER_GROUP.test(error.message)) return undefined
+  return rowOf(error)?.[0] ?? networkFailureOf(error.cause)
+}
+
+function rowOf({ message }: BrokerError): (typeof NETWORK_FAILURES)[number] | undefined {
+  return NETWORK_FAILURES.find(([, pattern]) => pattern.test(message))
 }

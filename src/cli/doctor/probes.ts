@@ -8,7 +8,7 @@ import { totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
-import { describeError } from '../../client/error-description.ts'
+import { describeError, networkFailureOf } from '../../client/error-description.ts'
 import { openCliClient } from '../clients/connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
@@ -102,7 +102,7 @@ function bounded<T>(probe: (signal: AbortSignal) => Promise<T>): Promise<Probed<
 
 function failureOf(error: unknown): Failed {
   if (error instanceof BrokerError) {
-    const code = error.message.includes('ECONNREFUSED') ? 'ECONNREFUSED' : error.code
+    const code = networkFailureOf(error) === 'refused' ? 'ECONNREFUSED' : error.code
     return { ok: false, code, reason: describeError(error, CALL_MS), access: accessFailureOf(error) }
   }
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''

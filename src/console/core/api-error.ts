@@ -13,6 +13,11 @@ export class ApiError extends Error {
     this.outcome = outcome
   }
 
+  /** Whether a policy could allow the request. The refusal crosses members, which report its reason only as text. */
+  get lacksPermission(): boolean {
+    return this.code === 'FORBIDDEN' && /lacks the permission|super user/.test(this.message)
+  }
+
   /** The resource is gone or forbidden, so data from an earlier response must not stay on the page. */
   get isFinal(): boolean {
     return this.code === 'FORBIDDEN' || this.code.endsWith('_NOT_FOUND')

@@ -108,9 +108,7 @@ export function ErrorNotice(props: {
     >
       <p>{visible(onRetry ? readFailure(error) : error.message, true)}</p>
       {isUnknown && <p role="alert">{common.outcomeUnknownHint}</p>}
-      {error.code === 'FORBIDDEN' && /lacks the permission|super user/.test(error.message) && (
-        <p>{common.forbiddenHint}</p>
-      )}
+      {error.lacksPermission && <p>{common.forbiddenHint}</p>}
     </Notice>
   )
 }

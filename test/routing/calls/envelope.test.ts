@@ -1,0 +1,87 @@
+/** The expected frames were written by the encoders of release c1e02927. They must never change. */
+import { expect, test } from 'vitest'
+import { DELETE_TOPIC, DESCRIBE_TOPIC, READ_INDEX } from '../../../src/admin/broker-calls.ts'
+import { stepsAt } from '../../../src/admin/growth/steps.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { Calls } from '../../../src/routing/calls/calls.ts'
+import { CLIENT_CALL, type ClientRequest } from '../../../src/routing/client-call.ts'
+import { GROUP_CLIENT_CALL, METHOD_CALL } from '../../../src/routing/groups/link-calls.ts'
+import { testCalls } from '../../support/test-calls.ts'
+
+const request = Uint8Array.of(1, 2)
+const caller = { user: '(member)', address: '', proof: 'off' }
+const CLIENT: ClientRequest = {
+  head: {
+    method: 'sendMessage',
+    requestKey: new Uint8Array(16).fill(7),
+    remainingMs: 1_000,
+    clientId: 'c',
+    language: 'GO',
+    clientVersion: '5',
+    userAgent: 'u',
+  },
+  request,
+}
+const ELSEWHERE = { group: 'b' }
+
+test.each<[string, (calls: Calls) => Promise<unknown>, number, string]>([
+  [
+    'a client call',
+    (calls) => calls.forward(CLIENT_CALL, CLIENT, {}),
+    1,
+    '00000023010107070707070707070707070707070707000003e80001630002474f0001350001750102',
+  ],
+  [
+    'a method',
+    (calls) => calls.toLeader(DELETE_TOPIC, { name: 't' }),
+    2,
+    '7b226d6574686f64223a2264656c657465546f706963222c2272657175657374223a7b226e616d65223a2274227d7d',
+  ],
+  [
+    'a method without a request',
+    (calls) => calls.toLeader(READ_INDEX, undefined),
+    2,
+    '7b226d6574686f64223a2272656164496e646578222c2272657175657374223a7b7d7d',
+  ],
+  [
+    'a client call to another group',
+    (calls) => calls.forward(GROUP_CLIENT_CALL, { ...CLIENT, caller }, ELSEWHERE),
+    33,
+    '0008286d656d62657229000000036f666600000023010107070707070707070707070707070707000003e80001630002474f0001350001750102',
+  ],
+  [
+    'a client-port method',
+    (calls) => calls.toMember(METHOD_CALL, 'any', { caller, path: '/m', request }, ELSEWHERE),
+    34,
+    '0008286d656d62657229000000036f666600022f6d0102',
+  ],
+  [
+    'a link call to the leader',
+    (calls) => calls.toLeader(DESCRIBE_TOPIC, request, ELSEWHERE),
+    35,
+    '0008286d656d62657229000000036f666600400102',
+  ],
+  [
+    'a link call to a member',
+    (calls) => calls.toMember(DESCRIBE_TOPIC, 2, request),
+    36,
+    '0008286d656d62657229000000036f666600400102',
+  ],
+  [
+    'a step',
+    (calls) => stepsAt(calls, 'b').forget({ names: ['g'] }),
+    35,
+    '0008286d656d62657229000000036f666600467b2273746570223a22666f72676574222c2272657175657374223a7b226e616d6573223a5b2267225d7d7d',
+  ],
+])('%s has the released frame', async (_, send, kind, hex) => {
+  const frames: unknown[] = []
+  const calls = testCalls({
+    leader: () => 2,
+    route: (frame) => {
+      frames.push([frame.kind, frame.body.toString('hex')])
+      throw new BrokerError('BAD_REQUEST', 'recorded')
+    },
+  })
+  await expect(send(calls)).rejects.toThrow('recorded')
+  expect(frames).toEqual([[kind, hex]])
+})
