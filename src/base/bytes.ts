@@ -46,7 +46,7 @@ export function setUint64(view: DataView, at: number, value: number): void {
 /** Reads eight bytes as a whole number. Throws `BytesError` beyond 2^53. */
 export function getUint64(view: DataView, at: number): number {
   const high = view.getUint32(at)
-  if (high > 0x1f_ffff) throw new BytesError('a 64-bit number is beyond 2^53')
+  if (high > 0x1f_ffff) throw new BytesError('a 64-bit integer exceeds 2^53')
   return high * TWO_32 + view.getUint32(at + 4)
 }
 
@@ -63,7 +63,7 @@ export function uint32At(bytes: Uint8Array, at: number): number {
 /** As `getUint64`, without a view. */
 export function uint64At(bytes: Uint8Array, at: number): number {
   const high = uint32At(bytes, at)
-  if (high > 0x1f_ffff) throw new BytesError('a 64-bit number is beyond 2^53')
+  if (high > 0x1f_ffff) throw new BytesError('a 64-bit integer exceeds 2^53')
   return high * TWO_32 + uint32At(bytes, at + 4)
 }
 
@@ -105,7 +105,7 @@ export class Reader {
 
   #take(length: number): number {
     const at = this.#at
-    if (length < 0 || at + length > this.bytes.byteLength) throw new BytesError('bytes end too early')
+    if (length < 0 || at + length > this.bytes.byteLength) throw new BytesError('unexpected end of input')
     this.#at = at + length
     return at
   }
@@ -143,7 +143,7 @@ export class Reader {
     try {
       return exactDecoder.decode(bytes)
     } catch {
-      throw new BytesError('a text is not valid UTF-8')
+      throw new BytesError('a string is not valid UTF-8')
     }
   }
 
@@ -154,7 +154,7 @@ export class Reader {
 
   /** Throws `BytesError` unless everything was read. */
   end(): void {
-    if (this.left !== 0) throw new BytesError('bytes are left over')
+    if (this.left !== 0) throw new BytesError('unexpected trailing bytes')
   }
 }
 
@@ -211,7 +211,7 @@ export class Writer {
   }
 
   uint64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, 'the value is a whole number', { value })
+    assert(Number.isSafeInteger(value) && value >= 0, 'the value is a non-negative safe integer', { value })
     const at = this.#room(8)
     putUint64(this.#bytes, at, value)
     return this

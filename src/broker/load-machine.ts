@@ -81,6 +81,6 @@ export async function machineOf(
   }
   const { machine, problems } = loader.finish()
   const [ledgers] = parts
-  assert(ledgers !== undefined, 'a machine has its part')
+  assert(ledgers !== undefined, 'the state machine includes the ledger machine')
   return { machine, ledgers, problems, rowCount }
 }

@@ -80,7 +80,7 @@ export interface LedgerCall {
 /** Throws `BytesError`. An append's body is a view of `bytes`, except for its header, which is copied. */
 export function decodeLedgerCall(bytes: Uint8Array): LedgerCall {
   const reader = new Reader(bytes)
-  if (reader.uint8() !== VERSION) throw new BytesError('a ledger call of an unknown version')
+  if (reader.uint8() !== VERSION) throw new BytesError('unknown ledger call version')
   const method = reader.uint8()
   const remainingMs = reader.uint32()
   const term = reader.uint64()
@@ -106,7 +106,7 @@ function readRequest(method: number, reader: Reader): LedgerRequest {
     case METHODS.confirm:
       return { type: 'confirm', byteLength: 0 }
     default:
-      throw new BytesError('a ledger call of an unknown method')
+      throw new BytesError('unknown ledger call method')
   }
 }
 

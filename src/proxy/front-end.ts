@@ -63,7 +63,7 @@ export function proxyFrontEnd(core: Core): FrontEnd {
 function leaderContextOf(core: Core): LeaderContext {
   const { config, broker, admin, members } = core
   const own = config.members.find((member) => member.id === config.id)
-  assert(own !== undefined, 'the configuration was checked', { id: config.id })
+  assert(own !== undefined, 'a validated endpoint is host:port', { id: config.id })
   return {
     operations: broker.operations,
     offsets: broker.queueReads,

@@ -418,5 +418,5 @@ export class Proxy {
 
 /** A unary call has one response message. */
 function firstOf(messages: readonly Uint8Array[]): Uint8Array {
-  return messages[0] ?? broken('the leader part of a unary call answers')
+  return messages[0] ?? broken('the leader returns one message for a unary call')
 }

@@ -36,7 +36,7 @@ export class Admission {
   leave(bytes: number): void {
     this.#count -= 1
     this.#bytes -= bytes
-    assert(this.#count >= 0 && this.#bytes >= 0, 'only requests that were let in leave')
+    assert(this.#count >= 0 && this.#bytes >= 0, 'only admitted requests are released')
     if (this.#count === 0 && this.#waiters.length > 0) for (const wake of this.#waiters.splice(0)) wake()
   }
 

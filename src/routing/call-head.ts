@@ -85,10 +85,10 @@ export function encodeCallHead(head: CallHead): Uint8Array {
 /** Throws `BytesError` unless the bytes are a valid head of a known version. */
 export function decodeCallHead(bytes: Uint8Array): CallHead {
   const reader = new Reader(bytes)
-  if (reader.uint8() !== VERSION) throw new BytesError('a call head of an unknown version')
+  if (reader.uint8() !== VERSION) throw new BytesError('unknown call header version')
   const code = reader.uint8()
   const method = methodOf.get(code & ~CONFINED)
-  if (method === undefined) throw new BytesError('a call head of an unknown method')
+  if (method === undefined) throw new BytesError('unknown call header method')
   const head: CallHead = {
     method,
     requestKey: new Uint8Array(reader.take(REQUEST_KEY_BYTES)),

@@ -258,7 +258,7 @@ export class PeerLink {
 
   /** Delivers incoming traffic to the member from now on, starting with the last connection event of each peer. */
   attach(user: LinkUser): void {
-    assert(this.#user === null, 'a link has one member')
+    assert(this.#user === null, 'at most one member is attached to a link')
     this.#user = user
     this.calls.attach(user.callHost)
     for (const event of this.#missed.values()) user.onConnection(event)
@@ -281,7 +281,7 @@ export class PeerLink {
   }
 
   get #parts(): OpenedLink {
-    assert(this.#opened !== null, 'a link is used when the identity is known')
+    assert(this.#opened !== null, 'the link is opened before use')
     return this.#opened
   }
 
@@ -380,6 +380,6 @@ function notMet({ id, peer }: MemberAddresses, tlsFailure: string): BrokerError 
 /** Splits a configured endpoint into host and port. */
 export function addressOf(endpoint: string): { readonly host: string; readonly port: number } {
   const address = splitEndpoint(endpoint)
-  assert(address !== undefined, 'the configuration was checked', { endpoint })
+  assert(address !== undefined, 'a validated endpoint is host:port', { endpoint })
   return address
 }

@@ -188,7 +188,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   }
 
   #definition(name: string): CallDefinition {
-    return this.#calls[name] ?? broken('the service has the call', { name })
+    return this.#calls[name] ?? broken('the service defines the method', { name })
   }
 
   #settle<T>(

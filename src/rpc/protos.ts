@@ -202,12 +202,12 @@ export function descriptorsOf(serviceName: string): readonly Uint8Array[] {
       return (definition as MessageTypeDefinition<object, object>).fileDescriptorProtos
     }
   }
-  return broken('a service has messages', { serviceName })
+  return broken('the service has message definitions', { serviceName })
 }
 
 function prefixOf(name: string): string {
   const prefix = Object.keys(FILES).find((known) => name.startsWith(known))
-  return prefix ?? broken('no definition file knows the name', { name })
+  return prefix ?? broken('the name is missing in the definition files', { name })
 }
 
 function packageOf(name: string): PackageDefinition {

@@ -32,7 +32,7 @@ export function typedService<Calls extends CallTypes>(
 ): readonly Method[] {
   return Object.entries(callsOf(serviceName)).map(([name, call]) => {
     const handle = handlers[name]
-    if (handle === undefined) return broken('every call of a service has a handler', { serviceName, name })
+    if (handle === undefined) return broken('every method of a service has a handler', { serviceName, name })
     return unaryMethod(call, handle)
   })
 }

@@ -99,9 +99,9 @@ function verifyTable(table: Buffer): void {
 function verifiedBlock(table: Buffer, handle: Cursor): Buffer {
   const start = handle.varint()
   const end = start + handle.varint()
-  if (end + TRAILER_BYTES > table.byteLength) throw new BytesError('a block is outside of its file')
+  if (end + TRAILER_BYTES > table.byteLength) throw new BytesError('a block lies outside its file')
   const block = table.subarray(start, end + 1)
-  if (table.readUInt32LE(end + 1) !== maskedCrc(block)) throw new BytesError('a block has a wrong checksum')
+  if (table.readUInt32LE(end + 1) !== maskedCrc(block)) throw new BytesError('block checksum mismatch')
   return block
 }
 
@@ -155,7 +155,7 @@ class Cursor {
 
   #advance(length: number): number {
     const at = this.#at
-    if (at + length > this.#bytes.byteLength) throw new BytesError('a field is cut off')
+    if (at + length > this.#bytes.byteLength) throw new BytesError('a field is truncated')
     this.#at += length
     return at
   }

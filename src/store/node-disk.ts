@@ -100,7 +100,9 @@ export class NodeDisk implements Disk {
   }
 
   #path(path: string): string {
-    assert(!path.startsWith('/') && !path.split('/').includes('..'), 'a path stays in its folder', { path })
+    assert(!path.startsWith('/') && !path.split('/').includes('..'), 'a path stays within its directory', {
+      path,
+    })
     return join(this.#root, path)
   }
 }

@@ -104,8 +104,8 @@ describe('a folder', () => {
   })
 
   test('is never left by a path', async () => {
-    await expect(disk.open('../a', { create: true })).rejects.toThrow('stays in its folder')
-    await expect(disk.open('/tmp/a', { create: true })).rejects.toThrow('stays in its folder')
+    await expect(disk.open('../a', { create: true })).rejects.toThrow('stays within its directory')
+    await expect(disk.open('/tmp/a', { create: true })).rejects.toThrow('stays within its directory')
   })
 })
 

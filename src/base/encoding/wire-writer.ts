@@ -37,7 +37,7 @@ export class WireWriter {
 
   /** A whole number below 2^53, without a tag. */
   varint(value: number): this {
-    if (!(value >= 0)) broken('a varint is written from a number that is not negative', { value })
+    if (!(value >= 0)) broken('a varint value is not negative', { value })
     this.#room(10)
     let rest = value
     for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) {

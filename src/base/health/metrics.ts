@@ -13,7 +13,7 @@ export class Counter {
   }
 
   add(count = 1): void {
-    assert(count >= 0, 'a counter only goes up', { count })
+    assert(count >= 0, 'a counter never decreases', { count })
     this.#value += count
   }
 }
@@ -28,7 +28,7 @@ export class Histogram {
   constructor(bounds: readonly number[]) {
     assert(
       bounds.every((bound, at) => at === 0 || bound > (bounds[at - 1] as number)),
-      'bounds rise',
+      'histogram bounds increase',
     )
     this.bounds = bounds
     this.#counts = new Float64Array(bounds.length + 1)

@@ -44,7 +44,7 @@ export class BufferPool {
   release({ buffer }: Uint8Array): void {
     const holders = this.#holders.get(buffer)
     if (holders === undefined) return
-    assert(holders > 0, 'what is released was held')
+    assert(holders > 0, 'a released buffer has a holder')
     this.#holders.set(buffer, holders - 1)
     if (holders === 1) this.#keep(buffer)
   }

@@ -57,7 +57,7 @@ export class LogClock {
 
   /** Steps back by a whole number of milliseconds. */
   setBack(ms: number): void {
-    assert(Number.isSafeInteger(ms) && ms > 0, 'a step back is a positive whole number', { ms })
+    assert(Number.isSafeInteger(ms) && ms > 0, 'the clock is set back by a positive integer', { ms })
     this.#now -= ms
     this.#setBackMs += ms
   }

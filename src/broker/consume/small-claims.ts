@@ -44,7 +44,7 @@ export class SmallClaims<Subscription> {
 
   /** A small claim has ended. Calls `resume` for each subscription whose turn has come; it may start a claim. */
   ended(resume: (subscription: Subscription) => void): void {
-    assert(this.#inProgress > 0, 'a claim ends after it has started')
+    assert(this.#inProgress > 0, 'a claim is in progress')
     this.#inProgress--
     for (const subscription of this.#deferred) {
       if (this.#inProgress >= this.#limit) return

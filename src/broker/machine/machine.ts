@@ -243,7 +243,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     if (kind === COMMAND_KINDS.send) return send(state, entry, body, end, position)
     if (kind === COMMAND_KINDS.sendToQueue) return send(state, entry, body, end, position, true)
     if (!isKnownKind(kind)) {
-      assert(this.#part !== null, 'a command of another machine was known')
+      assert(this.#part !== null, 'a state machine is registered for this command kind')
       return { type: 'part', reply: this.#part.apply(kind, entry, body, end, position, state.now) }
     }
     const bytes = new Uint8Array(entry.buffer, entry.byteOffset + body, end - body)

@@ -63,7 +63,7 @@ export class DiskLog {
 
   /** Truncates durably at `position`. The mark is lowered first, so that it never exceeds the log's end. */
   async cut(position: LogPosition): Promise<void> {
-    assert(position <= this.#end, 'a cut shortens the log', { position, end: this.#end })
+    assert(position <= this.#end, 'the truncation point is within the log', { position, end: this.#end })
     this.#end = position
     await this.#mark.set(position)
     await this.files.truncate(position)
@@ -77,11 +77,11 @@ export class DiskLog {
     let end: number = this.#end
     for (const record of records) {
       const { size, position } = record
-      assert(position === placeRecord(end, size, segmentBytes), 'records continue the disk', {
+      assert(position === placeRecord(end, size, segmentBytes), 'a record is written at the end of the log', {
         position,
         end,
       })
-      assert(size <= recordBytesMax, 'a record has a limit', { size })
+      assert(size <= recordBytesMax, 'the record size is within the limit', { size })
       const rolls = position % segmentBytes === 0
       if (rolls || end - start + size > writeBytesMax) {
         await this.#writeGroup(group, start, end)

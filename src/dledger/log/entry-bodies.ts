@@ -35,7 +35,9 @@ export class EntryBodies implements EntrySource {
   async readBody(index: LogIndex, last: LogIndex): Promise<EntryBody> {
     const records = await this.#log.readRecords(index, last, AHEAD_BYTES_MAX)
     this.#ahead = { first: index, starts: recordStarts(records), records }
-    return this.#takeAhead(index) ?? broken('what was read is there', { index })
+    return (
+      this.#takeAhead(index) ?? broken('a record that was just read is in the read-ahead buffer', { index })
+    )
   }
 
   #inMemory(index: LogIndex): EntryBody | undefined {
@@ -50,7 +52,8 @@ export class EntryBodies implements EntrySource {
   #takeAhead(index: LogIndex): EntryBody | undefined {
     const { first, starts, records } = this.#ahead
     if (index < first || index >= first + starts.length) return undefined
-    const { at, position } = starts[index - first] ?? broken('the record was read', { index })
+    const { at, position } =
+      starts[index - first] ?? broken('the read-ahead buffer holds the record', { index })
     const end = starts[index - first + 1]?.at
     if (end === undefined) this.#ahead = NOTHING_AHEAD
     const body = this.#log.isConfiguration(index) ? NOTHING : records.subarray(at + RECORD_HEADER_BYTES, end)

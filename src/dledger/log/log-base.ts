@@ -111,7 +111,9 @@ export function encodeLogBase(base: LogBase): Uint8Array {
   const { configuration } = base
   const body = configuration === null ? NOTHING : encodeConfiguration(configuration.configuration)
   const bytes = new Uint8Array(HEAD_BYTES + body.byteLength)
-  assert(bytes.byteLength <= COPY_AT, 'a configuration has a limit', { size: body.byteLength })
+  assert(bytes.byteLength <= COPY_AT, 'the encoded configuration is within its size limit', {
+    size: body.byteLength,
+  })
   bytes.set(body, HEAD_BYTES)
   const view = viewOf(bytes)
   view.setUint32(0, LOG_BASE_MAGIC)

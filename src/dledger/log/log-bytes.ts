@@ -55,13 +55,13 @@ export class LogBytes {
     const { index: records, start: logStart, reader, safeEnd } = this.#options
     if (position < records.base.position) throw logStart.gone(`position ${position}`)
     const first = records.pageAt(position)
-    assert(first !== undefined, 'what is read is in the log', { position, end: records.end })
+    assert(first !== undefined, 'the position to read is in the log', { position, end: records.end })
     const page = records.residentPage(first) ?? (await reader.pageOf(first))
     if (position < records.base.position) throw logStart.gone(`position ${position}`)
     const location = records.locationIn(page, page.indexAt(position))
     const [start, end] = [location.position, location.position + location.size]
-    assert(position + size <= end, 'what is read is inside one record', { position, size, end })
-    assert(end <= safeEnd(), 'what is not cached is on the disk', { end })
+    assert(position + size <= end, 'a read stays within one record', { position, size, end })
+    assert(end <= safeEnd(), 'uncached bytes are on disk', { end })
     const record = await reader.record(location)
     return record.subarray(position - start, position - start + size)
   }

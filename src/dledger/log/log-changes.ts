@@ -36,7 +36,10 @@ export class LogChanges<Reply> {
       if (isRecord(entry.payload)) received.push(entry.payload)
       else made.push(entry)
     }
-    assert(received.length === 0 || made.length === 0, 'a step either leads or follows')
+    assert(
+      received.length === 0 || made.length === 0,
+      'a step appends either received or locally proposed entries',
+    )
     if (write.truncateFrom === null && received.length === 0 && made.length === 0) return null
     const cut =
       write.truncateFrom === null && received.length === 0

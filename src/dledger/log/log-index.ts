@@ -135,7 +135,7 @@ export class RecordIndex {
     configuration?: Configuration,
   ): void {
     const offset = position % this.#segmentBytes
-    assert(position >= this.end, 'records follow each other', { position, end: this.end })
+    assert(position >= this.end, 'records do not overlap', { position, end: this.end })
     assert(offset + size <= this.#segmentBytes, 'a record stays inside its segment', { position, size })
     const part = this.#partFor(position - offset)
     if (part.count % this.limits.pageRecords === 0) this.#beginPage(part, offset)
@@ -144,7 +144,7 @@ export class RecordIndex {
     part.used = offset + size
     this.#lastIndex++
     const run = this.#runs.at(-1)
-    assert(run === undefined || recordTerm >= run.term, 'terms never go down along the log')
+    assert(run === undefined || recordTerm >= run.term, 'terms never decrease along the log')
     if (run?.term !== recordTerm) this.#runs.push({ first: logIndex(this.#lastIndex), term: recordTerm })
     if (configuration !== undefined) {
       this.#configurations.push({ index: logIndex(this.#lastIndex), configuration })
@@ -153,7 +153,11 @@ export class RecordIndex {
 
   /** Removes the records at or after `index`. */
   cut(index: number): void {
-    assert(index > this.#base.index && index <= this.#lastIndex + 1, 'a cut is inside the log', { index })
+    assert(
+      index > this.#base.index && index <= this.#lastIndex + 1,
+      'the truncation point is within the log',
+      { index },
+    )
     if (index > this.#lastIndex) return
     while ((this.#tail.at(-1)?.firstIndex ?? 0) >= index) this.#tail.pop()
     while ((this.#parts.at(-1)?.firstIndex ?? 0) >= index) this.#parts.pop()
@@ -302,7 +306,9 @@ export class RecordIndex {
   /** Adds the next segment from its index file. Only applied segments have one. */
   adopt(segment: IndexedSegment): void {
     const { start, firstIndex, count, used, runs, configurations, offsets, chains, checksums } = segment
-    assert(start >= this.end && firstIndex === this.#lastIndex + 1, 'segments follow each other', { start })
+    assert(start >= this.end && firstIndex === this.#lastIndex + 1, 'segments are added in log order', {
+      start,
+    })
     while (this.#tail.length > 0) this.#release()
     const indexFile = segment.layout
     this.#parts.push({ start, firstIndex, count, used, offsets, chains, checksums, indexFile })
@@ -311,7 +317,7 @@ export class RecordIndex {
     this.#settled = Math.max(this.#settled, this.#lastIndex)
     for (const run of runs) {
       const last = this.#runs.at(-1)
-      assert(last === undefined || run.term >= last.term, 'terms never go down along the log')
+      assert(last === undefined || run.term >= last.term, 'terms never decrease along the log')
       if (last?.term !== run.term) this.#runs.push(run)
     }
     this.#configurations.push(...configurations)
@@ -391,7 +397,7 @@ export class RecordIndex {
 
   /** Drops everything before `base`, which must come from `baseAt`. */
   dropBelow(base: LogBase): void {
-    assert(base.index >= this.#base.index, 'a log does not begin earlier again', { index: base.index })
+    assert(base.index >= this.#base.index, 'the base index never decreases', { index: base.index })
     while ((this.#parts[0]?.start ?? base.position) < base.position) this.#parts.shift()
     while ((this.#tail[0]?.start ?? base.position) < base.position) this.#tail.shift()
     while ((this.#runs[1]?.first ?? Number.POSITIVE_INFINITY) <= base.index + 1) this.#runs.shift()
@@ -440,7 +446,7 @@ export class RecordIndex {
   }
 
   #lastPage(): IndexPage {
-    return this.#tail.at(-1) ?? broken('settled records are never cut')
+    return this.#tail.at(-1) ?? broken('truncation stays within the in-memory tail of the index')
   }
 
   #pageOf(index: number): IndexPage {
@@ -453,7 +459,9 @@ export class RecordIndex {
   }
 
   #partAt(start: number): SegmentPart {
-    return this.#parts.find((one) => one.start === start) ?? broken('a segment begins there', { start })
+    return (
+      this.#parts.find((one) => one.start === start) ?? broken('a segment starts at this position', { start })
+    )
   }
 
   #partFor(start: number): SegmentPart {
@@ -462,7 +470,7 @@ export class RecordIndex {
       last.indexFile = 'missing'
       return last
     }
-    assert(last === undefined || last.start < start, 'segments go up', { start })
+    assert(last === undefined || last.start < start, 'segment start positions increase', { start })
     const part: SegmentPart = {
       start,
       firstIndex: this.#lastIndex + 1,

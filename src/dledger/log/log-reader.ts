@@ -181,7 +181,7 @@ export class LogReader {
     loaded?: IndexPage,
   ): Located | Promise<Located> {
     const index = this.#index
-    assert(found.end <= last && last <= index.lastIndex, 'records that are read exist', { last })
+    assert(found.end <= last && last <= index.lastIndex, 'the records to read are in the log', { last })
     for (let page = loaded; found.end <= last; found.end++) {
       const isFirst = found.locations.length === 0
       if (!isFirst && found.bytes >= bytesMax) break
@@ -203,7 +203,7 @@ export class LogReader {
 
   #runsOf(locations: readonly RecordLocation[]): Run[] {
     const runs: Run[] = []
-    let start = locations[0]?.position ?? broken('a read has a record')
+    let start = locations[0]?.position ?? broken('a read returns at least one record')
     let end = start
     for (const { position, size } of locations) {
       if (position !== end || (position % this.#segmentBytes === 0 && position !== start)) {
@@ -219,7 +219,7 @@ export class LogReader {
   #runAt(start: number, end: number): Run {
     // Peers may still send requests during shutdown, or after recovery has failed.
     if (this.#files.isClosed) throw new BrokerError('CLOSED', 'The log is closed.')
-    const file = this.#files.pin(start) ?? broken('what is read has a segment', { start })
+    const file = this.#files.pin(start) ?? broken('the segment to read exists', { start })
     return { file, position: start, size: end - start }
   }
 

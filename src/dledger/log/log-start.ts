@@ -81,7 +81,7 @@ export class LogStart {
     const { disk, index, files, shape, failStop, durableEnd } = this.#log
     failStop.check()
     if (!this.canDropBelow(position)) return
-    assert(position <= durableEnd(), 'what goes is durable', { position })
+    assert(position <= durableEnd(), 'the prefix to delete is durable', { position })
     try {
       const base = index.baseAt(segmentStart(position, shape.segmentBytes))
       await writeLogBase(disk, base)

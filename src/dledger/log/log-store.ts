@@ -223,7 +223,7 @@ export class LogStore {
     assert(index === this.#index.lastIndex + 1, 'records are prepared in order', { index })
     let size = RECORD_HEADER_BYTES
     for (const chunk of body) size += chunk.length
-    assert(size <= this.#shape.recordBytesMax, 'a record has a limit', { size })
+    assert(size <= this.#shape.recordBytesMax, 'the record size is within the limit', { size })
     const bytes = bufferPool.take(size)
     let at = RECORD_HEADER_BYTES
     for (const chunk of body) {
@@ -265,7 +265,9 @@ export class LogStore {
     this.#failStop.check()
     const keep = truncateFrom === null ? this.#index.lastIndex : truncateFrom - 1
     const { base, lastIndex } = this.#index
-    assert(keep >= base.index && keep <= lastIndex, 'a cut is inside the log', { truncateFrom })
+    assert(keep >= base.index && keep <= lastIndex, 'the truncation point is within the log', {
+      truncateFrom,
+    })
     checkContinues(this.#index, keep, records, this.#shape.segmentBytes)
     const cut = truncateFrom === null ? null : this.#cut(truncateFrom)
     for (const record of records) this.#append(record)
@@ -279,7 +281,7 @@ export class LogStore {
    */
   async write(changes: readonly LogChange[]): Promise<void> {
     this.#failStop.check()
-    assert(this.#writing === undefined, 'one write is under way at a time')
+    assert(this.#writing === undefined, 'at most one write is in progress')
     this.#writing = this.#execute(changes)
     try {
       await this.#writing
@@ -307,7 +309,7 @@ export class LogStore {
     if (cachedFirst === first) return bytes
     const uncached = locations.slice(0, cachedFirst - first)
     const onDisk = this.#index.endAtLeast(cachedFirst - 1)
-    assert(onDisk <= this.#safeEnd(), 'what is not cached is on the disk', { onDisk })
+    assert(onDisk <= this.#safeEnd(), 'uncached bytes are on disk', { onDisk })
     await this.#reader.readInto(uncached, bytes.subarray(0, split))
     return bytes
   }
@@ -364,7 +366,8 @@ export class LogStore {
     const { cutAt, records } = mergeChanges(changes)
     const cutting = cutAt !== null && cutAt < this.#diskLog.end ? this.#diskLog.cut(cutAt) : undefined
     for (const change of changes) {
-      if (change.cut !== null) assert(change.cut === this.#cuts.shift(), 'each cut is written once, in order')
+      if (change.cut !== null)
+        assert(change.cut === this.#cuts.shift(), 'each truncation is written once, in order')
     }
     await cutting
     await this.#diskLog.append(records)

@@ -33,12 +33,12 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration {
   const reader = new Reader(bytes)
   const version = reader.uint16()
   if (version !== VERSION) {
-    throw new BytesError(`a configuration has version ${version}, this program knows only version ${VERSION}`)
+    throw new BytesError(`unsupported configuration version ${version}, expected ${VERSION}`)
   }
   const counts = [reader.uint16(), reader.uint16(), reader.uint16()] as const
   const [voters, votersOutgoing, learners] = counts.map((count) => readIds(reader, count))
   if (voters === undefined || votersOutgoing === undefined || learners === undefined) {
-    throw new BytesError('a configuration has three lists')
+    throw new BytesError('the configuration lacks a list of voters or learners')
   }
   const configuration = { voters, votersOutgoing, learners }
   return reader.left === 0

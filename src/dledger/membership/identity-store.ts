@@ -121,7 +121,9 @@ export class IdentityStore {
 
   /** Atomically moves a stopped member's directory to the successor of its cluster, and removes any fence. */
   static async succeed(disk: Disk, identity: Identity, clusterId: string): Promise<void> {
-    assert(supersedes(clusterId, identity.clusterId), 'a folder moves only to a successor', { clusterId })
+    assert(supersedes(clusterId, identity.clusterId), 'the new cluster id supersedes the stored one', {
+      clusterId,
+    })
     await replaceFile(disk, {
       ...identity,
       formatVersion: CONFIGURATIONS_VERSION,
@@ -132,12 +134,12 @@ export class IdentityStore {
 
   /** Writes the identity, as the last step of initializing a directory. `folderId` must never be reused. */
   static async create(disk: Disk, expected: IdentityExpected, folderId: string): Promise<IdentityStore> {
-    assert(folderId.length > 0, 'a folder has an id')
+    assert(folderId.length > 0, 'the data directory id is not empty')
     const names = await disk.list('.')
-    assert(!names.includes(IDENTITY_PATH), 'an identity is made once')
+    assert(!names.includes(IDENTITY_PATH), 'the identity file does not exist yet')
     const members = expected.members.toSorted((a, b) => a - b)
     const { clusterId, group, memberId, foundedAt = 0 } = expected
-    assert(clusterId !== undefined, 'a new folder belongs to a cluster')
+    assert(clusterId !== undefined, 'a new data directory has a cluster id')
     const identity: Identity = {
       formatVersion: foundedAt === 0 ? FIRST_VERSION : CONFIGURATIONS_VERSION,
       clusterId,

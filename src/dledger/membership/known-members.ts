@@ -179,7 +179,7 @@ export class KnownMembers {
     try {
       return decodeDetails(details)
     } catch (error) {
-      assert(error instanceof BytesError, 'details are read or refused')
+      assert(error instanceof BytesError, 'decoding member details throws only BytesError')
       return NO_MEMBERS
     }
   }

@@ -52,7 +52,8 @@ export function encodeDetails({ highestId, members }: GroupDetails): Uint8Array 
 export function decodeDetails(bytes: Uint8Array): GroupDetails {
   const reader = new Reader(bytes)
   const version = reader.uint16()
-  if (version !== VERSION) throw new BytesError(`details of members have version ${version}, not ${VERSION}`)
+  if (version !== VERSION)
+    throw new BytesError(`unsupported member details version ${version}, expected ${VERSION}`)
   const members: MemberDetails[] = []
   const count = reader.uint16()
   const highestId = nodeId(reader.uint32())

@@ -51,7 +51,7 @@ export class CallServer {
 
   #start(body: Uint8Array): void {
     const { number, kind, request } = readCall(body)
-    if (this.#running.has(number)) throw new FrameError('two calls have the same number')
+    if (this.#running.has(number)) throw new FrameError('duplicate call number')
     if (this.#count >= REQUESTS_WAITING_MAX || this.#bytes + body.byteLength > CALL_BYTES_RUNNING_MAX) {
       this.#answerError(
         number,

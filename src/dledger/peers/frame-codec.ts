@@ -67,7 +67,7 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
   assert(header.bodyBytes <= PEER_FRAME_BYTES_MAX, 'a frame is not larger than the limit', {
     bodyBytes: header.bodyBytes,
   })
-  assert(header.coveredBytes <= header.bodyBytes, 'what is covered is in the body')
+  assert(header.coveredBytes <= header.bodyBytes, 'the checksummed bytes are within the frame body')
   into[at] = MAGIC >>> 8
   into[at + 1] = MAGIC & 0xff
   into[at + 2] = FRAME_VERSION
@@ -121,7 +121,7 @@ export class FrameParser {
 
   /** From the next header on only frames of this link pass, with bodies of at most `bodyBytesMax`. */
   bind(link: number, bodyBytesMax = PEER_FRAME_BYTES_MAX): void {
-    assert(bodyBytesMax <= PEER_FRAME_BYTES_MAX, 'the limit of the system holds')
+    assert(bodyBytesMax <= PEER_FRAME_BYTES_MAX, 'the body limit is within the peer frame limit')
     this.#link = link
     this.#bodyBytesMax = bodyBytesMax
   }
@@ -160,12 +160,12 @@ export class FrameParser {
   #readHeader(bytes: Uint8Array, at: number): void {
     if (readUint16(bytes, at) !== MAGIC) throw new FrameError('this is not the peer protocol')
     const version = bytes[at + 2]
-    if (version !== FRAME_VERSION) throw new FrameError(`frame version ${version} is not known here`)
+    if (version !== FRAME_VERSION) throw new FrameError(`unknown frame version ${version}`)
     if (readUint32(bytes, at + 20) !== crc32(bytes.subarray(at, at + 20))) {
       throw new FrameError('the header of a frame is damaged')
     }
     const kind = bytes[at + 3] ?? 0
-    if (kind === 0 || kind > KIND_LAST) throw new FrameError(`frame kind ${kind} is not known here`)
+    if (kind === 0 || kind > KIND_LAST) throw new FrameError(`unknown frame kind ${kind}`)
     this.#kind = kind
     this.#frameLink = readUint32(bytes, at + 4)
     if (this.#link !== null && this.#frameLink !== this.#link) {
@@ -177,7 +177,8 @@ export class FrameParser {
     if (this.#bodyBytes > this.#bodyBytesMax) {
       throw new FrameError(`a body of ${this.#bodyBytes} bytes is larger than ${this.#bodyBytesMax}`)
     }
-    if (this.#coveredBytes > this.#bodyBytes) throw new FrameError('a frame covers more than its body')
+    if (this.#coveredBytes > this.#bodyBytes)
+      throw new FrameError('the checksummed length of a frame exceeds its body')
   }
 
   #startBody(chunk: Uint8Array, at: number): number {

@@ -161,13 +161,13 @@ function decoded(
   } catch (error) {
     // The protobuf reader throws several error classes; each means a malformed greeting.
     const what = error instanceof BytesError ? error.message : messageOf(error)
-    throw new FrameError(`the greeting is not readable: ${what}`)
+    throw new FrameError(`malformed handshake: ${what}`)
   }
 }
 
 function textIn(fields: Readonly<Record<string, unknown>>, name: string): string {
   const value = fields[name]
-  if (typeof value !== 'string') throw new FrameError(`the greeting has no text ${name}`)
+  if (typeof value !== 'string') throw new FrameError(`the handshake lacks the string field ${name}`)
   return value
 }
 
@@ -179,7 +179,7 @@ function levelIn(fields: Readonly<Record<string, unknown>>): number {
 function wholeIn(fields: Readonly<Record<string, unknown>>, name: string): number {
   const value = fields[name]
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) {
-    throw new FrameError(`the greeting has no whole number ${name}`)
+    throw new FrameError(`the handshake lacks the integer field ${name}`)
   }
   return value
 }

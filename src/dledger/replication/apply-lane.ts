@@ -65,7 +65,7 @@ export class ApplyLane<Reply> {
 
   /** Entries up to `index` are committed and durable here. */
   advanceTo(index: LogIndex): void {
-    assert(index >= this.#target, 'what may be applied never shrinks', { index, target: this.#target })
+    assert(index >= this.#target, 'the apply target never decreases', { index, target: this.#target })
     this.#target = index
     if (!this.#waiting && this.#machine.appliedIndex < index) this.#slice()
   }

@@ -50,7 +50,7 @@ export class WriteLane {
 
   enqueue(write: LaneWrite): void {
     const last = this.#waiting.at(-1)
-    assert(last === undefined || last.id < write.id, 'writes come in the order of their ids')
+    assert(last === undefined || last.id < write.id, 'write ids increase')
     this.#waiting.push(write)
     if (!this.#busy && !this.#failed) this.#run = this.#work()
   }

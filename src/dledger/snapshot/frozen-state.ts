@@ -81,7 +81,7 @@ export class StateFreezer {
     if (index === base.index)
       return { ...captured, term: base.term, chain: base.chain, end: base.position, ...this.#shape, base }
     const parsed = parseHeader(await log.readRecords(logIndex(index), logIndex(index), 0))
-    if (parsed.type !== 'ok') return broken('a record that was read is sound', { index })
+    if (parsed.type !== 'ok') return broken('a record read from the log has a valid header', { index })
     const { headerCrc: chain, position, length } = parsed.header
     const end = logPosition(position + length)
     return { ...captured, term: log.termOf(index), chain, end, ...this.#shape, base }

@@ -88,7 +88,7 @@ export class IncomingState {
   }
 
   get log(): LogStore {
-    assert(this.#log !== null, 'a state is received')
+    assert(this.#log !== null, 'a snapshot transfer is in progress')
     return this.#log
   }
 
@@ -138,7 +138,7 @@ export class IncomingState {
    */
   async seal(): Promise<void> {
     const head = this.#head
-    assert(head !== null && this.#rows.isComplete, 'a whole state is sealed')
+    assert(head !== null && this.#rows.isComplete, 'a snapshot is complete before it is sealed')
     if (this.#isSealed) return
     const { log } = this
     const parsed = parseHeader(await log.readRecords(head.index, head.index, 0))
@@ -158,7 +158,7 @@ export class IncomingState {
 
   /** Durably marks the snapshot to replace the tables and the log at the next startup. */
   async commit(): Promise<void> {
-    assert(this.#isSealed, 'a state is whole before it is taken')
+    assert(this.#isSealed, 'a snapshot is sealed before it is committed')
     await this.#options.disk.rename(HEAD_PATH + SIDE_ENDING, TAKEN_PATH)
     await this.#options.disk.syncFolder(LOG_FOLDER)
   }

@@ -77,7 +77,7 @@ export function tailFields(
   appliedIndex: number,
   tail: SnapshotTail,
 ): Pick<SnapshotManifest, 'formatVersion' | 'tail'> {
-  assert(tail.lastIndex >= appliedIndex, 'the log reaches the applied index', { appliedIndex })
+  assert(tail.lastIndex >= appliedIndex, 'the log includes the applied index', { appliedIndex })
   return tail.lastIndex > appliedIndex || tail.inDoubt ? { formatVersion: 2, tail } : { formatVersion: 1 }
 }
 
@@ -123,7 +123,7 @@ export class SnapshotEncoder {
   frame(frame: SnapshotFrame): readonly Uint8Array[] {
     const body = bodyOf(frame)
     const size = body.reduce((sum, chunk) => sum + chunk.byteLength, 0)
-    assert(size <= BODY_BYTES_MAX, 'a frame has a limit', { size })
+    assert(size <= BODY_BYTES_MAX, 'the frame size is within the limit', { size })
     const chunks = [new Writer(HEAD_BYTES).uint32(KINDS[frame.type]).uint32(size).done(), ...body]
     this.#crc = chunks.reduce((sum, chunk) => crc32(chunk, sum), this.#crc)
     return [...chunks, new Writer(CRC_BYTES).uint32(this.#crc).done()]

@@ -95,7 +95,10 @@ export class StateReceiver {
 
   /** Durably commits the snapshot. The next startup installs it. */
   async commit(): Promise<void> {
-    assert(this.#running === null && this.#incoming !== null, 'what is taken is whole')
+    assert(
+      this.#running === null && this.#incoming !== null,
+      'a snapshot is fully received before it is committed',
+    )
     await this.#incoming.commit()
   }
 

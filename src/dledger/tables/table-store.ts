@@ -154,7 +154,7 @@ export class TableStore {
       taken?.()
     })
     if (rows === undefined) this.#throwIfFailed()
-    return { captured, rows: rows ?? broken('what was written can be read') }
+    return { captured, rows: rows ?? broken('flushed rows are readable') }
   }
 
   #take(): KvWrite[] {

@@ -201,7 +201,7 @@ export class ApacheAdmin {
   async #send(context: CallContext, request: AdminSendMessageRequest): Promise<Draft<object>> {
     const { proxy, clock, address } = this.#options
     const send = proxy.methods.find(({ path }) => path.endsWith('/SendMessage'))
-    assert(send?.type === 'unary', 'the facade has the call')
+    assert(send?.type === 'unary', 'the gRPC front end serves the unary method')
     const { bytes, messageId } = sendRequestOf(request, { nowMs: clock.wall(), host: address })
     const as: CallContext = {
       peer: context.peer,

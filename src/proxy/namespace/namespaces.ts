@@ -74,7 +74,7 @@ function isolated(method: Method, layout: MethodLayout): Method {
           method.handle(context, isolatedStream(stream, layout, context.metadata(HEADER) ?? '')),
       }
     case 'flow':
-      return broken('no method of apache.rocketmq.v2 is a flow', { path: method.path })
+      return broken('no method of apache.rocketmq.v2 has the type flow', { path: method.path })
     default:
       return unreachable(method)
   }

@@ -90,7 +90,7 @@ function classicAddition(stored: Uint8Array): Uint8Array {
 /** The bytes of the `Message` alone, for a telemetry command. Throws as `deliverMessage`. */
 export function deliveredMessage(delivery: Delivery): Uint8Array {
   const item = deliverMessage(delivery)
-  const [start, end] = lastField(item, 0, item.byteLength, 2) ?? broken('an item holds a message')
+  const [start, end] = lastField(item, 0, item.byteLength, 2) ?? broken('a delivery item contains a message')
   return item.subarray(start, end)
 }
 

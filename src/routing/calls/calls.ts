@@ -175,7 +175,8 @@ export class Calls {
     const { address, channel } = call
     const kind = frameKindOf(address, to === 'leader')
     const body = frameBodyOf(address, call.request.encode(request), this.#identity)
-    if (!crossesGroups(address)) assert(group === ownGroup, 'a call within a group stays there', { kind })
+    if (!crossesGroups(address))
+      assert(group === ownGroup, 'an intra-group call targets the local group', { kind })
     else if (byteLengthOf(body) > LINK_BYTES_MAX) {
       const message = `a request between broker groups has at most ${LINK_BYTES_MAX} bytes`
       throw new BrokerError('LIMIT_REACHED', message)
@@ -202,7 +203,7 @@ export class Calls {
   readonly #identity = (): WireCaller => this.#host.identity()
 
   get #host(): CallHost {
-    assert(this.#attached !== undefined, 'a member calls leaders and other groups once it runs')
+    assert(this.#attached !== undefined, 'the call host is attached before use')
     return this.#attached
   }
 }

@@ -113,7 +113,7 @@ export function readCaller(reader: Reader): WireCaller {
 export function readText(reader: Reader): string {
   const text = reader.text16()
   if (text.length <= LINK_TEXT_LENGTH_MAX) return text
-  throw new BytesError(`a text has at most ${LINK_TEXT_LENGTH_MAX} characters`)
+  throw new BytesError(`a string exceeds ${LINK_TEXT_LENGTH_MAX} characters`)
 }
 
 function named(field: string, name: string, request: readonly Uint8Array[]): Uint8Array[] {

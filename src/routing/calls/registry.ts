@@ -71,9 +71,12 @@ export class CallRegistry {
 
   serve<Request, Reply>(call: Call<Request, Reply>, handler: Handler<Request, Reply>): void {
     const { envelope, id } = call.address
-    assert(!isReserved(call.address), 'a call has an address of its own', { envelope, id })
-    assert(!this.#entries[envelope].has(id), 'an address has one call', { envelope, id })
-    assert(envelope !== 'cluster' || call.permission === 'peer', 'a call without a caller is not authorized')
+    assert(!isReserved(call.address), 'a call does not use a reserved address', { envelope, id })
+    assert(!this.#entries[envelope].has(id), 'each address is registered once', { envelope, id })
+    assert(
+      envelope !== 'cluster' || call.permission === 'peer',
+      'a call in the cluster envelope requires only the peer permission',
+    )
     const answer: Entry['answer'] = async (request, signal, from) =>
       call.reply.encode(await handler(call.request.decode(request), signal, from))
     this.#entries[envelope].set(id, { call, answer: call.isFailStop ? this.#boundary.guard(answer) : answer })

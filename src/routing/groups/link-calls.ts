@@ -113,8 +113,7 @@ function decodeReport(body: Uint8Array): VersionedReport {
   const term = reader.uint64()
   const flags = reader.uint8()
   const length = reader.uint8()
-  if (length > REPORTED_MEMBERS_MAX)
-    throw new BytesError(`a report has at most ${REPORTED_MEMBERS_MAX} members`)
+  if (length > REPORTED_MEMBERS_MAX) throw new BytesError(`a report exceeds ${REPORTED_MEMBERS_MAX} members`)
   const members = Array.from({ length }, () => ({
     id: reader.uint32(),
     peer: readText(reader),

@@ -106,7 +106,7 @@ export class Stream {
   /** Sends the headers of the response. `endsStream`: nothing follows. */
   respond(block: Uint8Array, endsStream = false): void {
     if (this.#closed) return
-    assert(!this.headersSent, 'a response has its headers once')
+    assert(!this.headersSent, 'response headers are sent once')
     this.headersSent = true
     this.#host.sendHeaders(this, block, endsStream)
     if (endsStream) this.#endOutput()
@@ -115,7 +115,10 @@ export class Stream {
   /** Queues bytes, which must not be modified afterwards. If it returns false, wait for `drained` to write more. */
   write(bytes: Uint8Array): boolean {
     if (this.#closed) return true
-    assert(this.headersSent && !this.#ending, 'bytes come between headers and end')
+    assert(
+      this.headersSent && !this.#ending,
+      'data is sent after the headers and before the end of the stream',
+    )
     if (bytes.length > 0) {
       if (this.#outBytes === 0) this.#moved = true
       this.#out.push(bytes)
@@ -129,7 +132,7 @@ export class Stream {
   /** Queues trailers after the pending output. `closed` follows once everything was passed to the connection. */
   end(trailers: Uint8Array): void {
     if (this.#closed) return
-    assert(this.headersSent && !this.#ending, 'a response ends once, behind its headers')
+    assert(this.headersSent && !this.#ending, 'a response ends once, after its headers')
     this.#ending = true
     this.#trailers = trailers
     this.#host.wantsToSend(this)

@@ -180,7 +180,7 @@ export class MessageReader {
     const whole = Buffer.from(buffer, 0, size)
     let filled = 0
     while (filled < size) {
-      const chunk = this.#chunks.shift() ?? broken('so many bytes are held')
+      const chunk = this.#chunks.shift() ?? broken('the buffered chunks hold the requested bytes')
       const taken = chunk.copy(whole, filled)
       if (taken < chunk.length) this.#chunks.unshift(chunk.subarray(taken))
       filled += taken

@@ -15,7 +15,7 @@ test('a histogram counts for each bound the values up to it, and all at the end'
 })
 
 test('bounds of a histogram rise', () => {
-  expect(() => new Histogram([1, 1])).toThrow('bounds rise')
+  expect(() => new Histogram([1, 1])).toThrow('histogram bounds increase')
 })
 
 test('a counter adds up and never goes down', () => {
@@ -23,5 +23,5 @@ test('a counter adds up and never goes down', () => {
   counter.add()
   counter.add(4)
   expect(counter.value).toBe(5)
-  expect(() => counter.add(-1)).toThrow('a counter only goes up')
+  expect(() => counter.add(-1)).toThrow('a counter never decreases')
 })

@@ -39,7 +39,7 @@ test('bytes from elsewhere can be held and released as any others', () => {
 test('a release too many is found out', () => {
   const pool = new BufferPool()
   const bytes = pool.take(10)
-  expect(() => pool.release(bytes)).toThrow('was held')
+  expect(() => pool.release(bytes)).toThrow('has a holder')
 })
 
 test('at most so much waits to be used again, and of the sizes used last', () => {

@@ -108,7 +108,7 @@ test('it holds more records a segment than it first made room for', () => {
 test('it refuses records over the end of a segment and terms that go down', () => {
   const { index } = run([{ append: 100, newTerm: true }])
   expect(() => index.append(term(2), 100, 901, 0)).toThrow('inside its segment')
-  expect(() => index.append(term(1), 100, 64, 0)).toThrow('terms never go down')
+  expect(() => index.append(term(1), 100, 64, 0)).toThrow('terms never decrease')
 })
 
 test('an index that forgot its oldest segments answers as before for the rest', () => {

@@ -171,7 +171,7 @@ describe('reads', () => {
   test('of what is not in the log are a mistake of ours', async () => {
     const { log } = await emptyLog()
     await append(log, 1, bodies('m', 2, 10))
-    await expect(log.readBody(logIndex(3))).rejects.toThrow('exist')
+    await expect(log.readBody(logIndex(3))).rejects.toThrow('are in the log')
   })
 })
 

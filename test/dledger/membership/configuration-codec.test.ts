@@ -31,5 +31,5 @@ test('bytes that are no configuration, or one of a newer program, are refused', 
     expect(() => decodeConfiguration(body.subarray(0, length))).toThrow(BytesError)
   }
   body[1] = 2
-  expect(() => decodeConfiguration(body)).toThrow('has version 2, this program knows only version 1')
+  expect(() => decodeConfiguration(body)).toThrow('unsupported configuration version 2, expected 1')
 })

@@ -145,12 +145,14 @@ describe('the frame parser', () => {
   test('an unknown version or kind is refused, and so is a cover that is longer than the body', () => {
     const version = headerWith({})
     version[2] = 9
-    expect(parse([resealed(version)]).error).toEqual(new FrameError('frame version 9 is not known here'))
-    expect(parse([headerWith({ kind: 0 })]).error).toEqual(new FrameError('frame kind 0 is not known here'))
-    expect(parse([headerWith({ kind: 99 })]).error).toEqual(new FrameError('frame kind 99 is not known here'))
+    expect(parse([resealed(version)]).error).toEqual(new FrameError('unknown frame version 9'))
+    expect(parse([headerWith({ kind: 0 })]).error).toEqual(new FrameError('unknown frame kind 0'))
+    expect(parse([headerWith({ kind: 99 })]).error).toEqual(new FrameError('unknown frame kind 99'))
     const cover = headerWith({ bodyBytes: 4, coveredBytes: 4 })
     new DataView(cover.buffer).setUint32(12, 5)
-    expect(parse([resealed(cover)]).error).toEqual(new FrameError('a frame covers more than its body'))
+    expect(parse([resealed(cover)]).error).toEqual(
+      new FrameError('the checksummed length of a frame exceeds its body'),
+    )
   })
 
   test('only the covered part of a body is guarded by the CRC of the frame', () => {

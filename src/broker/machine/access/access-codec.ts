@@ -165,6 +165,6 @@ function readSelector(from: Reader): ResourceSelector {
 
 function readList<Item>(from: Reader, readItem: (from: Reader) => Item): Item[] {
   const count = from.uint32()
-  if (count > from.left) throw new BytesError('a list is longer than its bytes')
+  if (count > from.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, () => readItem(from))
 }

@@ -22,12 +22,12 @@ export function writeBulkStep(into: Writer, { operation, items }: BulkStep): voi
 export function readBulkStep(body: Reader): BulkStep {
   const operation = body.uint64() as LogIndex
   const count = body.uint32()
-  if (count * ITEM_BYTES > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * ITEM_BYTES > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   return { type: 'bulkStep', operation, items: Array.from({ length: count }, () => readItem(body)) }
 }
 
 function readItem(body: Reader): BulkItem {
   const kind = BULK_ITEM_KINDS[body.uint8()]
-  if (kind === undefined) throw new BytesError('the kind of a bulk item is not known')
+  if (kind === undefined) throw new BytesError('unknown bulk item kind')
   return { kind, groupId: body.uint32(), id: body.uint32(), detail: body.uint64() }
 }

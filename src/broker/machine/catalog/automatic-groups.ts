@@ -68,7 +68,7 @@ export function readAutomaticGroup(state: MachineState, keyBytes: Uint8Array, va
   key.end()
   value.end()
   const group = state.groups.byId.get(row.groupId)
-  if (group === undefined) throw new BytesError('an automatic group lacks its consumer group')
+  if (group === undefined) throw new BytesError('an automatic group refers to a missing consumer group')
   group.automatic = row
   state.rows.restore(row, keyBytes, valueBytes)
 }

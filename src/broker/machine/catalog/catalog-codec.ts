@@ -40,7 +40,7 @@ export function readCreateGroup(version: number, body: Reader): CreateGroup {
   const from = START_KINDS[body.uint8()]
   const time = body.uint64() as Millis
   const attemptsMax = body.uint32()
-  if (from === undefined) throw new BytesError('a start policy is not known')
+  if (from === undefined) throw new BytesError('unknown start policy')
   const start: StartPolicy = from === 'time' ? { from, time } : { from }
   const policy = version === 1 ? plainPolicy(attemptsMax) : readOrder(body, attemptsMax)
   return { type: 'createGroup', name, start, ...policy, ...(version >= 4 && readAttributes(body)) }

@@ -120,9 +120,9 @@ export function writeOrder(into: Writer, policy: GroupPolicy): void {
 /** Reads what `writeOrder` wrote except the attributes, whose presence depends on the version. Throws `BytesError`. */
 export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
   const flags = from.uint8()
-  if (flags > FIFO + EXCLUSIVE) throw new BytesError('a flag of a group is not known')
+  if (flags > FIFO + EXCLUSIVE) throw new BytesError('unknown consumer group flag')
   const kind = BACKOFF_KINDS[from.uint8()]
-  if (kind === undefined) throw new BytesError('a back-off is not known')
+  if (kind === undefined) throw new BytesError('unknown backoff kind')
   const policy = { attemptsMax, fifo: (flags & FIFO) !== 0, backoff: readBackoff(from, kind) }
   return (flags & EXCLUSIVE) === 0 ? policy : { ...policy, exclusive: true }
 }
@@ -143,6 +143,6 @@ function readBackoff(from: Reader, kind: RetryBackoff['kind']): RetryBackoff {
     }
   }
   const count = from.uint32()
-  if (count * 8 > from.left) throw new BytesError('a list is longer than its bytes')
+  if (count * 8 > from.left) throw new BytesError('a list count exceeds the remaining bytes')
   return { kind, delaysMs: Array.from({ length: count }, () => from.uint64() as Millis) }
 }

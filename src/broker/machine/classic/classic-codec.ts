@@ -145,7 +145,7 @@ function readRequeue(body: Reader): Requeue {
   const stored = body.take(body.left)
   const header = readStoredHeader(stored)
   if (header === undefined || header.headerBytes + header.rawLength !== stored.byteLength) {
-    throw new BytesError('the bytes to requeue are no message')
+    throw new BytesError('the bytes to requeue are not a valid message')
   }
   return { type: 'requeue', groupId, source, target, topicId, dueMs, stored }
 }
@@ -187,7 +187,7 @@ export function readBoolean(from: Reader): boolean {
 
 export function readList<Item>(from: Reader, readItem: (from: Reader) => Item): Item[] {
   const count = from.uint32()
-  if (count > from.left) throw new BytesError('a list is longer than its bytes')
+  if (count > from.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, () => readItem(from))
 }
 

@@ -62,7 +62,7 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     key.end()
     value.end()
     const [fault] = row.faults()
-    if (fault !== undefined) throw new BytesError(`a classic group breaks a rule: ${fault}`)
+    if (fault !== undefined) throw new BytesError(`a classic group violates an invariant: ${fault}`)
     return row
   }
 

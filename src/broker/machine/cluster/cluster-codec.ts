@@ -122,6 +122,6 @@ function readChoice<Choice>(from: Reader, choices: readonly Choice[]): Choice {
 
 function readList<Item>(from: Reader, readItem: () => Item): Item[] {
   const count = from.uint32()
-  if (count > from.left) throw new BytesError('a list is longer than its bytes')
+  if (count > from.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, readItem)
 }

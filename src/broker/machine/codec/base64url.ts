@@ -10,7 +10,7 @@ for (let i = 0; i < 64; i++) SIX_BITS[ALPHABET.charCodeAt(i)] = i
 
 /** Encodes bytes whose length is a multiple of three. */
 export function encodeBase64Url(bytes: Uint8Array): string {
-  assert(bytes.byteLength % 3 === 0, 'a text has no spare bits')
+  assert(bytes.byteLength % 3 === 0, 'the input length is a multiple of 3')
   // Build the string in one call. Concatenation would create a rope that its reader has to flatten.
   const codes: number[] = []
   for (let at = 0; at < bytes.byteLength; at += 3) {

@@ -281,7 +281,7 @@ function readList<T>(body: Reader, itemBytesMin: number, read: (body: Reader) =>
 
 /** Checks the count against the remaining bytes before allocating. */
 function readMany<T>(body: Reader, count: number, itemBytesMin: number, read: (body: Reader) => T): T[] {
-  if (count * itemBytesMin > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * itemBytesMin > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   const items: T[] = []
   for (let i = 0; i < count; i++) items.push(read(body))
   return items
@@ -296,7 +296,7 @@ function readOptional(body: Reader): number | null {
 
 function readFlag(body: Reader): boolean {
   const flag = body.uint8()
-  if (flag > 1) throw new BytesError('a flag is 0 or 1')
+  if (flag > 1) throw new BytesError('a flag is neither 0 nor 1')
   return flag === 1
 }
 

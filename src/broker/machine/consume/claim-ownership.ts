@@ -104,7 +104,7 @@ export function endClaim(state: MachineState, claim: Claim): void {
 
 function dropClaim(state: MachineState, claim: Claim): void {
   const { consumer } = claim
-  assert(consumer.inFlight.get(claim.offset) === claim, 'a claim that ends is in flight')
+  assert(consumer.inFlight.get(claim.offset) === claim, 'the claim to end is in flight')
   const wasThrottled = consumer.inFlight.size >= state.inFlightMax(consumer.group.inFlight)
   if (wasThrottled) state.arrived.add(consumer.queue.topicId)
   leaveBatch(state, claim)

@@ -139,6 +139,6 @@ function readOffset(body: Reader): QueueOffset {
 /** Checks the count against the remaining bytes before allocating. */
 function readList<T>(body: Reader, itemBytes: number, read: () => T): T[] {
   const count = body.uint32()
-  if (count * itemBytes > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * itemBytes > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, read)
 }

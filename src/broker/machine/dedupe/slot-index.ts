@@ -17,7 +17,7 @@ export class SlotIndex {
 
   /** `slots` is a power of two, at most 2^21. `hashOf` returns the hash of an indexed slot. */
   constructor(slots: number, hashOf: (slot: number) => number) {
-    assert(slots < SLOT_MASK, 'slots fit a place of the index', { slots })
+    assert(slots < SLOT_MASK, 'the slot count fits an index entry', { slots })
     this.#hashOf = hashOf
     this.#table = new Int32Array(slots * 2)
     this.#mask = slots * 2 - 1

@@ -13,7 +13,7 @@ import { ROW_VERSION, startKey } from '../rows/tables.ts'
 export const SLOT_WORDS = 10
 export const SLOTS_PER_PAGE = 128
 const PAGE_HEADER_BYTES = 4
-const WRONG_ENDS = 'a ring row lies about its ends'
+const INVALID_BOUNDS = 'a ring row has an invalid head or tail'
 
 /** One page, as a row. */
 export class RingPage extends Row {
@@ -101,12 +101,12 @@ export abstract class PagedRing {
 
   /** Evicts the oldest live slot, and deletes its page if it was the last slot in it. */
   dropTail(): void {
-    assert(this.tail < this.head, 'a ring with slots loses one')
+    assert(this.tail < this.head, 'the ring is not empty')
     this.tail++
     if (this.tail % SLOTS_PER_PAGE !== 0) return
     const number = this.tail / SLOTS_PER_PAGE - 1
     const page = this.#pages.get(number)
-    assert(page !== undefined, 'a page of the ring is known')
+    assert(page !== undefined, 'the ring page exists')
     this.#pages.delete(number)
     this.#rows.remove(page)
   }
@@ -114,7 +114,7 @@ export abstract class PagedRing {
   /** Returns the problems of a stored ring. `slotCounts` maps each page number found to its `slotCountOf`. */
   check(head: number, tail: number, slotCounts: ReadonlyMap<number, number | undefined>): string[] {
     const retainedFrom = tail - (tail % SLOTS_PER_PAGE)
-    if (tail > head || head - retainedFrom > this.slotsMax) return [WRONG_ENDS]
+    if (tail > head || head - retainedFrom > this.slotsMax) return [INVALID_BOUNDS]
     const problems: string[] = []
     for (let start = retainedFrom; start < head; start += SLOTS_PER_PAGE) {
       const count = Math.min(SLOTS_PER_PAGE, head - start)
@@ -133,7 +133,7 @@ export abstract class PagedRing {
   restore(head: number, tail: number, pages: ReadonlyMap<number, Uint8Array>): string[] {
     const slotCounts = new Map(Array.from(pages, ([number, value]) => [number, slotCountOf(value)]))
     const problems = this.check(head, tail, slotCounts)
-    if (problems.includes(WRONG_ENDS)) return problems
+    if (problems.includes(INVALID_BOUNDS)) return problems
     this.head = head
     this.tail = tail
     this.reserve(this.retainedFrom, head)

@@ -65,12 +65,12 @@ export class ParkedPage extends Row {
   }
 
   add(offset: QueueOffset): void {
-    assert(offset > (this.last ?? -1), 'parked offsets of a queue rise')
+    assert(offset > (this.last ?? -1), 'parked offsets of a queue increase')
     this.#offsets.push(offset)
   }
 
   take(count: number): void {
-    assert(count <= this.count, 'what is taken is there')
+    assert(count <= this.count, 'no more offsets are taken than are parked')
     this.#taken += count
     if (this.#taken < PARKED_PAGE_OFFSETS) return
     this.#offsets.splice(0, this.#taken)

@@ -53,13 +53,13 @@ export function readForward(kind: number, body: Reader): ForwardCommand | undefi
     case FORWARD_KINDS.startForward: {
       const topics = readTopics(body)
       const start = STARTS[body.uint8()]
-      if (start === undefined) throw new BytesError('a forward starts somewhere else')
+      if (start === undefined) throw new BytesError('unknown start position of a forward')
       return { type: 'startForward', ...topics, start }
     }
     case FORWARD_KINDS.forward: {
       const topics = readTopics(body)
       const count = body.uint32()
-      if (count * PART_BYTES > body.left) throw new BytesError('a list is longer than its bytes')
+      if (count * PART_BYTES > body.left) throw new BytesError('a list count exceeds the remaining bytes')
       const parts = Array.from({ length: count }, () => ({
         queue: body.uint32(),
         start: body.uint64() as QueueOffset,
@@ -85,11 +85,11 @@ function readMessages(body: Reader): Uint8Array[] {
   let at = 0
   for (let left = count; left > 0; left--) {
     const header = readStoredHeader(bytes, at)
-    if (header === undefined) throw new BytesError('what is forwarded is no message')
+    if (header === undefined) throw new BytesError('the forwarded bytes are not a valid message')
     const end = at + header.headerBytes + header.rawLength
     messages.push(bytes.subarray(at, end))
     at = end
   }
-  if (at !== bytes.byteLength) throw new BytesError('there are bytes behind the messages')
+  if (at !== bytes.byteLength) throw new BytesError('trailing bytes after the messages')
   return messages
 }

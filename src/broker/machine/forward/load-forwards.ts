@@ -14,7 +14,7 @@ export function readForwardRow(state: MachineState, row: FoundRow): void {
   const value = new Reader(row.value, VALUE_START)
   const from = state.topics.byId.get(key.uint32())
   const to = state.topics.byId.get(key.uint32())
-  if (from === undefined || to === undefined) throw new BytesError('a forward lacks a topic')
+  if (from === undefined || to === undefined) throw new BytesError('a forward refers to a missing topic')
   const forward = new TopicForward(from.id, to.id, value.uint64() as Millis)
   forward.forwarded = value.uint64()
   forward.missed = value.uint64()
@@ -22,7 +22,7 @@ export function readForwardRow(state: MachineState, row: FoundRow): void {
     const queue = state.topics.queues.get(value.uint32())
     const offset = value.uint64() as QueueOffset
     if (queue?.topicId !== from.id || offset > queue.nextOffset) {
-      throw new BytesError('the place of a forward does not fit its queue')
+      throw new BytesError('the position of a forward does not match its queue')
     }
     forward.places.set(queue.queue, offset)
   }

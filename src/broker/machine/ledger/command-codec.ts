@@ -86,6 +86,6 @@ function readBody(kind: number, reader: Reader): LedgerCommand {
     case LEDGER_KINDS.expireLedgers:
       return { type: 'expireLedgers' }
     default:
-      throw new BytesError('the kind of command is not known')
+      throw new BytesError('unknown command kind')
   }
 }

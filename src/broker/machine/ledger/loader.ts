@@ -44,7 +44,7 @@ export class LedgerLoader {
         return
       }
       default:
-        throw new BytesError('the table is not known')
+        throw new BytesError('unknown table')
     }
   }
 

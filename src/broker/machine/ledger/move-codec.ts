@@ -53,13 +53,14 @@ export function encodeMove(pages: readonly PageToMove[]): EncodedCommand {
 export function decodeMove(body: Uint8Array, position: number): readonly MovedPage[] {
   const reader = new Reader(body)
   const count = reader.uint32()
-  if (count * PAGE_HEAD_BYTES > reader.left) throw new BytesError('a move names more pages than it holds')
+  if (count * PAGE_HEAD_BYTES > reader.left)
+    throw new BytesError('the page count of a move exceeds the remaining bytes')
   const pages: MovedPage[] = []
   for (let i = 0; i < count; i++) {
     const [ledgerId, firstIndex, lowestPosition] = [reader.uint32(), reader.uint64(), reader.uint64()]
     const pointerCount = reader.uint32()
     if (pointerCount === 0 || pointerCount > LEDGER_PAGE_POINTERS) {
-      throw new BytesError('a move holds a page that is none')
+      throw new BytesError('a moved page has an invalid pointer count')
     }
     const pointers = new Uint8Array(reader.take(pointerCount * LEDGER_POINTER_BYTES))
     pages.push({ ledgerId, firstIndex, lowestPosition, pointers })

@@ -53,7 +53,7 @@ export class LedgerPage extends Row {
   static read(ledgerId: number, firstIndex: LedgerIndex, row: Uint8Array): LedgerPage {
     const pointers = pointersIn(row)
     if (pointers === undefined || pointers.byteLength === 0) {
-      throw new BytesError('a page of a ledger has another length than its pointers')
+      throw new BytesError('the length of a ledger page does not match its pointer count')
     }
     const page = new LedgerPage(ledgerId, firstIndex, getUint64(viewOf(row), 8))
     page.#addAll(pointers)
@@ -72,7 +72,7 @@ export class LedgerPage extends Row {
     assert(this.count < LEDGER_PAGE_POINTERS, 'a page of a ledger has room')
     const at = this.count * LEDGER_POINTER_BYTES
     if (at === this.#pointers?.byteLength) this.#grow(this.#pointers)
-    assert(this.#pointers !== undefined, 'a page that grows is in memory')
+    assert(this.#pointers !== undefined, 'the page to append to is in memory')
     if (position < this.lowestPosition) this.lowestPosition = position as LogPosition
     putUint64(this.#pointers, at, position)
     putUint32(this.#pointers, at + 8, size)
@@ -107,14 +107,14 @@ export class LedgerPage extends Row {
     const [count, bytes] = [this.count, this.bytes]
     const isWhole = pointers.byteLength === count * LEDGER_POINTER_BYTES
     const rest = isWhole ? undefined : this.pointers?.slice(pointers.byteLength)
-    assert(isWhole || rest !== undefined, 'a page that grows is in memory')
+    assert(isWhole || rest !== undefined, 'the page to append to is in memory')
     this.count = 0
     this.bytes = 0
     this.lowestPosition = Number.MAX_SAFE_INTEGER as LogPosition
     this.#pointers = new Uint8Array(LEDGER_PAGE_POINTERS * LEDGER_POINTER_BYTES)
     this.#addAll(pointers)
     if (rest !== undefined) this.#addAll(rest)
-    assert(this.count === count && this.bytes === bytes, 'a page that moves holds what it held')
+    assert(this.count === count && this.bytes === bytes, 'a moved page keeps its entry count and size')
   }
 
   #grow(pointers: Uint8Array): void {
@@ -147,7 +147,7 @@ export class LedgerPage extends Row {
 
   override writeValue(into: Writer): void {
     into.uint8(ROW_VERSION).uint8(0).uint16(this.count).uint32(0).uint64(this.bytesBefore)
-    into.raw(this.pointers ?? broken('a page that changed is in memory'))
+    into.raw(this.pointers ?? broken('a modified page is in memory'))
   }
 }
 

@@ -24,7 +24,7 @@ export class LedgerMeta extends Row {
     const reader = new Reader(value, 4)
     const [nextId, head, tail] = [reader.uint32(), reader.uint64(), reader.uint64()]
     reader.end()
-    if (nextId === 0) throw new BytesError('ledger ids start at 1')
+    if (nextId === 0) throw new BytesError('invalid ledger id: ids start at 1')
     this.nextId = nextId
     this.keysHead = head
     this.keysTail = tail

@@ -90,13 +90,13 @@ function readSync(body: Reader): SyncLite {
   const version = body.uint64()
   const start = startOf(body.uint8(), body.uint64())
   const queues = readList(body, QUEUE_BYTES, () => body.uint32())
-  if (action === undefined) throw new BytesError('a change of lite topics is not known')
+  if (action === undefined) throw new BytesError('unknown kind of lite topic change')
   return { type: 'syncLite', request, groupId, topicId, client, action, version, start, queues }
 }
 
 function startOf(kind: number, value: number): LiteStart | null {
   const from = STARTS[kind]
-  if (from === undefined) throw new BytesError('a start in lite topics is not known')
+  if (from === undefined) throw new BytesError('unknown start position of a lite subscription')
   if (from === null) return null
   return from === 'min' || from === 'max' ? { from } : { from, value }
 }
@@ -112,6 +112,6 @@ function readDrop(body: Reader): DropLite {
 /** Checks the count against the remaining bytes before allocating. */
 function readList<T>(body: Reader, itemBytesMin: number, read: () => T): T[] {
   const count = body.uint32()
-  if (count * itemBytesMin > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * itemBytesMin > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, read)
 }

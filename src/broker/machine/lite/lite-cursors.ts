@@ -70,7 +70,7 @@ export function endLitePositions(state: MachineState, group: Group, topic: Topic
 
 /** Deletes a lite topic and every group's position in it. It must have no subscribers. */
 export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
-  assert(lite.subscribers === 0, 'a lite topic that ends has no subscribers')
+  assert(lite.subscribers === 0, 'the lite topic to remove has no subscribers')
   for (const groupId of lite.positions.keys()) {
     const group = state.groups.byId.get(groupId)
     if (group !== undefined) endLitePosition(state, group, lite)

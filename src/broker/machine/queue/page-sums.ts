@@ -66,14 +66,14 @@ export class PageSums {
 
   /** Encodes both sums of each of `count` pages. */
   write(into: Writer, first: number, count: number): void {
-    assert(this.#has(first) && this.#has(first + count - 1), 'pages that are encoded are kept', { first })
+    assert(this.#has(first) && this.#has(first + count - 1), 'the pages to encode are tracked', { first })
     for (const word of this.#words.subarray(this.#wordAt(first), this.#wordAt(first + count)))
       into.uint32(word)
   }
 
   /** Adjusts a page's contribution to the digest. */
   move(page: number, deltaA: number, deltaB: number): void {
-    assert(this.#has(page), 'a page that changes is kept', { page })
+    assert(this.#has(page), 'the page to update is tracked', { page })
     const { a, b } = this.#sums(page)
     // The array stores modulo 2^32, as the digest sums do.
     this.#words[this.#wordAt(page)] = a + deltaA

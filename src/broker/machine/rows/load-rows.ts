@@ -80,7 +80,7 @@ export function readTopic(sink: RowSink, row: FoundRow): void {
   for (let left = value.uint32(); left > 0; left--) {
     const queue = queues.get(value.uint32())
     if (queue === undefined || queue.topicId !== id || queue.queueId !== list.length) {
-      throw new BytesError('a topic lacks a queue')
+      throw new BytesError('a topic refers to a missing queue')
     }
     list.push(queue)
   }
@@ -114,8 +114,9 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   const policy = { ...order, ...(version >= GROUP_ATTRIBUTES_VERSION && readAttributes(value)) }
   const startTimes = hasStartTimes ? topics.map((topic) => [topic, value.uint64() as Millis] as const) : []
   check(key, value, attemptsMax > 0, 'a group has no attempts')
-  if (from === undefined) throw new BytesError('a start policy is not known')
-  if (topics.some((topic) => !state.topics.byId.has(topic))) throw new BytesError('a group lacks a topic')
+  if (from === undefined) throw new BytesError('unknown start policy')
+  if (topics.some((topic) => !state.topics.byId.has(topic)))
+    throw new BytesError('a group refers to a missing topic')
   const start: StartPolicy = from === 'time' ? { from, time } : { from }
   const group = new Group(id, name, start, policy, createdAt)
   group.topics = topics
@@ -133,7 +134,8 @@ export function readConsumer({ state }: RowSink, row: FoundRow): void {
   const queue = state.topics.queues.get(key.uint32())
   const cursor = value.uint64() as QueueOffset
   const history = version === ROW_VERSION ? undefined : { resets: value.uint32(), missed: value.uint64() }
-  if (group === undefined || queue === undefined) throw new BytesError('a consumer lacks its group or queue')
+  if (group === undefined || queue === undefined)
+    throw new BytesError('a consumer refers to a missing group or queue')
   check(key, value, cursor <= queue.nextOffset, 'a cursor is past the end')
   const consumer = new Consumer(group, queue, cursor, history)
   group.consumers.set(queue.queue, consumer)
@@ -156,9 +158,10 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const client = value.take(CLIENT_HASH_BYTES)
   const laneKey = version === CLAIM_LANE_VERSION ? value.uint64() : undefined
   const place = version === CLAIM_LANE_VERSION ? value.uint64() : 0
-  if (consumer === undefined) throw new BytesError('a claim lacks its consumer')
+  if (consumer === undefined) throw new BytesError('a claim refers to a missing consumer')
   const { laneSet } = consumer
-  if ((laneSet === undefined) !== (laneKey === undefined)) throw new BytesError('a claim has another order')
+  if ((laneSet === undefined) !== (laneKey === undefined))
+    throw new BytesError('a claim and its consumer disagree on FIFO ordering')
   const inRange = attempt <= ATTEMPTS_MAX || laneKey !== undefined
   const fits = offset < consumer.cursor && inRange
   check(key, value, fits, 'a claim does not fit its consumer')
@@ -198,7 +201,7 @@ export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const offsets: QueueOffset[] = []
   for (let left = count; left > 0; left--) offsets.push(value.uint64() as QueueOffset)
   if (laneSet === undefined || consumer?.laneSet !== laneSet)
-    throw new BytesError('a parked message lacks its group')
+    throw new BytesError('a parked message refers to a missing group')
   const inOrder = offsets.every((offset, at) => offset > (offsets[at - 1] ?? -1) && offset < consumer.cursor)
   check(key, value, count > 0 && inOrder, 'parked messages do not fit their queue')
   if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
@@ -231,7 +234,7 @@ export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
   const queue = state.topics.queues.get(key.uint32())
   const offset = key.uint64() as QueueOffset
   const pointer = { position: value.uint64() as LogPosition, size: value.uint32(), tagHash: value.uint32() }
-  if (queue === undefined) throw new BytesError('a moved message lacks its queue')
+  if (queue === undefined) throw new BytesError('a moved message refers to a missing queue')
   check(key, value, offset < queue.nextOffset, 'a moved message is past the end')
   if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const moved = new Moved(queue.queue, offset, pointer)
@@ -253,9 +256,9 @@ export function readPullOffset({ state }: RowSink, row: FoundRow): void {
   const storedAt = value.uint64() as Millis
   const hasReset = row.value[0] !== ROW_VERSION
   const reset = hasReset ? RESET_STAGES[value.uint8()] : undefined
-  if (hasReset && reset === undefined) throw new BytesError('the stage of a reset is not known')
+  if (hasReset && reset === undefined) throw new BytesError('unknown reset stage')
   if (group === undefined || queue >= state.nextQueue)
-    throw new BytesError('an offset lacks its group or queue')
+    throw new BytesError('an offset refers to a missing group or queue')
   const end = state.topics.queues.get(queue)?.nextOffset ?? offset
   check(key, value, offset <= end, 'a stored offset is past the end')
   const stored = new PullOffset(group.id, queue, offset, storedAt)
@@ -268,7 +271,7 @@ export function readPullOffset({ state }: RowSink, row: FoundRow): void {
 export function readClassicGroup({ state }: RowSink, row: FoundRow): void {
   const classic = ClassicGroup.read(row.key, row.value)
   const group = state.groups.byId.get(classic.groupId)
-  if (group === undefined) throw new BytesError('a classic group lacks its consumer group')
+  if (group === undefined) throw new BytesError('a classic group refers to a missing consumer group')
   group.classic = classic
   state.rows.restore(classic, row.key, row.value)
 }

@@ -156,10 +156,10 @@ export class StateLoader {
     this.#attempt({ key, value }, () => {
       const table = readTable(new Reader(key))
       if (this.#part?.ownsTable(table) === true) return this.#part.addRow(table, key, value)
-      if (!TABLES.has(table)) throw new BytesError('the table is not known')
+      if (!TABLES.has(table)) throw new BytesError('unknown table')
       readRowVersion(new Reader(value), table)
       if (table === TABLE_PAGE) this.#pages.add(key, value)
-      else if (table === TABLE_TIMER) throw new BytesError('a row is no timer')
+      else if (table === TABLE_TIMER) throw new BytesError('invalid timer row')
       else if (table === TABLE_TIMER_ENDS) this.#state.timers.restoreEnds(key, value)
       else if (table === TABLE_DEDUPE && this.#isDryRun) this.#countDedupePage(key, value)
       else this.#keep(table, key, value)

@@ -124,7 +124,7 @@ export class Meta {
     const reader = new Reader(value)
     if (value.byteLength < CORE_BYTES + 16) throw new BytesError('the meta row is too short')
     if (new Reader(value, value.byteLength - 4).uint32() !== crc32(value.subarray(0, -4))) {
-      throw new BytesError('the meta row has another checksum')
+      throw new BytesError('checksum mismatch in the meta row')
     }
     const version = reader.uint8()
     reader.skip(3)

@@ -87,7 +87,8 @@ export function startKey(into: Writer, table: number): Writer {
 
 /** Reads the start of a key and returns the table. Throws `BytesError` for a key outside the machine's range. */
 export function readTable(key: Reader): number {
-  if (key.uint8() !== FIRST_BYTE) throw new BytesError('the key is not of the machine')
+  if (key.uint8() !== FIRST_BYTE)
+    throw new BytesError('the key is outside the key range of the state machine')
   return key.uint8()
 }
 

@@ -57,9 +57,10 @@ export function readTimerOf(body: Reader, version: number): Timer {
 /** Throws `BytesError` when the list is longer than the bytes, or has a newer version than it needs. */
 export function readTimers(body: Reader, version: number): Timer[] {
   const count = body.uint32()
-  if (count * TIMER_BYTES > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * TIMER_BYTES > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   const timers = Array.from({ length: count }, () => readTimerOf(body, version))
-  if (timerVersionOf(timers) !== version) throw new BytesError('no timer of the list has a queue')
+  if (timerVersionOf(timers) !== version)
+    throw new BytesError('the version of a timer list does not match its timers')
   return timers
 }
 

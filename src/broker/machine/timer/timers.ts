@@ -205,7 +205,7 @@ export class Timers {
 
   /** The row object of a pending timer. It is re-created if the timer exists only in the table. */
   #row(timer: Timer): TimerRow {
-    assert(this.holds(timer), 'a timer that changes is known as it was', { id: timer.id })
+    assert(this.holds(timer), 'the timer to update matches its stored state', { id: timer.id })
     this.#changes++
     const known = this.#fresh.get(timer.id)
     if (known !== undefined) return known

@@ -24,8 +24,8 @@ export function readTransaction(state: MachineState, row: FoundRow): void {
   const dueAt = value.uint64() as Millis
   key.end()
   value.end()
-  if (!state.topics.byId.has(topicId)) throw new BytesError('a transaction lacks its topic')
-  if (parked > 1) throw new BytesError('a transaction is parked or not')
+  if (!state.topics.byId.has(topicId)) throw new BytesError('a transaction refers to a missing topic')
+  if (parked > 1) throw new BytesError('the parked flag of a transaction is neither 0 nor 1')
   const open = new OpenTransaction(transaction, topicId, pointer, openedAt, dueAt)
   open.parked = parked === 1
   open.checks = checks
@@ -40,7 +40,7 @@ export function readEndedEnds(state: MachineState, row: FoundRow): RingEnds {
   value.skip(3)
   const ends = { head: value.uint64(), tail: value.uint64() }
   value.end()
-  if (row.key.byteLength !== KEY_START) throw new BytesError('there is one row of ended transactions')
+  if (row.key.byteLength !== KEY_START) throw new BytesError('invalid key for the row of ended transactions')
   state.rows.restore(state.ended.ends, row.key, row.value)
   return ends
 }

@@ -108,7 +108,7 @@ export class OpenTransactions {
   /** Removes a transaction that has ended. The caller deletes its row. */
   remove(open: OpenTransaction): void {
     this.topicCounts.add(open.topicId, -1)
-    assert(this.byNumber.delete(open.transaction), 'a transaction that ends is open')
+    assert(this.byNumber.delete(open.transaction), 'the transaction to end is open')
     this.bytes -= open.size
     if (open.parked) this.parked--
     open.turn++

@@ -41,7 +41,7 @@ export function readEndTransaction(body: Reader): EndTransaction {
   const transaction = body.uint64() as LogPosition
   const topicId = body.uint32()
   const resolution = resolutionOf(body.uint8())
-  if (resolution === undefined) throw new BytesError('a transaction is committed or rolled back')
+  if (resolution === undefined) throw new BytesError('the transaction outcome is neither commit nor rollback')
   return { type: 'endTransaction', transaction, topicId, resolution }
 }
 
@@ -65,7 +65,7 @@ function readCheck(body: Reader): TransactionCheck {
   const checks = body.uint32()
   const what = body.uint8()
   const nextAt = body.uint64() as Millis
-  if (what > 1) throw new BytesError('a flag is 0 or 1')
+  if (what > 1) throw new BytesError('a flag is neither 0 nor 1')
   return { transaction, checks, nextAt: what === 1 ? nextAt : null }
 }
 
@@ -97,6 +97,6 @@ export function readMoveTransactions(body: Reader): MoveTransactions {
 /** Checks the count against the remaining bytes before allocating. */
 function readMany<T>(body: Reader, itemBytes: number, read: (body: Reader) => T): T[] {
   const count = body.uint32()
-  if (count * itemBytes > body.left) throw new BytesError('a list is longer than its bytes')
+  if (count * itemBytes > body.left) throw new BytesError('a list count exceeds the remaining bytes')
   return Array.from({ length: count }, () => read(body))
 }

@@ -129,7 +129,7 @@ export function moveTransactions(
 function moveHalf(state: MachineState, item: MovedHalf, position: LogPosition): void {
   const open = state.transactions.byNumber.get(item.transaction)
   if (open === undefined || open.position !== item.position || open.size !== item.stored.byteLength) return
-  assert(position > open.position, 'a message is moved up')
+  assert(position > open.position, 'a half message moves to a later log position')
   open.position = position
   state.rows.touch(open)
 }

@@ -73,10 +73,10 @@ export class MetaStore {
   async save(state: HardState): Promise<void> {
     this.#failStop.check()
     const old = this.#hardState
-    assert(!this.#saving, 'one save is under way at a time')
-    assert(state.term >= old.term, 'the term never goes down', { old, state })
+    assert(!this.#saving, 'at most one save is in progress')
+    assert(state.term >= old.term, 'the term never decreases', { old, state })
     const voteStays = state.term > old.term || old.votedFor === 0 || state.votedFor === old.votedFor
-    assert(voteStays, 'a vote is given once in a term', { old, state })
+    assert(voteStays, 'the vote does not change within a term', { old, state })
     if (state.term === old.term && state.votedFor === old.votedFor) return
     this.#saving = true
     try {

@@ -122,7 +122,7 @@ export class SegmentFiles {
 
   async unpin(file: DiskFile): Promise<void> {
     const left = (this.#pins.get(file) ?? 0) - 1
-    assert(left >= 0, 'only what is pinned is unpinned')
+    assert(left >= 0, 'the pin count is not negative')
     if (left > 0) {
       this.#pins.set(file, left)
       return
@@ -265,7 +265,7 @@ export class SegmentFiles {
     const wanted = end - (this.count - 1) * this.#shape.segmentBytes
     const step = this.#shape.writeBytesMax - this.#shape.recordBytesMax
     let size = await last.size()
-    assert(wanted <= size, 'a cut makes the log shorter', { wanted, size })
+    assert(wanted <= size, 'truncation does not extend the log', { wanted, size })
     do {
       size = Math.max(wanted, size - step)
       await last.truncate(size)

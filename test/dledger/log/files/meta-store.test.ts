@@ -142,9 +142,9 @@ describe('a member', () => {
 
   test('never lowers its term and never votes twice in a term', async () => {
     const meta = await open(await saved(2))
-    await expect(meta.save(state(0, 0))).rejects.toThrow('the term never goes down')
-    await expect(meta.save(state(1, 3))).rejects.toThrow('a vote is given once')
-    await expect(meta.save(state(1, 0))).rejects.toThrow('a vote is given once')
+    await expect(meta.save(state(0, 0))).rejects.toThrow('the term never decreases')
+    await expect(meta.save(state(1, 3))).rejects.toThrow('the vote does not change')
+    await expect(meta.save(state(1, 0))).rejects.toThrow('the vote does not change')
     await meta.save(state(1, 2))
     await meta.save(state(2, 0))
     await meta.save(state(2, 3))
