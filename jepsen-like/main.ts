@@ -40,12 +40,14 @@ else if (command.type === 'campaign') await many('campaign', campaign, command.o
 else await supervise(command.type, command.options)
 
 function list(): void {
+  const width = Math.max(...[...FAULTS, ...GROUP_FAULTS, ...WORKLOADS].map(({ name }) => name.length)) + 2
   console.log('faults (what they need)')
-  for (const { name, needs } of FAULTS) console.log(`  ${name.padEnd(22)}${needs === 'nothing' ? '' : needs}`)
+  for (const { name, needs } of FAULTS)
+    console.log(`  ${name.padEnd(width)}${needs === 'nothing' ? '' : needs}`)
   console.log('faults of a run on several groups')
-  for (const { name, about } of GROUP_FAULTS) console.log(`  ${name.padEnd(22)}${about}`)
+  for (const { name, about } of GROUP_FAULTS) console.log(`  ${name.padEnd(width)}${about}`)
   console.log('workloads')
-  for (const { name, about } of WORKLOADS) console.log(`  ${name.padEnd(22)}${about}`)
+  for (const { name, about } of WORKLOADS) console.log(`  ${name.padEnd(width)}${about}`)
 }
 
 function clean(): void {
