@@ -7,15 +7,15 @@ import { endProcesses, unmarked } from './cluster/processes.ts'
 import { removeThrottles } from './cluster/throttle.ts'
 
 /**
- * Kills the processes and removes the namespaces, control groups and disks of supervisor `maker`, or of all dead
+ * Kills the processes and removes the namespaces, control groups and disks of supervisor `creator`, or of all dead
  * supervisors. Returns the names of the namespaces.
  */
-export function removeLeftovers(maker?: number): readonly string[] {
-  if (process.platform === 'linux') endProcesses(maker)
+export function removeLeftovers(creator?: number): readonly string[] {
+  if (process.platform === 'linux') endProcesses(creator)
   if (noNamespaces() !== '') return []
-  const names = removeNamespaces(maker)
-  removeThrottles(maker)
-  removeImages(maker)
+  const names = removeNamespaces(creator)
+  removeThrottles(creator)
+  removeImages(creator)
   return names
 }
 

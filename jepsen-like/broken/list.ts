@@ -258,8 +258,8 @@ export const BROKEN: readonly Broken[] = [
     bug: 'retention trims delayed messages by when they were sent, not by when they came due',
     mutants: changes([
       'broker/retention/queue-trimmer.ts',
-      'entry.sinceSeconds > 0 ? cameSince',
-      'entry.sinceSeconds < 0 ? cameSince',
+      'entry.sinceSeconds > 0 ? enqueuedSince',
+      'entry.sinceSeconds < 0 ? enqueuedSince',
     ]),
     workload: 'over-budget',
     nemesis: 'kill-follower',

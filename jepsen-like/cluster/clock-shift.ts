@@ -4,16 +4,16 @@
  */
 import { readFileSync } from 'node:fs'
 
-const LOOK_MS = 50
+const POLL_INTERVAL_MS = 50
 
 const file = new URL(import.meta.url).searchParams.get('file') ?? ''
 const rightNow = Date.now
 let offMs = 0
 Date.now = () => rightNow() + offMs
-look()
-setInterval(look, LOOK_MS).unref()
+poll()
+setInterval(poll, POLL_INTERVAL_MS).unref()
 
-function look(): void {
+function poll(): void {
   try {
     offMs = Number(readFileSync(file, 'utf8')) || 0
   } catch {

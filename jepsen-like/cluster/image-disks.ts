@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, s
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { Prng } from '../../src/base/prng.ts'
-import { isLeftBy, prefixOf } from './makers.ts'
+import { isLeftBy, prefixOf } from './resource-names.ts'
 import { type Tail, tailsOf, tear } from './torn-write.ts'
 
 /** Enough for a member's retained log (testbed.ts) and its tables, however long the run. */
@@ -24,9 +24,9 @@ const MEMORY = '/dev/shm'
 /** With less free space, as is common in containers, images are kept on disk. */
 const MEMORY_BYTES_MIN = 4 * 1024 ** 3
 
-/** The directory for the images of the run that process `maker` supervises. */
-export function imagesFolder(maker: number): string {
-  return join(hasRoom(MEMORY) ? MEMORY : tmpdir(), `${prefixOf(maker)}disks`)
+/** The directory for the images of the run that process `creator` supervises. */
+export function imagesFolder(creator: number): string {
+  return join(hasRoom(MEMORY) ? MEMORY : tmpdir(), `${prefixOf(creator)}disks`)
 }
 
 function hasRoom(folder: string): boolean {
@@ -35,11 +35,11 @@ function hasRoom(folder: string): boolean {
   return bavail * bsize >= MEMORY_BYTES_MIN
 }
 
-/** Removes the images created by process `maker`, or by all dead processes. */
-export function removeImages(maker?: number): void {
+/** Removes the images created by process `creator`, or by all dead processes. */
+export function removeImages(creator?: number): void {
   for (const folder of [MEMORY, tmpdir()].filter((one) => existsSync(one))) {
     for (const name of readdirSync(folder)) {
-      if (isLeftBy(name, maker)) rmSync(join(folder, name), { recursive: true, force: true })
+      if (isLeftBy(name, creator)) rmSync(join(folder, name), { recursive: true, force: true })
     }
   }
 }

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MemberPlace } from '../../harness/member.ts'
 import { OUR_HARDWARE } from './frame-fix.ts'
-import { isLeftBy, prefixOf } from './makers.ts'
+import { isLeftBy, prefixOf } from './resource-names.ts'
 import { endAll, pause } from './processes.ts'
 
 const CLIENT_PORT = 8081
@@ -66,12 +66,12 @@ export function makeNamespaces(count: number): Namespaces {
   return { members, clientPrefix, clientHost, nodesText: `${lines.join('\n')}\n` }
 }
 
-/** Removes the namespaces created by process `maker`, or by all dead processes, and kills the processes in them. */
-export function removeNamespaces(maker?: number): string[] {
+/** Removes the namespaces created by process `creator`, or by all dead processes, and kills the processes in them. */
+export function removeNamespaces(creator?: number): string[] {
   const names = ip('netns', 'list')
     .split('\n')
     .map((line) => line.split(' ')[0] ?? '')
-    .filter((name) => isLeftBy(name, maker))
+    .filter((name) => isLeftBy(name, creator))
   for (const name of names) endAll(() => about('pids', name).split('\n').filter(Boolean).map(Number))
   for (const name of names) about('del', name)
   return names

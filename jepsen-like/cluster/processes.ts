@@ -1,9 +1,9 @@
 /**
  * Finds and kills the processes of a run by an inherited environment variable that names the run's supervisor
- * (`maker`). Linux only.
+ * (`creator`). Linux only.
  */
 import { readdirSync, readFileSync } from 'node:fs'
-import { isLeftBy, prefixOf } from './makers.ts'
+import { isLeftBy, prefixOf } from './resource-names.ts'
 
 const MARK = 'DLEDGER_RUN_MAKER'
 const ROUNDS_MAX = 50
@@ -20,11 +20,11 @@ export function unmarked(): NodeJS.ProcessEnv {
   return others
 }
 
-/** Kills the descendants of process `maker`, or of all dead supervisors. */
-export function endProcesses(maker?: number): void {
+/** Kills the descendants of process `creator`, or of all dead supervisors. */
+export function endProcesses(creator?: number): void {
   endAll(() =>
     readdirSync('/proc')
-      .filter((name) => isLeftBy(markOf(name), maker))
+      .filter((name) => isLeftBy(markOf(name), creator))
       .map(Number),
   )
 }

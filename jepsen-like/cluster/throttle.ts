@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isLeftBy, prefixOf } from './makers.ts'
+import { isLeftBy, prefixOf } from './resource-names.ts'
 
 export class Throttle {
   readonly #root: string
@@ -35,11 +35,11 @@ export class Throttle {
   }
 }
 
-/** Removes the control groups created by process `maker`, or by all dead processes. They must be empty. */
-export function removeThrottles(maker?: number): void {
+/** Removes the control groups created by process `creator`, or by all dead processes. They must be empty. */
+export function removeThrottles(creator?: number): void {
   const root = rootOf('/sys/fs/cgroup')
   if (root === '') return
-  for (const name of readdirSync(root)) if (isLeftBy(name, maker)) removeGroup(join(root, name))
+  for (const name of readdirSync(root)) if (isLeftBy(name, creator)) removeGroup(join(root, name))
 }
 
 function removeGroup(folder: string): void {

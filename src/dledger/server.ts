@@ -62,7 +62,7 @@ export class DLedgerServer<Reply> {
   #cancelTick: () => void = () => undefined
   #stopped = false
   /** Closed, or failed in a way that rules out an orderly close. */
-  #isOver = false
+  #isStopped = false
   #refusal: string | null = null
   #role: RoleChange
   /** The index that must be applied before this leader serves; `null` on a non-leader. */
@@ -142,8 +142,8 @@ export class DLedgerServer<Reply> {
 
   /** Stops the member. Pending proposals fail, with an unknown outcome if they were appended. */
   async close(): Promise<void> {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#isStopped) return
+    this.#isStopped = true
     if (!this.#stopped) this.#halt()
     await this.states.close(new BrokerError('CLOSED', 'the member is stopping'))
     await this.#writeLane.drained()
@@ -319,7 +319,7 @@ export class DLedgerServer<Reply> {
       this.#options.logger.info({ index: restore?.index }, 'state taken')
       this.#options.events.stateReceived()
     } catch (error) {
-      this.#broke(error)
+      this.#onFatalError(error)
     }
   }
 
@@ -396,11 +396,11 @@ export class DLedgerServer<Reply> {
     this.#halt()
     // The log is intact and must be closed in order, since the owner reopens the member.
     if (error instanceof TablesDamaged) this.#options.events.failed(error)
-    else this.#broke(error)
+    else this.#onFatalError(error)
   }
 
-  #broke(error: unknown): void {
-    this.#isOver = true
+  #onFatalError(error: unknown): void {
+    this.#isStopped = true
     this.#options.logger.error({ error: messageOf(error) }, 'member stopped')
     this.#options.events.failed(error)
   }

@@ -327,8 +327,9 @@ export class AppendStream {
         const error = asBrokerError(thrown)
         request.mayBeAppended ||= error.outcome === 'unknown'
         const mayRepeat = error.outcome === 'none' || cut.key !== null
-        const isOver = this.#options.mono() >= dueMono
-        if (isOver || !mayRepeat || !(error.code === 'BUSY' || isRetryable(error))) request.outcome = error
+        const isPastDeadline = this.#options.mono() >= dueMono
+        if (isPastDeadline || !mayRepeat || !(error.code === 'BUSY' || isRetryable(error)))
+          request.outcome = error
         else await this.#options.leaderChange(LEADER_WAIT_MS)
       }
     }

@@ -114,7 +114,11 @@ export class LedgerService {
       const { path } = call
       switch (name) {
         case 'Append':
-          return { type: 'unary', path, handle: (context, bytes) => told(this.#append(context, bytes)) }
+          return {
+            type: 'unary',
+            path,
+            handle: (context, bytes) => withGrpcErrors(this.#append(context, bytes)),
+          }
         case 'AppendStream':
           return {
             type: 'bidi',
@@ -125,7 +129,7 @@ export class LedgerService {
           return {
             type: 'flow',
             path,
-            handle: (context, bytes, flow) => told(this.#read(context, bytes, flow)),
+            handle: (context, bytes, flow) => withGrpcErrors(this.#read(context, bytes, flow)),
           }
         default:
           return unaryMethod(call, handlers[name as keyof UnaryCalls] as never)
@@ -316,7 +320,7 @@ export class LedgerService {
 const NEVER_ABORTED = new AbortController().signal
 
 /** Converts a `BrokerError` rejection to the gRPC failure that ends the call. */
-export async function told<T>(promise: Promise<T>): Promise<T> {
+export async function withGrpcErrors<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise
   } catch (error) {

@@ -7,7 +7,7 @@ import type { LedgerLog } from './ledger-log.ts'
 import { encodeLedgerCommand } from '../broker/machine/ledger/index.ts'
 import type { LedgersView } from '../broker/machine/ledger/view.ts'
 
-const LOOK_EVERY_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 
 export interface SweeperOptions {
   readonly view: LedgersView
@@ -34,9 +34,9 @@ export class Sweeper {
 
   /** Checks immediately and then every second. */
   async start(): Promise<void> {
-    await this.#look()
+    await this.#expireIfDue()
     if (this.#stopped) return
-    this.#cancelTimer = this.#options.clock.timer(LOOK_EVERY_MS, () => void this.start())
+    this.#cancelTimer = this.#options.clock.timer(CHECK_INTERVAL_MS, () => void this.start())
   }
 
   stop(): void {
@@ -44,7 +44,7 @@ export class Sweeper {
     this.#cancelTimer()
   }
 
-  async #look(): Promise<void> {
+  async #expireIfDue(): Promise<void> {
     const { view, log, now } = this.#options
     if (!log.leading || !view.isExpiryDue(now())) return this.health.clear()
     try {

@@ -31,13 +31,13 @@ const GIVE_UP_CHECK_MS = 100
 const LEADERSHIP: ReadonlySet<ErrorCode> = new Set(['NOT_LEADER', 'NO_LEADER', 'CLOSED'])
 
 /** Errors that concern reaching the leader, not the request itself. A retry may succeed. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([...LEADERSHIP, 'TIMEOUT', 'CANCELLED'])
+const RETRYABLE_CODES: ReadonlySet<ErrorCode> = new Set([...LEADERSHIP, 'TIMEOUT', 'CANCELLED'])
 
 /**
  * Refusals that depend on the leader's current state, not on the request itself. An earlier attempt of the same call
  * may have succeeded.
  */
-const MOMENTARY: ReadonlySet<ErrorCode> = new Set([
+const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
   'BUSY',
   'DISK_FULL',
   'LIMIT_REACHED',
@@ -87,7 +87,7 @@ export async function retryAtLeader<Reply>(
 /** Whether the request may be retried, later or on another leader, before the client gets a response. */
 export function isRetryable(error: unknown): error is BrokerError {
   if (!(error instanceof BrokerError) || error.code === 'INTERNAL') return false
-  return error.outcome === 'unknown' || PASSING.has(error.code)
+  return error.outcome === 'unknown' || RETRYABLE_CODES.has(error.code)
 }
 
 /** Whether the request failed because the member that received it does not lead, or was lost. */
@@ -97,7 +97,7 @@ export function isAboutLeadership(error: unknown): error is BrokerError {
 
 /** Whether the request was refused only because of the leader's current state. */
 export function isTransientRefusal(error: unknown): error is BrokerError {
-  return error instanceof BrokerError && MOMENTARY.has(error.code)
+  return error instanceof BrokerError && TRANSIENT_CODES.has(error.code)
 }
 
 /** Gives a refusal the outcome `unknown`, because an earlier attempt may have succeeded. */

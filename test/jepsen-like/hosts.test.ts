@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { isLeftBy, prefixOf } from '../../jepsen-like/cluster/makers.ts'
+import { isLeftBy, prefixOf } from '../../jepsen-like/cluster/resource-names.ts'
 import { haveNetem, hostsIn } from '../../jepsen-like/remote.ts'
 
 test('members are the lines with a port; hosts of clients, comments and empty lines are passed over', () => {

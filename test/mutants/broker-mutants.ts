@@ -135,7 +135,7 @@ export const BROKER_MUTANTS = [
     ],
     [
       'refuses what is dead already',
-      'valid = held !== undefined || (isOver && isOfNow(consumer, receipt))',
+      'valid = held !== undefined || (isConsumed && isOfNow(consumer, receipt))',
       'valid = held !== undefined',
     ],
   ]),

@@ -22,7 +22,7 @@ export interface OffsetFence {
 }
 
 /** The queue's content changed its meaning after `time`. */
-interface Break {
+interface Discontinuity {
   readonly time: Millis
   readonly endsAt: number
 }
@@ -58,7 +58,7 @@ export class OffsetFences {
     const { view, reader, restorePoint } = this.#context
     this.#restored ??= { point: await restorePoint() }
     const queue = view.queue(number)
-    const found = queue && (await this.#breakOf(groupId, queue))
+    const found = queue && (await this.#discontinuityOf(groupId, queue))
     if (queue === undefined || found === undefined) return undefined
     const stored = connection === undefined ? view.pullOffset(groupId, number) : undefined
     if (stored !== undefined && stored.storedAt > found.time) return undefined
@@ -76,17 +76,17 @@ export class OffsetFences {
     return fence
   }
 
-  async #breakOf(groupId: GroupId, queue: QueueView): Promise<Break | undefined> {
+  async #discontinuityOf(groupId: GroupId, queue: QueueView): Promise<Discontinuity | undefined> {
     const { view, ledNow } = this.#context
     const recreated = view.leases.get(staleOffsetsLease(groupId, queue.topicId))
     const restored = this.#restored?.point
-    const breaks: Break[] = []
+    const discontinuities: Discontinuity[] = []
     if (restored !== undefined) {
       const startsAt = Math.max(restored.ledTime, await this.#reopenedAt(queue, restored.time))
-      breaks.push({ time: restored.time, endsAt: startsAt + STALE_OFFSETS_MS })
+      discontinuities.push({ time: restored.time, endsAt: startsAt + STALE_OFFSETS_MS })
     }
-    if (recreated !== undefined) breaks.push({ time: millis(0), endsAt: recreated.expiresAt })
-    return breaks.find(({ endsAt }) => endsAt >= ledNow())
+    if (recreated !== undefined) discontinuities.push({ time: millis(0), endsAt: recreated.expiresAt })
+    return discontinuities.find(({ endsAt }) => endsAt >= ledNow())
   }
 
   /** When a restored queue got its first new message, in time with a leader: now if it has none, 0 if that is unknown. */

@@ -142,7 +142,7 @@ export class ClaimPlanner {
   #planAgain(draft: Draft, queue: QueueNumber, tentative: Tentative): QueueOffset[] {
     const again: QueueOffset[] = []
     for (; !draft.full; tentative.againSeen++) {
-      const claim = this.#nextAgain(draft, queue, tentative)
+      const claim = this.#nextRedelivery(draft, queue, tentative)
       if (claim === undefined) break
       if (attemptOf(claim.attempt) >= this.#group.attemptsMax) continue
       const pointer = this.#pointer(queue, claim.offset)
@@ -154,7 +154,7 @@ export class ClaimPlanner {
   }
 
   /** The first unexamined redelivery. The lookup size doubles each time, which amortizes its cost. */
-  #nextAgain(draft: Draft, queue: QueueNumber, tentative: Tentative): ClaimView | undefined {
+  #nextRedelivery(draft: Draft, queue: QueueNumber, tentative: Tentative): ClaimView | undefined {
     const seen = tentative.againSeen
     if (seen === tentative.redeliveriesMax) {
       tentative.redeliveriesMax += Math.max(seen, draft.room)

@@ -99,7 +99,7 @@ export class DeadLetters {
         const step = await this.#redriveSome(group, queue, end, to)
         moved += step.moved
         if (step.reason !== '') return { moved, reason: step.reason }
-        if (step.isOver) break
+        if (step.isDone) break
       }
     }
     return { moved, reason: '' }
@@ -110,10 +110,10 @@ export class DeadLetters {
     queue: QueueNumber,
     end: number,
     to: string,
-  ): Promise<Redriven & { readonly isOver: boolean }> {
+  ): Promise<Redriven & { readonly isDone: boolean }> {
     const { view, log } = this.#options
     const start = view.queue(queue)?.minOffset
-    if (start === undefined || start >= end) return { moved: 0, reason: '', isOver: true }
+    if (start === undefined || start >= end) return { moved: 0, reason: '', isDone: true }
     const items: RedriveItem[] = []
     let reason = ''
     for (let at: number = start; at < end && items.length < REDRIVEN_PER_COMMAND; at++) {
@@ -124,14 +124,14 @@ export class DeadLetters {
     }
     if (items.length === 0) {
       if (reason === '') await trimUnreadable(log, queue, start)
-      return { moved: 0, reason, isOver: false }
+      return { moved: 0, reason, isDone: false }
     }
     const { reply } = await log.propose(
       encodeCommand({ type: 'redrive', groupId: group.id, queue, start, items }),
     )
     const { count, next } = expectReply(reply, 'redriven')
     if (count === 0 && next === start) reason = 'the log is being cleaned, try again in a minute'
-    return { moved: count, reason: count === items.length ? '' : reason, isOver: false }
+    return { moved: count, reason: count === items.length ? '' : reason, isDone: false }
   }
 
   /** The dead letter, or the reason why it cannot be redriven; `undefined` if it is unreadable. */

@@ -104,7 +104,7 @@ export class DeadlineDriver {
       .catch((error: unknown) => this.health.failed(error))
       .finally(() => {
         this.#working = false
-        this.#again(ahead)
+        this.#reschedule(ahead)
       })
   }
 
@@ -120,7 +120,7 @@ export class DeadlineDriver {
   }
 
   /** Sleeps until the next deadline, or runs again immediately if the deadline `ahead` passed during the run. */
-  #again(ahead: Millis | undefined): void {
+  #reschedule(ahead: Millis | undefined): void {
     if (!this.#running) return
     const { view, space, clock, now } = this.#options
     if (space.isReserveExhausted) return this.#sleepUntil(clock.mono() + ADVANCE_EVERY_MS)

@@ -137,7 +137,7 @@ export class QueueReads implements OffsetOperations {
     // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     if (request.isDetached !== true) await names.contact(request.group, null)
-    const isOver = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
+    const isPollEnded = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
       // The topic may have been closed while the pull waited.
@@ -147,7 +147,7 @@ export class QueueReads implements OffsetOperations {
       await this.#scan(found, request, scan)
       const { nextOffset } = this.#queue(found)
       this.#options.traffic.pulled(request.group, found.topic, scan.messages)
-      if (scan.messages.length > 0 || isOver()) return { messages: scan.messages, nextOffset: scan.next }
+      if (scan.messages.length > 0 || isPollEnded()) return { messages: scan.messages, nextOffset: scan.next }
       request.memory?.release()
       if (scan.next < nextOffset) await clock.sleep(0, request.signal).catch(() => undefined)
       else await arrivals.wait(found.topic.id, request.pollUntilMono, request.signal)

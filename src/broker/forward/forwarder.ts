@@ -16,7 +16,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
 /** The retry delay after a failure. */
-const AGAIN_MS = 1_000
+const RETRY_MS = 1_000
 
 export interface ForwarderOptions {
   readonly view: MachineView
@@ -85,7 +85,7 @@ export class Forwarder {
     } finally {
       this.#working = false
     }
-    if (failed && this.#running) this.#cancelTimer = this.#options.clock.timer(AGAIN_MS, () => this.#wake())
+    if (failed && this.#running) this.#cancelTimer = this.#options.clock.timer(RETRY_MS, () => this.#wake())
     else if (this.#wokenMeanwhile) this.#wake()
   }
 

@@ -67,7 +67,7 @@ export class LiteCleanup {
     const { log, space } = this.#options
     if (!log.leading || space.isReserveExhausted) return
     const queues = this.#unused()
-    for (const leases of this.#inCommands(this.#overLeases())) {
+    for (const leases of this.#inCommands(this.#expiredLeases())) {
       await log.propose(encodeCommand({ type: 'dropLite', leases, queues: [] }))
     }
     for (let at = 0; at < queues.length; at += ITEMS_MAX) {
@@ -93,14 +93,14 @@ export class LiteCleanup {
   }
 
   /** The expired subscriptions. Any call to any member keeps a client alive; a new leader assumes that all are. */
-  #overLeases(): LiteLease[] {
+  #expiredLeases(): LiteLease[] {
     const { view, liveness, clock, now } = this.#options
-    const over: LiteLease[] = []
+    const expired: LiteLease[] = []
     for (const { groupId, client, renewedAt } of view.liteSubscriptions()) {
-      const isOver = renewedAt + LITE_LEASE_MS <= now() && !liveness.isAlive(client, clock.mono())
-      if (isOver) over.push({ groupId, client, renewedAt })
+      const isExpired = renewedAt + LITE_LEASE_MS <= now() && !liveness.isAlive(client, clock.mono())
+      if (isExpired) expired.push({ groupId, client, renewedAt })
     }
-    return over
+    return expired
   }
 
   #unused(): QueueNumber[] {

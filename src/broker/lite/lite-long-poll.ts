@@ -20,12 +20,12 @@ export interface LiteWaitList {
 export class LiteLongPolls<T extends { readonly receiver: { readonly client: ClientHash } }> {
   readonly #byClient = new Map<string, Set<T>>()
   /** Receivers that have not yet been checked against the group's redriven messages. */
-  readonly #unsure = new Set<T>()
+  readonly #unchecked = new Set<T>()
   /** The redriven messages may have changed since all receivers were last checked. */
   #hasChanged = true
 
   add(waiting: T): void {
-    this.#unsure.add(waiting)
+    this.#unchecked.add(waiting)
     const key = keyOf(waiting.receiver.client)
     const others = this.#byClient.get(key)
     if (others === undefined) this.#byClient.set(key, new Set([waiting]))
@@ -33,7 +33,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
   }
 
   remove(waiting: T): void {
-    this.#unsure.delete(waiting)
+    this.#unchecked.delete(waiting)
     const key = keyOf(waiting.receiver.client)
     const all = this.#byClient.get(key)
     all?.delete(waiting)
@@ -42,12 +42,12 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
 
   /** Marks a receiver for another check, because its plan found messages or needs a disk read. */
   recheck(waiting: T): void {
-    this.#unsure.add(waiting)
+    this.#unchecked.add(waiting)
   }
 
   /** The client's lite subscription changed. */
   subscribed(client: ClientHash): void {
-    for (const waiting of this.#byClient.get(keyOf(client)) ?? []) this.#unsure.add(waiting)
+    for (const waiting of this.#byClient.get(keyOf(client)) ?? []) this.#unchecked.add(waiting)
   }
 
   /** Messages were redriven to the group, or redriven messages became available. */
@@ -63,8 +63,8 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
   due(waitList: LiteWaitList, all: ReadonlySet<T>): ReadonlySet<T> {
     const { view, group, topic, busy } = waitList
     const returned = returnedTo(waitList)
-    const found = new Set<T>(returned === 'nothing' ? [] : this.#unsure)
-    this.#unsure.clear()
+    const found = new Set<T>(returned === 'nothing' ? [] : this.#unchecked)
+    this.#unchecked.clear()
     if (returned === 'moving' || (returned === 'parked' && this.#hasChanged)) {
       this.#hasChanged = false
       return all

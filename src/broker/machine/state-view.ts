@@ -393,9 +393,9 @@ export class StateView implements MachineView {
       renewals.pop()
       // Drop a claim that has expired, is now managed by the client, or has reached the renewal limit. A redelivery
       // adds it again.
-      const isOver =
+      const isIneligible =
         claim.visibleAt <= this.state.ledNow || !claim.autoRenew || claim.batch?.client !== client
-      if (isOver || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
+      if (isIneligible || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
       found.push(claim)
       const wasHandedOver = claim.visibleAt > claim.firstClaimedAt + RENEW_MS
       if (wasHandedOver) into.push(claim.view())

@@ -80,7 +80,7 @@ export class KeySearch {
     const searched = this.#searched(location.queue)
     if (location.offset >= searched.end) return
     searched.end = location.offset
-    if (location.offset >= searched.firstTooNew && !(await this.#cameLate(location))) return
+    if (location.offset >= searched.firstTooNew && !(await this.#hasLatePointer(location))) return
     const found = await read(location)
     const queue = view.queue(location.queue)
     if (found === undefined || queue === undefined) return
@@ -94,7 +94,7 @@ export class KeySearch {
   }
 
   /** A message with a late pointer may have been stored at any time before it entered its queue. */
-  async #cameLate({ queue, offset }: MessageLocation): Promise<boolean> {
+  async #hasLatePointer({ queue, offset }: MessageLocation): Promise<boolean> {
     const { reader } = this.#options
     const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
     return entry !== undefined && entry.sinceSeconds > 0

@@ -25,9 +25,9 @@ import { WordRun } from './word-run.ts'
 const IDLE_MS = 200
 /** The minimum sleep between passes unless a query is waiting, because each pass has a fixed cost. */
 const PASS_INTERVAL_MS = 20
-/** Unless a query is waiting, indexing works for one slice and then sleeps `REST_FACTOR` times as long. */
+/** Unless a query is waiting, indexing works for one slice and then sleeps `PAUSE_FACTOR` times as long. */
 const SLICE_MS = 1
-const REST_FACTOR = 9
+const PAUSE_FACTOR = 9
 /** A lookup yields to the event loop after this many candidates. */
 const SLICE_LOCATIONS = 2_048
 /** How often a waiting query checks the progress. */
@@ -112,7 +112,7 @@ export class MessageIndex {
       if (this.#damage !== undefined) await this.#rebuild(this.#damage)
       const did = this.#damage === undefined && (await this.#pass(signal))
       if (this.health.failuresTotal === failuresTotal) this.health.clear()
-      await this.#rest(did ? this.#restAfter(PASS_INTERVAL_MS) : IDLE_MS, signal)
+      await this.#pause(did ? this.#pauseAfter(PASS_INTERVAL_MS) : IDLE_MS, signal)
     }
     if (this.#damage === undefined) await this.#tried('runs', () => this.#store())
   }
@@ -138,17 +138,17 @@ export class MessageIndex {
   }
 
   /** The sleep time that the work of the current slice requires. */
-  #restAfter(leastMs: number): number {
+  #pauseAfter(leastMs: number): number {
     if (this.#waiting > 0) return 0
-    return Math.max(leastMs, REST_FACTOR * (this.#options.clock.mono() - this.#sliceBegan))
+    return Math.max(leastMs, PAUSE_FACTOR * (this.#options.clock.mono() - this.#sliceBegan))
   }
 
-  /** Sleeps for `restMs`, or until a query starts waiting. */
-  async #rest(restMs: number, signal: AbortSignal): Promise<void> {
+  /** Sleeps for `pauseMs`, or until a query starts waiting. */
+  async #pause(pauseMs: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return
     let cancel = (): void => undefined
     await new Promise<void>((resolve) => {
-      cancel = this.#options.clock.timer(restMs, resolve)
+      cancel = this.#options.clock.timer(pauseMs, resolve)
       this.#wake = resolve
       signal.addEventListener('abort', this.#wake, { once: true })
     })
@@ -200,10 +200,10 @@ export class MessageIndex {
     let inSlice = 0
     try {
       if (this.#damage !== undefined) throw this.#damage
-      yield this.#words.find(hash).filter((location) => this.#isThere(location))
+      yield this.#words.find(hash).filter((location) => this.#isRetained(location))
       for await (const value of rows.words(hash)) {
         const locations = known(placesIn(value, hash))
-        if (locations.length > 0) yield locations.filter((location) => this.#isThere(location))
+        if (locations.length > 0) yield locations.filter((location) => this.#isRetained(location))
         inSlice += locations.length
         if (inSlice < SLICE_LOCATIONS) continue
         inSlice = 0
@@ -219,7 +219,7 @@ export class MessageIndex {
     }
   }
 
-  #isThere({ queue, offset }: MessageLocation): boolean {
+  #isRetained({ queue, offset }: MessageLocation): boolean {
     const live = this.#options.view.queue(queue)
     return live !== undefined && offset >= live.minOffset
   }
@@ -241,7 +241,7 @@ export class MessageIndex {
       if (this.#nextOf(queue) >= queue.nextOffset) continue
       if (await this.#tried(queue.queue, () => this.#addBlock(queue))) did = true
       const isSliceOver = this.#options.clock.mono() - this.#sliceBegan >= SLICE_MS
-      if (isSliceOver) await this.#rest(this.#restAfter(0), signal)
+      if (isSliceOver) await this.#pause(this.#pauseAfter(0), signal)
     }
     await this.#trim(`${minOffsets} in ${queues}`)
     return did

@@ -146,8 +146,8 @@ export async function traceLog(
   const tracers = locations.map((location, at) => new Tracer(location, at > 0, events))
   let bytesRead = 0
   for await (const body of bodies(position)) {
-    const isOver = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
-    if (isOver || signal.aborted) return { events, bytesRead, complete: false }
+    const isLimitReached = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
+    if (isLimitReached || signal.aborted) return { events, bytesRead, complete: false }
     bytesRead += body.byteLength
     feed(tracers, body)
   }

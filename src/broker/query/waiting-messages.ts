@@ -86,8 +86,8 @@ export class WaitingMessages {
     let looked = 0
     let bytes = 0
     for await (const one of this.#candidates()) {
-      const isOver = signal.aborted || looked >= WAITING_SCANNED_MAX || bytes >= WAITING_BYTES_MAX
-      if (isOver) return { found: undefined, unseen }
+      const mustStop = signal.aborted || looked >= WAITING_SCANNED_MAX || bytes >= WAITING_BYTES_MAX
+      if (mustStop) return { found: undefined, unseen }
       unseen--
       if (topicId !== undefined && one.topicId !== topicId) continue
       looked++

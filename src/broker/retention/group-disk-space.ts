@@ -111,12 +111,12 @@ export class GroupDiskSpace {
     }
     await Promise.all(spaces.peers().map(ask))
     if (epoch !== this.#epoch) return
-    this.#judge(known)
+    this.#evaluate(known)
     this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
   /** A member that did not answer does not count toward a majority. */
-  #judge(known: ReadonlyMap<NodeId, DiskSpace>): void {
+  #evaluate(known: ReadonlyMap<NodeId, DiskSpace>): void {
     const { ownId, spaces } = this.#options
     const voters = this.#options.voters()
     const suffice = (share: number): boolean =>

@@ -77,13 +77,13 @@ export class QueueTrimmer {
     let first = await binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
       const entry = await this.#reader.entry(queue.queue, offset)
       if (entry === undefined) return false
-      return entry.sinceSeconds > 0 ? cameSince(entry, floor.stampMs) : entry.position >= floor.position
+      return entry.sinceSeconds > 0 ? enqueuedSince(entry, floor.stampMs) : entry.position >= floor.position
     })
     // Times are whole seconds and can be set back, so the search can stop at a late pointer that precedes expired messages.
     const afterFloorMs = millis(floor.stampMs + this.#view.setBackMs + 1000)
     for (let at: number = first; at < queue.nextOffset; at++) {
       const entry = await this.#reader.entry(queue.queue, queueOffset(at))
-      if (entry === undefined || entry.position >= floor.position || cameSince(entry, afterFloorMs)) break
+      if (entry === undefined || entry.position >= floor.position || enqueuedSince(entry, afterFloorMs)) break
       if (entry.sinceSeconds === 0) first = queueOffset(at + 1)
     }
     return first
@@ -171,6 +171,6 @@ export class QueueTrimmer {
 }
 
 /** Whether a late pointer entered its queue at or after `time`, compared in whole seconds. */
-function cameSince({ sinceSeconds }: QueueEntry, time: Millis): boolean {
+function enqueuedSince({ sinceSeconds }: QueueEntry, time: Millis): boolean {
   return sinceSeconds >= Math.floor(time / 1000)
 }

@@ -289,14 +289,14 @@ export class Retention {
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const bytesMax = config.bytes === undefined ? Number.POSITIVE_INFINITY : this.#bytesMax(config.bytes)
-    const isOver = async (position: number): Promise<boolean> => {
+    const exceedsRetention = async (position: number): Promise<boolean> => {
       if (end - position > bytesMax) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
       return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
     }
     let target: number = Math.max(floor, start)
-    while (target < limit && (await isOver(target))) target += segmentBytes
-    this.#isHeldByLedgers = target >= limit && target < newest && (await isOver(target))
+    while (target < limit && (await exceedsRetention(target))) target += segmentBytes
+    this.#isHeldByLedgers = target >= limit && target < newest && (await exceedsRetention(target))
     return target
   }
 

@@ -22,7 +22,7 @@ const SLEEP_MS_MIN = 2
 const SLEEP_WHOLE_MS_MAX = 20
 const FASTEST = 1.1
 /** The retry delay for timers that could not be fired. */
-const AGAIN_MS = 50
+const RETRY_MS = 50
 /** How often log time is advanced while the next timer is near, and while it is far. */
 const ADVANCE_MS = 1_000
 const ADVANCE_FAR_MS = 60_000
@@ -114,7 +114,7 @@ export class TimerDriver {
   }
 
   async #turn(): Promise<void> {
-    let pauseMs = AGAIN_MS
+    let pauseMs = RETRY_MS
     try {
       pauseMs = await this.#work()
       this.health.clear()
@@ -123,7 +123,7 @@ export class TimerDriver {
     } finally {
       this.#working = false
     }
-    this.#again(pauseMs)
+    this.#reschedule(pauseMs)
   }
 
   /** Fires all due timers in bounded commands. Returns the delay before a retry, or 0 if none is needed. */
@@ -138,7 +138,7 @@ export class TimerDriver {
         if (this.#window.size > 0 || this.#window.isWhole) break
         continue
       }
-      if (!(await this.#fire(due))) return AGAIN_MS
+      if (!(await this.#fire(due))) return RETRY_MS
     }
     await this.#advance()
     return (await this.#firePostponedRetries()) ? 0 : ADVANCE_MS
@@ -211,7 +211,7 @@ export class TimerDriver {
     }
   }
 
-  #again(pauseMs: number): void {
+  #reschedule(pauseMs: number): void {
     if (!this.#running) return
     const { view, clock, time } = this.#options
     const { nextDue } = this.#window

@@ -22,14 +22,14 @@ const CHECK_INTERVAL_MS = 500
 const CHECKS_PER_ROUND_MAX = 256
 const CHECKS_AT_ONCE_MAX = 16
 /** A topic with no reachable producer is skipped for this long. */
-const UNREACHED_MS = 2_000
+const UNREACHABLE_SKIP_MS = 2_000
 /** A classic transaction whose producer group could not be reached is checked again after this long. */
 const DEFERRED_MS = 10_000
 /** While checks are pending, log time advances at least this often, so that a new leader resumes from there. */
 const ADVANCE_EVERY_MS = 5_000
 
 /** Transactions wait indefinitely for a producer. After this long, the operator is warned. */
-const UNASKED_MS = 3_600_000
+const UNCHECKED_WARN_MS = 3_600_000
 
 /** For operators: the topics with transactions whose checks have reached no producer for an hour. */
 export function unaskedTopics(
@@ -37,7 +37,7 @@ export function unaskedTopics(
   now: Millis,
 ): readonly string[] {
   return [...view.checkTimes()]
-    .filter(([, dueAt]) => dueAt + UNASKED_MS <= now)
+    .filter(([, dueAt]) => dueAt + UNCHECKED_WARN_MS <= now)
     .map(([topicId]) => view.topicById(topicId)?.name ?? '')
 }
 
@@ -108,7 +108,7 @@ export class TransactionChecker {
       if (dueAt > time || clock.mono() < (this.#unreached.get(topicId) ?? 0)) continue
       this.#unreached.delete(topicId)
       if (!(await this.#checkTopic(topicId, time, items)))
-        this.#unreached.set(topicId, clock.mono() + UNREACHED_MS)
+        this.#unreached.set(topicId, clock.mono() + UNREACHABLE_SKIP_MS)
     }
     if (items.length > 0) await log.propose(encodeCommand({ type: 'checkTransactions', items }))
     else if (time - view.now >= ADVANCE_EVERY_MS) await log.propose(encodeCommand({ type: 'advance' }))

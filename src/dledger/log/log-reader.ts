@@ -104,7 +104,7 @@ export class LogReader {
   checkHeld(locations: readonly RecordLocation[], cause?: unknown): void {
     const ends = [locations[0], locations.at(-1)]
     if (ends.some((location) => location !== undefined && !this.#index.holds(location)))
-      throw cutMeanwhile(cause)
+      throw truncatedDuringRead(cause)
   }
 
   /** Fills `into` with consecutive records, all of them on the disk. */
@@ -132,7 +132,7 @@ export class LogReader {
       }
       this.#check(known, into)
     } catch (error) {
-      if (this.#cutCount !== cutsBefore) throw cutMeanwhile(error)
+      if (this.#cutCount !== cutsBefore) throw truncatedDuringRead(error)
       if (error instanceof BrokerError || error instanceof InvariantError) throw error
       throw new BrokerError('STORAGE_FAILED', 'The log could not be read.', { cause: error })
     } finally {
@@ -189,7 +189,7 @@ export class LogReader {
       if (page === undefined) {
         const lastRecord = { index: last, term: index.termOf(last) }
         return pages.pageOf(found.end).then((next) => {
-          if (found.end <= index.base.index || !index.holds(lastRecord)) throw cutMeanwhile(undefined)
+          if (found.end <= index.base.index || !index.holds(lastRecord)) throw truncatedDuringRead(undefined)
           return this.#locate(pages, found, last, bytesMax, next)
         })
       }
@@ -248,7 +248,7 @@ export class LogReader {
   }
 }
 
-function cutMeanwhile(cause: unknown): BrokerError {
+function truncatedDuringRead(cause: unknown): BrokerError {
   return new BrokerError('CANCELLED', 'The log was truncated during the read.', { cause })
 }
 

@@ -54,12 +54,12 @@ export class PeerAdmission {
 
   /** Resolves as `accepted` only once the peer's record is durable. */
   judge(greeting: PeerGreeting): Promise<Verdict> {
-    const verdict = this.#last.then(() => this.#judge(greeting))
+    const verdict = this.#last.then(() => this.#verdictFor(greeting))
     this.#last = verdict.catch(() => undefined)
     return verdict
   }
 
-  async #judge(greeting: PeerGreeting): Promise<Verdict> {
+  async #verdictFor(greeting: PeerGreeting): Promise<Verdict> {
     const id = greeting.fromId
     const status = this.#members.statusOf(id)
     const fault = this.#faultOf(greeting, status) ?? this.#levelFault(greeting)

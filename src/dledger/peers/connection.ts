@@ -46,7 +46,7 @@ export class Connection {
   #flushScheduled = false
   #ended = false
   #paused = false
-  #heard = true
+  #receivedSinceTick = true
   #sent = true
   #silentTicks = 0
 
@@ -157,9 +157,9 @@ export class Connection {
     if (this.#ended) return
     if (!this.#sent && this.#socket.writableLength === 0) this.send(FrameKind.alive, NO_CHUNKS, 0)
     this.#sent = false
-    if (this.#heard || this.#paused) this.#silentTicks = 0
+    if (this.#receivedSinceTick || this.#paused) this.#silentTicks = 0
     else if (judge) this.#silentTicks++
-    this.#heard = false
+    this.#receivedSinceTick = false
     if (this.#silentTicks >= TICKS_PER_SILENCE) this.end('silent', 'the connection timed out without traffic')
   }
 
@@ -191,7 +191,7 @@ export class Connection {
 
   #received(chunk: Uint8Array): void {
     if (this.#ended) return
-    this.#heard = true
+    this.#receivedSinceTick = true
     try {
       this.#parser.push(chunk)
     } catch (error) {

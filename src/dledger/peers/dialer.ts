@@ -237,20 +237,20 @@ export class Dialer {
       },
       ended: (ending, reason) => this.#ended(ending, reason),
     })
-    void this.#judge(connection, reply)
+    void this.#checkPeer(connection, reply)
   }
 
   /** The dialled peer is checked too, because its data directory may be an older copy. */
-  async #judge(connection: Connection, reply: HelloReply): Promise<void> {
+  async #checkPeer(connection: Connection, reply: HelloReply): Promise<void> {
     const { folderId, startCount, processId, level } = reply
     const about = { fromId: this.#peer.id, channel: this.#channel, version: '' }
     const verdict = await this.#handlers.judgePeer({ ...about, folderId, startCount, processId, level })
     if (connection.ended) return
-    if (verdict.accepted) this.#nowUp(connection)
+    if (verdict.accepted) this.#onEstablished(connection)
     else this.#refused(connection, 'peer', verdict.reason, verdict.folderRefused)
   }
 
-  #nowUp(connection: Connection): void {
+  #onEstablished(connection: Connection): void {
     this.#cancelDeadline()
     this.#failures = 0
     this.#refusedBefore = ''

@@ -63,7 +63,7 @@ export class Listener {
     this.#handlers = handlers
     this.#owner = owner
     this.#tlsRefusals = new RefusalLog(options.clock, options.logger, 'peer TLS refused a connection')
-    this.#server = createServer({ noDelay: true }, (socket) => this.#cameIn(socket))
+    this.#server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket))
   }
 
   /** The port that is listened on; 0 before `start` and after `close`. */
@@ -103,7 +103,7 @@ export class Listener {
     pendingSocket.socket.destroy()
   }
 
-  #cameIn(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     const oldest = this.#pendingSockets.values().next().value
     if (oldest !== undefined && this.#pendingSockets.size >= PENDING_SOCKETS_MAX) {
       this.#drop(oldest, 'too many connections are awaiting a handshake')
@@ -217,10 +217,10 @@ export class Listener {
       },
       ended: () => void this.#pendingSockets.delete(pendingSocket),
     })
-    void this.#judge(pendingSocket, connection, hello, greeting)
+    void this.#checkPeer(pendingSocket, connection, hello, greeting)
   }
 
-  async #judge(
+  async #checkPeer(
     pendingSocket: PendingSocket,
     connection: Connection,
     hello: Hello,

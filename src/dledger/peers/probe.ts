@@ -17,10 +17,10 @@ export function probePeer(
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
     let attempts = 0
-    let isOver = false
+    let isSettled = false
     const end = (fault: string | undefined): void => {
-      if (isOver) return
-      isOver = true
+      if (isSettled) return
+      isSettled = true
       dialer.stop('the probe is over')
       resolve(fault)
     }

@@ -246,7 +246,7 @@ export class PeerTransport {
     const locations = this.#inbound[channel]
     const older = locations.get(peer)
     if (this.#closed || (older !== undefined && older.serial > serial)) {
-      connection.handTo(NOBODY)
+      connection.handTo(IGNORE_EVENTS)
       connection.end('local', 'a newer connection replaced it')
       return
     }
@@ -303,7 +303,7 @@ export class PeerTransport {
   }
 }
 
-const NOBODY: ConnectionUser = { frame: () => undefined, ended: () => undefined }
+const IGNORE_EVENTS: ConnectionUser = { frame: () => undefined, ended: () => undefined }
 
 function ofChannels<T>(): Record<PeerChannel, Map<NodeId, T>> {
   return { raft: new Map(), beat: new Map(), call: new Map(), bulk: new Map() }

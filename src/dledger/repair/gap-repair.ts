@@ -95,10 +95,10 @@ export class GapRepair {
       }
       // A peer may have reported a newer membership meanwhile.
       const { peers } = source
-      if (peers.length === 0) throw noOthers(index.lastIndex)
+      if (peers.length === 0) throw noPeerHasRecords(index.lastIndex)
       const counting = replies.filter(({ peer }) => peers.includes(peer))
       if (!isGone && counting.length === peers.length && (await this.#isEnd(begunAt))) {
-        const filled = await this.#takeOfAll(first, counting)
+        const filled = await this.#takeFromNewestLog(first, counting)
         if (filled !== undefined) return filled
       }
       if (clock.mono() - warnedAt >= WARN_INTERVAL_MS) {
@@ -131,7 +131,7 @@ export class GapRepair {
   }
 
   /** All peers have reported their last terms, so the log with the latest one is authoritative. */
-  async #takeOfAll(
+  async #takeFromNewestLog(
     first: LogIndex,
     replies: readonly { readonly peer: NodeId; readonly fetched: FetchedLog }[],
   ): Promise<Filled | undefined> {
@@ -167,7 +167,7 @@ export class GapRepair {
       return isOther ? 'otherHistory' : undefined
     }
     const joining = await this.#joining(accepted.records)
-    const records = joining ?? (isRight ? accepted.records : this.#backed(accepted.records, fetched))
+    const records = joining ?? (isRight ? accepted.records : this.#provenRecords(accepted.records, fetched))
     this.#bytesMax = joining === undefined ? REPAIR_BYTES_MAX : SMALL_FETCH_BYTES
     if (joining === undefined && records.length === 0) return undefined
     if (joining === undefined) await this.#options.raiseDoubt()
@@ -189,7 +189,7 @@ export class GapRepair {
   }
 
   /** The records that the peer's last term or commit index proves correct. */
-  #backed(records: readonly LogRecord[], { commitIndex, lastTerm }: FetchedLog): readonly LogRecord[] {
+  #provenRecords(records: readonly LogRecord[], { commitIndex, lastTerm }: FetchedLog): readonly LogRecord[] {
     if (lastTerm > 0 && lastTerm >= this.#options.term) return records
     return records.filter((record) => record.index <= commitIndex)
   }
@@ -230,7 +230,7 @@ export class GapRepair {
 }
 
 /** No peer remains that could have the missing records. The log is not truncated. */
-function noOthers(lastIndex: LogIndex): BrokerError {
+function noPeerHasRecords(lastIndex: LogIndex): BrokerError {
   const message = `The log is damaged after index ${lastIndex}, and no other member belongs to the group.`
   return new BrokerError('DATA_DAMAGED', message)
 }

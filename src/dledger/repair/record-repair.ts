@@ -146,7 +146,7 @@ export class RecordRepair {
     const file = segmentPath(segmentStart(position, this.#options.segmentBytes))
     if (isNew) this.#options.logger.error({ index, file }, 'record not repaired')
     this.#open.set(index, term)
-    if (isGoneThere) await this.#leaveToStart(position)
+    if (isGoneThere) await this.#deferToStartup(position)
   }
 
   /** Asks the peers in turn for a record until `take` accepts one. `peer` is the one that supplied it. */
@@ -177,7 +177,7 @@ export class RecordRepair {
    * snapshot (snapshot/state-fetcher.ts). In other cases startup could do no more than this repair, and would block on
    * it.
    */
-  async #leaveToStart(position: number): Promise<void> {
+  async #deferToStartup(position: number): Promise<void> {
     const { files, index, failStop } = this.#options
     index.withdrawIndexFile(position)
     try {

@@ -75,18 +75,18 @@ export class Scrub {
   /** Runs until the signal aborts. On a disk error, the scrub only reports it and continues. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#options
-    await this.#trying(signal, () => this.#resume())
+    await this.#runTrackingHealth(signal, () => this.#resume())
     while (!signal.aborted) {
-      await this.#trying(signal, async () => {
+      await this.#runTrackingHealth(signal, async () => {
         await clock.sleep(TURN_MS, signal)
         await this.#turn(signal)
         if (clock.mono() - this.#savedAt >= SAVE_EVERY_MS) await this.#save()
       })
     }
-    await this.#trying(signal, () => this.#save())
+    await this.#runTrackingHealth(signal, () => this.#save())
   }
 
-  async #trying(signal: AbortSignal, act: () => Promise<void>): Promise<void> {
+  async #runTrackingHealth(signal: AbortSignal, act: () => Promise<void>): Promise<void> {
     try {
       await act()
       this.health.clear()

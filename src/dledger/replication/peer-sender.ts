@@ -44,7 +44,7 @@ export class PeerSender {
   readonly #spares: (peer: NodeId) => boolean
   readonly #input: (input: Input) => void
   /** The peers with an append that waits for the disk, and the messages queued after it. */
-  readonly #behind = new Map<NodeId, SentMessage[]>()
+  readonly #queuedByPeer = new Map<NodeId, SentMessage[]>()
 
   /**
    * `input` reports an unreadable append to the core. An append that the link refuses is simply dropped: the link
@@ -63,7 +63,7 @@ export class PeerSender {
       this.#link.sendRaft(to, [encodeAppend(message, 0)], true)
       return
     }
-    const behind = this.#behind.get(to)
+    const behind = this.#queuedByPeer.get(to)
     if (behind === undefined) this.#sendNow(to, message)
     else if (behind.length < WAITING_MAX) behind.push(message)
   }
@@ -90,7 +90,7 @@ export class PeerSender {
   }
 
   async #sendFromDisk(to: NodeId, message: AppendOut): Promise<void> {
-    this.#behind.set(to, [])
+    this.#queuedByPeer.set(to, [])
     try {
       const records = await this.#log.readRecords(message.first, message.last, Number.MAX_SAFE_INTEGER)
       this.#sendAppend(to, message, [records])
@@ -100,8 +100,8 @@ export class PeerSender {
       this.#input({ type: 'unreachable', peer: to })
       if (isDamage(error)) this.#input({ type: 'damaged', term: message.term, last: message.last })
     }
-    const waiting = this.#behind.get(to) ?? []
-    this.#behind.delete(to)
+    const waiting = this.#queuedByPeer.get(to) ?? []
+    this.#queuedByPeer.delete(to)
     for (const next of waiting) this.send(to, next)
     this.#link.flush()
   }

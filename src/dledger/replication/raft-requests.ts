@@ -18,7 +18,7 @@ export class RaftRequests {
   /** Resolves the membership change in progress. */
   #resolveChange: ((outcome: ChangeOutcome) => void) | null = null
   #isHandingOver = false
-  #isOver = false
+  #isClosed = false
 
   /** `input` queues an input for the core's next step. */
   constructor(input: (input: Input) => void) {
@@ -27,7 +27,7 @@ export class RaftRequests {
 
   /** Resolves with the index that a read starting now must see (thesis 6.4). Rejects with NOT_LEADER, outcome none. */
   readIndex(): Promise<LogIndex> {
-    if (this.#isOver) return Promise.reject(notLeader())
+    if (this.#isClosed) return Promise.reject(notLeader())
     const id = ++this.#lastRead
     return new Promise((resolve, reject) => {
       this.#readers.set(id, { resolve, reject })
@@ -64,7 +64,7 @@ export class RaftRequests {
    * loses leadership. One change at a time.
    */
   changeMembers(target: Target): Promise<ChangeOutcome> {
-    if (this.#isOver) return Promise.resolve(NOT_LEADING)
+    if (this.#isClosed) return Promise.resolve(NOT_LEADING)
     if (this.#resolveChange !== null) {
       return Promise.resolve({ type: 'refused', reason: 'another change is under way' })
     }
@@ -84,7 +84,7 @@ export class RaftRequests {
 
   /** Ends all pending requests, because the core takes no further steps. */
   stop(): void {
-    this.#isOver = true
+    this.#isClosed = true
     for (const { reject } of this.#readers.values()) reject(notLeader())
     this.#endTransfer(NOT_LEADING)
     this.#endChange({ type: 'unknown' })
@@ -92,7 +92,7 @@ export class RaftRequests {
   }
 
   #transfer(to: NodeId | 0): Promise<TransferOutcome> {
-    if (this.#isOver) return Promise.resolve(NOT_LEADING)
+    if (this.#isClosed) return Promise.resolve(NOT_LEADING)
     return new Promise((resolve) => {
       this.#resolveTransfer = resolve
       this.#input({ type: 'transfer', to })

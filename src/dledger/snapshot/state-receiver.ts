@@ -116,7 +116,7 @@ export class StateReceiver {
 
   #start(run: () => Promise<void>): void {
     this.#running = run()
-      .catch((error: unknown) => this.#broke(error))
+      .catch((error: unknown) => this.#onTransferError(error))
       .finally(() => {
         this.#running = null
         this.#progress = undefined
@@ -161,7 +161,7 @@ export class StateReceiver {
     while (prefetch !== null) {
       const { records, commitIndex } = await unlessAborted(prefetch, this.#options.signal)
       const accepted = log.acceptRecords(records, log.termOf(log.lastIndex))
-      if (accepted.type === 'refused') throw notWhole(accepted.reason)
+      if (accepted.type === 'refused') throw incompleteSnapshot(accepted.reason)
       const last = Math.min(head.index, commitIndex)
       const wanted = accepted.records.filter((record) => record.index <= last)
       if (wanted.length === 0) throw new BrokerError('CANCELLED', `what follows ${log.lastIndex} is gone`)
@@ -214,7 +214,7 @@ export class StateReceiver {
   }
 
   /** Keeps the received data after a transport error. After any other error, the next offer starts over. */
-  async #broke(error: unknown): Promise<void> {
+  async #onTransferError(error: unknown): Promise<void> {
     rethrowInvariant(error)
     const { logger, signal } = this.#options
     if (signal.aborted) return
@@ -255,7 +255,7 @@ function markOf({ index, term, configuration }: StateHead): SnapshotMark {
   return { index, term, configuration }
 }
 
-function notWhole(reason: string): BrokerError {
+function incompleteSnapshot(reason: string): BrokerError {
   return new BrokerError('DATA_DAMAGED', `the log of the snapshot is rejected: ${reason}`)
 }
 

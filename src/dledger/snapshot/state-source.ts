@@ -30,7 +30,7 @@ export class StateSource {
   /** The head of a snapshot at `needed` or later. */
   async atLeast(needed: LogIndex): Promise<StateHead> {
     this.#asked()
-    if (this.#held !== null && this.#held.head.index < needed) await this.#letGo()
+    if (this.#held !== null && this.#held.head.index < needed) await this.#releaseHeld()
     if (this.#held !== null) return this.#held.head
     this.#freezing ??= this.#freeze().finally(() => {
       this.#freezing = null
@@ -53,7 +53,7 @@ export class StateSource {
     this.#cancelTimer?.()
     this.#cancelTimer = null
     await this.#freezing?.catch(() => undefined)
-    await this.#letGo()
+    await this.#releaseHeld()
   }
 
   async #freeze(): Promise<FrozenState> {
@@ -66,7 +66,7 @@ export class StateSource {
     return state
   }
 
-  async #letGo(): Promise<void> {
+  async #releaseHeld(): Promise<void> {
     const held = this.#held
     this.#held = null
     await held?.release()
@@ -78,7 +78,7 @@ export class StateSource {
     if (this.#cancelTimer !== null || this.#closed) return
     const checkIdle = (): void => {
       this.#cancelTimer = null
-      if (clock.mono() - this.#askedAt >= IDLE_MS) void this.#letGo()
+      if (clock.mono() - this.#askedAt >= IDLE_MS) void this.#releaseHeld()
       else this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
     }
     this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)

@@ -21,7 +21,7 @@ import { withCensus, withDigest } from './verified-scans.ts'
  */
 const FLUSH_EVERY_MS = 1_000
 /** After a large batch, as with thousands of active queues, flushing pauses for this multiple of its duration. */
-const REST_FACTOR = 20
+const PAUSE_FACTOR = 20
 /** A smaller batch was slow because of the disk, so a pause would only enlarge the next one. */
 const REST_ROWS_MIN = 4_096
 const REST_MS_MAX = 10_000
@@ -55,7 +55,7 @@ export class TableStore {
   /** Reads in flight, shared by concurrent requests for the same row. */
   readonly #reads = new Map<string, Promise<Uint8Array | undefined>>()
   #timer: (() => void) | null = null
-  #restMs = FLUSH_EVERY_MS
+  #pauseMs = FLUSH_EVERY_MS
   /** When the changed rows were last drained. */
   #drainedMono: number
   #writing: Promise<void> | null = null
@@ -85,7 +85,7 @@ export class TableStore {
   markDirty(isUrgent = false): void {
     if (isUrgent && this.#writing === null && !this.#closed) void this.flush()
     if (this.#timer !== null || this.#closed) return
-    this.#timer = this.#clock.timer(this.#restMs, () => {
+    this.#timer = this.#clock.timer(this.#pauseMs, () => {
       this.#timer = null
       if (this.#writing === null) void this.flush()
       else this.markDirty()
@@ -105,9 +105,9 @@ export class TableStore {
     if (rows.length === 0) return
     const bytes = rows.reduce((sum, { key, value }) => sum + key.byteLength + (value?.byteLength ?? 0), 0)
     await this.#begin(rows)
-    const restMs = rows.length < REST_ROWS_MIN ? 0 : REST_FACTOR * (this.#clock.mono() - began)
+    const restMs = rows.length < REST_ROWS_MIN ? 0 : PAUSE_FACTOR * (this.#clock.mono() - began)
     const fullMs = (gatheredMs * BATCH_BYTES) / bytes
-    this.#restMs = Math.max(FLUSH_EVERY_MS, Math.min(restMs, REST_MS_MAX, fullMs))
+    this.#pauseMs = Math.max(FLUSH_EVERY_MS, Math.min(restMs, REST_MS_MAX, fullMs))
   }
 
   /**

@@ -22,7 +22,7 @@ import { type CallContext, type Flow, GrpcFailure, type Method, type UnaryMethod
 import { brokerErrorOf } from '../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
 import type { LedgersView } from '../../broker/machine/ledger/view.ts'
-import { type LedgerService, retentionOf, told } from '../service.ts'
+import { type LedgerService, retentionOf, withGrpcErrors } from '../service.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
 import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'
 
@@ -75,7 +75,7 @@ export class ClusterLedgers {
       if (method.type === 'flow') {
         const handle: typeof method.handle = (context, bytes, flow) =>
           this.#isJoined
-            ? told(this.#read(method.handle, context, bytes, flow))
+            ? withGrpcErrors(this.#read(method.handle, context, bytes, flow))
             : method.handle(context, bytes, flow)
         return { ...method, handle }
       }
@@ -83,7 +83,7 @@ export class ClusterLedgers {
       const name = method.path.slice(PREFIX.length)
       if (name === 'Transfer' || name === 'ChangeMembers') return method
       const handle: UnaryMethod = (context, bytes) =>
-        this.#isJoined ? told(this.#unary(name, context, bytes)) : method.handle(context, bytes)
+        this.#isJoined ? withGrpcErrors(this.#unary(name, context, bytes)) : method.handle(context, bytes)
       return { ...method, handle }
     })
   }

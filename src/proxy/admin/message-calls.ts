@@ -35,7 +35,7 @@ export async function listMessages(
   const asMessage = (found: FoundMessage): Message => messages.decode(bytesOf(found, storeHost))
   if (request.messageId !== undefined) {
     const found = await queries.byId(request.messageId, topic === '' ? null : topic, signal)
-    return whatFits(queries, found, passedBy(request) ?? 0, asMessage)
+    return pageFrom(queries, found, skipCountOf(request) ?? 0, asMessage)
   }
   const { skip, count } = pageOf(request)
   const beginMs = durationMs(request.beginTimestamp) ?? 0
@@ -43,7 +43,7 @@ export async function listMessages(
   if (request.messageKey !== undefined) {
     const parameters = { topic, key: request.messageKey, beginMs, endMs, messagesMax: skip + count }
     const found = await queries.byKey(parameters, signal)
-    return whatFits(queries, found, passedBy(request) ?? skip, asMessage)
+    return pageFrom(queries, found, skipCountOf(request) ?? skip, asMessage)
   }
   const start: BrowseStart = request.scrollId
     ? { from: 'places', places: placesOf(request.scrollId) }
@@ -60,7 +60,7 @@ export async function listMessages(
 }
 
 /** The messages from `start` that fit in a response, at least one. The scroll id is the index of the next one. */
-async function whatFits(
+async function pageFrom(
   queries: Queries,
   places: readonly MessageLocation[],
   start: number,
@@ -78,7 +78,7 @@ async function whatFits(
 }
 
 /** The number of results to skip, from the scroll id of a query by id or key. Throws BAD_REQUEST if it is invalid. */
-function passedBy({ scrollId }: ListMessageRequest): number | undefined {
+function skipCountOf({ scrollId }: ListMessageRequest): number | undefined {
   if (!scrollId) return undefined
   if (/^\d+$/.test(scrollId)) return Number(scrollId)
   throw new BrokerError('BAD_REQUEST', 'the scroll id is invalid')

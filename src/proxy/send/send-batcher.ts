@@ -65,7 +65,7 @@ export class SendBatcher {
           const message = 'sendMessage: it was sent together with others and not confirmed'
           throw new BrokerError('TIMEOUT', message, { outcome: 'unknown' })
         }
-        const others = own.request === undefined ? [] : this.#behind(groups[0] ?? '', request)
+        const others = own.request === undefined ? [] : this.#batchableWith(groups[0] ?? '', request)
         return (await sendTogether(own, request, others, send)) ?? (await send(request))
       })
     } catch (error) {
@@ -78,7 +78,7 @@ export class SendBatcher {
   }
 
   /** The waiting sends that can be batched with `request`. */
-  #behind(group: string, request: Uint8Array): Waiting[] {
+  #batchableWith(group: string, request: Uint8Array): Waiting[] {
     const others: Waiting[] = []
     let bytes = request.byteLength
     let messages = countOf(request)

@@ -16,7 +16,7 @@ import { statusBytes } from '../status-reply.ts'
 import { WireWriter } from '../../base/encoding/wire-writer.ts'
 
 /** The reply timeout, the same as in RocketMQ's proxy. */
-const ANSWER_MS = 5_000
+const REPLY_TIMEOUT_MS = 5_000
 const QUESTIONS_MAX = 1_000
 
 // Fields of TelemetryCommand, and of the commands that carry a message.
@@ -40,7 +40,7 @@ export interface VerifyAnswer {
   readonly message: string
 }
 
-interface Question {
+interface PendingCommand {
   readonly clientId: string
   readonly answer: (command: TelemetryCommand) => void
 }
@@ -51,7 +51,7 @@ export class ClientCommands {
   readonly #clock: Clock
   readonly #storeHost: string
   readonly #access: CallerAccess
-  readonly #questions = new Map<string, Question>()
+  readonly #pendingCommands = new Map<string, PendingCommand>()
   #asked = 0
 
   constructor(sessions: ClientSessions, clock: Clock, storeHost: string, access = new CallerAccess()) {
@@ -139,9 +139,9 @@ export class ClientCommands {
     const { threadStackTrace, verifyMessageResult, verifyMessageCommand } = command
     const nonce = (threadStackTrace ?? verifyMessageResult ?? verifyMessageCommand)?.nonce
     if (nonce === undefined) return
-    const question = this.#questions.get(nonce)
+    const question = this.#pendingCommands.get(nonce)
     if (question === undefined || question.clientId !== clientId) return
-    this.#questions.delete(nonce)
+    this.#pendingCommands.delete(nonce)
     question.answer(command)
   }
 
@@ -151,15 +151,17 @@ export class ClientCommands {
     ...needs: readonly Permission[]
   ): Promise<TelemetryCommand> {
     const session = this.#sessionOf(clientId)
-    if (this.#questions.size >= QUESTIONS_MAX)
+    if (this.#pendingCommands.size >= QUESTIONS_MAX)
       throw new BrokerError('BUSY', 'too many requests to clients are pending')
     const nonce = this.#nextNonce()
     return new Promise((resolve, reject) => {
-      const cancelTimer = this.#clock.timer(ANSWER_MS, () => {
-        this.#questions.delete(nonce)
-        reject(new BrokerError('TIMEOUT', `client ${clientId} did not answer in ${ANSWER_MS / 1000} s`))
+      const cancelTimer = this.#clock.timer(REPLY_TIMEOUT_MS, () => {
+        this.#pendingCommands.delete(nonce)
+        reject(
+          new BrokerError('TIMEOUT', `client ${clientId} did not answer in ${REPLY_TIMEOUT_MS / 1000} s`),
+        )
       })
-      this.#questions.set(nonce, {
+      this.#pendingCommands.set(nonce, {
         clientId,
         answer: (command) => {
           cancelTimer()
@@ -168,7 +170,7 @@ export class ClientCommands {
       })
       if (this.push(session, encode(nonce), ...needs)) return
       cancelTimer()
-      this.#questions.delete(nonce)
+      this.#pendingCommands.delete(nonce)
       reject(notHere(clientId))
     })
   }

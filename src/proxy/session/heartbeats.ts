@@ -5,27 +5,27 @@
 import type { Clock } from '../../base/ports.ts'
 import type { Caller } from '../caller.ts'
 
-const TELL_EVERY_MS = 15_000
+const REPORT_INTERVAL_MS = 15_000
 const CLIENTS_MAX = 50_000
 
 export class Heartbeats {
   readonly #clock: Clock
-  readonly #tell: (caller: Caller) => void
+  readonly #report: (caller: Caller) => void
   /** The time of the last report, by client id. */
-  #told = new Map<string, number>()
+  #reportedMono = new Map<string, number>()
 
-  constructor(clock: Clock, tell: (caller: Caller) => void) {
+  constructor(clock: Clock, report: (caller: Caller) => void) {
     this.#clock = clock
-    this.#tell = tell
+    this.#report = report
   }
 
   seen(caller: Caller): void {
     const now = this.#clock.mono()
-    const last = this.#told.get(caller.clientId)
-    if (last !== undefined && now - last < TELL_EVERY_MS) return
+    const last = this.#reportedMono.get(caller.clientId)
+    if (last !== undefined && now - last < REPORT_INTERVAL_MS) return
     // Clearing the map is rare, and costs only one extra call per client.
-    if (this.#told.size >= CLIENTS_MAX) this.#told = new Map()
-    this.#told.set(caller.clientId, now)
-    this.#tell(caller)
+    if (this.#reportedMono.size >= CLIENTS_MAX) this.#reportedMono = new Map()
+    this.#reportedMono.set(caller.clientId, now)
+    this.#report(caller)
   }
 }

@@ -74,7 +74,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   #isReleased = false
   #moved = true
   #waiters: (() => void)[] = []
-  #over: AbortController | undefined
+  #finished: AbortController | undefined
   #disarmDeadline: (() => void) | undefined
 
   constructor(
@@ -157,7 +157,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   }
 
   /** A closed stream is seen here before grpc-js reports it. */
-  get #isOver(): boolean {
+  get #isFinished(): boolean {
     return this.#ended || this.#stream.closed || this.#stream.destroyed
   }
 
@@ -179,7 +179,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     }
     const request = await this.#next()
     const isAlone = request !== undefined && (await this.#next()) === undefined
-    if (this.#isOver) return
+    if (this.#isFinished) return
     if (!isAlone) throw new GrpcFailure(GrpcCode.INTERNAL, 'the call takes exactly one complete request')
     switch (method.type) {
       case 'unary':
@@ -209,13 +209,13 @@ export class GrpcJsCall implements CallContext, Evictable {
   }
 
   #answer(response: Uint8Array): void {
-    if (this.#isOver) return
+    if (this.#isFinished) return
     if (!this.#reserve(response.byteLength)) throw failureOf(evicted())
     this.#write(response)
   }
 
   async #deliver({ items, onDelivered, onLost }: StreamReply): Promise<void> {
-    if (this.#isOver || !this.#reserve(items.reduce((bytes, item) => bytes + item.byteLength, 0))) {
+    if (this.#isFinished || !this.#reserve(items.reduce((bytes, item) => bytes + item.byteLength, 0))) {
       this.#fail(new RequestRefused('busy', BUDGET_EXHAUSTED))
       onLost?.(0)
       return
@@ -228,15 +228,15 @@ export class GrpcJsCall implements CallContext, Evictable {
   }
 
   #runFlow(handle: FlowMethod, request: Buffer): Promise<void> {
-    this.#over = new AbortController()
+    this.#finished = new AbortController()
     this.#call.sendMetadata(new Metadata())
     const send = (bytes: Uint8Array): Promise<boolean> => {
-      if (this.#isOver) return Promise.resolve(false)
+      if (this.#isFinished) return Promise.resolve(false)
       this.#held.overdraw(bytes.byteLength)
       this.#write(bytes)
       return this.#flushed()
     }
-    return handle(this, request, { over: this.#over.signal, send })
+    return handle(this, request, { over: this.#finished.signal, send })
   }
 
   #bidiStream(): BidiStream {
@@ -245,7 +245,7 @@ export class GrpcJsCall implements CallContext, Evictable {
       return value === undefined ? { done: true, value } : { done: false, value }
     }
     const send = (bytes: Uint8Array): boolean => {
-      if (this.#isOver) return false
+      if (this.#isFinished) return false
       this.#write(bytes)
       if (this.#unreadBytes > PENDING_BYTES_MAX || !this.#charge()) this.evict()
       return !this.#ended
@@ -332,7 +332,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   /** Resolves to true when everything that was written has been sent, to false when the call ended before. */
   async #flushed(): Promise<boolean> {
     while (this.#unreadMessages > 0 && !this.#ended) await this.#change()
-    return !this.#isOver
+    return !this.#isFinished
   }
 
   /** Updates the budget. Returns false if the growth does not fit. */
@@ -347,7 +347,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   /** Ends the call with the status for any thrown value. */
   #fail(error: unknown): void {
     const failure = failureOfThrown(error, this)
-    if (this.#isOver) return
+    if (this.#isFinished) return
     const notTaken = 'notTaken' in this.#method ? this.#method.notTaken : undefined
     if (notTaken !== undefined && error instanceof RequestRefused) {
       this.#write(notTaken(error.reason, error.message))
@@ -364,10 +364,10 @@ export class GrpcJsCall implements CallContext, Evictable {
   }
 
   #end(status: Parameters<ServerInterceptingCallInterface['sendStatus']>[0]): void {
-    if (this.#isOver) return
+    if (this.#isFinished) return
     this.#ended = true
     this.#call.sendStatus(status)
-    this.#over?.abort()
+    this.#finished?.abort()
     this.#wake()
   }
 
@@ -379,7 +379,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#held.resize(0)
     this.#disarmDeadline?.()
     if (isCancelled) this.#aborter.abort(new BrokerError('CANCELLED', 'the client cancelled the call'))
-    this.#over?.abort()
+    this.#finished?.abort()
     this.#wake()
     if (!this.#inputEnded) closeAfterStatus(this.#stream)
   }

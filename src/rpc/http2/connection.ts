@@ -53,8 +53,8 @@ export class Connection implements FrameSink, StreamHost {
   #dataLeft = 0
   #receiveWindow: number
   /** Bytes consumed but not yet returned to the client with WINDOW_UPDATE. */
-  #owed = 0
-  #draining: 'no' | 'told' | 'heard' | 'yes' = 'no'
+  #unreturnedBytes = 0
+  #draining: 'no' | 'announced' | 'acknowledged' | 'yes' = 'no'
   /** The last stream id announced in GOAWAY. */
   #lastServedId = Infinity
   #ended = false
@@ -114,7 +114,7 @@ export class Connection implements FrameSink, StreamHost {
    */
   drain(): void {
     if (this.#draining !== 'no' || this.#ended) return
-    this.#draining = 'told'
+    this.#draining = 'announced'
     this.#outbox.frames.goAway(STREAM_ID_MAX, Http2Code.noError, '')
     this.ping(DRAIN_PING)
   }
@@ -141,7 +141,7 @@ export class Connection implements FrameSink, StreamHost {
         return
       case FrameType.ping:
         if ((flags & Flag.ack) === 0) this.#outbox.frames.ping(payload, true)
-        else if (DRAIN_PING.equals(payload)) this.#drainHeard()
+        else if (DRAIN_PING.equals(payload)) this.#onDrainPingAck()
         return
       case FrameType.windowUpdate:
         this.#windowUpdate(streamId, payload)
@@ -184,9 +184,9 @@ export class Connection implements FrameSink, StreamHost {
     const stream = this.#dataStream
     this.#dataStream = undefined
     // Padding and discarded bytes count toward flow control too.
-    if (this.#dataLeft > 0) this.#giveBack(this.#dataLeft)
+    if (this.#dataLeft > 0) this.#replenishWindow(this.#dataLeft)
     if (stream === undefined) return
-    if (this.#dataLeft > 0) this.#giveBackTo(stream, this.#dataLeft)
+    if (this.#dataLeft > 0) this.#replenishStreamWindow(stream, this.#dataLeft)
     if (endsStream) stream.receivedEnd()
   }
 
@@ -205,8 +205,8 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   consumed(stream: Stream, bytes: number): void {
-    this.#giveBack(bytes)
-    this.#giveBackTo(stream, bytes)
+    this.#replenishWindow(bytes)
+    this.#replenishStreamWindow(stream, bytes)
   }
 
   closeIfBlocked(stream: Stream): void {
@@ -217,7 +217,7 @@ export class Connection implements FrameSink, StreamHost {
     this.#streams.take(stream.id)
     if (stream.queued) this.#outbox.remove(stream)
     if (!stream.inputEnded) this.#endedEarly.add(stream.id)
-    if (heldBytes > 0) this.#giveBack(heldBytes)
+    if (heldBytes > 0) this.#replenishWindow(heldBytes)
     this.#endIfDrained()
   }
 
@@ -344,15 +344,15 @@ export class Connection implements FrameSink, StreamHost {
     if (!this.#resets.take()) tooBusy('too many streams are opened and reset')
   }
 
-  #giveBack(bytes: number): void {
-    this.#owed += bytes
-    if (this.#owed < this.#options.connectionWindowBytes / 2 || this.#ended) return
-    this.#outbox.frames.windowUpdate(0, this.#owed)
-    this.#receiveWindow += this.#owed
-    this.#owed = 0
+  #replenishWindow(bytes: number): void {
+    this.#unreturnedBytes += bytes
+    if (this.#unreturnedBytes < this.#options.connectionWindowBytes / 2 || this.#ended) return
+    this.#outbox.frames.windowUpdate(0, this.#unreturnedBytes)
+    this.#receiveWindow += this.#unreturnedBytes
+    this.#unreturnedBytes = 0
   }
 
-  #giveBackTo(stream: Stream, bytes: number): void {
+  #replenishStreamWindow(stream: Stream, bytes: number): void {
     stream.owed += bytes
     if (stream.owed < this.#options.streamWindowBytes / 2 || stream.closed || stream.inputEnded) return
     this.#outbox.frames.windowUpdate(stream.id, stream.owed)
@@ -374,11 +374,11 @@ export class Connection implements FrameSink, StreamHost {
   }
 
   /** Queued requests may follow the client's first PING acknowledgement, so the final GOAWAY waits for a second one. */
-  #drainHeard(): void {
-    if (this.#draining === 'told') {
-      this.#draining = 'heard'
+  #onDrainPingAck(): void {
+    if (this.#draining === 'announced') {
+      this.#draining = 'acknowledged'
       this.ping(DRAIN_PING)
-    } else if (this.#draining === 'heard') {
+    } else if (this.#draining === 'acknowledged') {
       this.#draining = 'yes'
       this.#goAway(Http2Code.noError, '')
       this.#endIfDrained()

@@ -135,8 +135,9 @@ export class ConnectionBudget {
     const now = this.#clock.mono()
     const bytes = this.connection.bytesRead - this.#periodStartBytes
     if (this.#draining !== undefined) {
-      const isOver = now >= this.#draining.untilMono || bytes > BYTES_PER_PERIOD_MAX + GRACE_BYTES_MAX
-      if (isOver) this.close(this.#draining.exceeded)
+      const isGraceExhausted =
+        now >= this.#draining.untilMono || bytes > BYTES_PER_PERIOD_MAX + GRACE_BYTES_MAX
+      if (isGraceExhausted) this.close(this.#draining.exceeded)
     } else if (bytes > BYTES_PER_PERIOD_MAX) {
       this.#drain('bytes', now)
     } else if (now - this.#periodStartMono >= PERIOD_MS) {

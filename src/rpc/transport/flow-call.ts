@@ -11,7 +11,7 @@ import { failureOf } from '../status.ts'
 /** Runs a flow method on a stream. */
 export class FlowCall extends SingleRequestCall implements Flow {
   readonly #handle: FlowMethod
-  readonly #over = new AbortController()
+  readonly #finished = new AbortController()
   readonly #onClose: (call: FlowCall) => void
   /** Ends the wait for the client. */
   #wake: (() => void) | undefined
@@ -34,7 +34,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
 
   /** Aborts when nothing more can be sent. */
   get over(): AbortSignal {
-    return this.#over.signal
+    return this.#finished.signal
   }
 
   /** Not `async`: a suspended function would keep `bytes` beside the framed copy. */
@@ -101,7 +101,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
   }
 
   #stop(): void {
-    this.#over.abort()
+    this.#finished.abort()
     this.#wake?.()
   }
 }

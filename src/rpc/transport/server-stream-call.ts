@@ -53,11 +53,11 @@ export class ServerStreamCall extends SingleRequestCall {
     for (const chunk of chunksOf(items)) {
       const room = this.stream.write(chunk.bytes)
       written += chunk.messages
-      if (!room) await this.#handedOn()
+      if (!room) await this.#waitFlushed()
       if (this.gone) return written
     }
     this.finish()
-    if (!this.gone) await this.#handedOn()
+    if (!this.gone) await this.#waitFlushed()
     return this.handedOver ? 'all' : written
   }
 
@@ -71,7 +71,7 @@ export class ServerStreamCall extends SingleRequestCall {
   }
 
   /** Waits until the written bytes have been passed to the connection, or the stream closes. */
-  #handedOn(): Promise<void> {
+  #waitFlushed(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = (): void => {
         this.#wake = undefined

@@ -32,7 +32,7 @@ export class ClaimHeap<T extends Timed> {
   /** Adds a claim that is new or has just been rescheduled. */
   push(claim: T): void {
     if (this.#keys.length >= this.#compactAt) this.#compact()
-    this.#rise(this.#keys.length, claim, claim.turn, claim.visibleAt)
+    this.#siftUp(this.#keys.length, claim, claim.turn, claim.visibleAt)
   }
 
   /** The claim that becomes visible first. */
@@ -109,7 +109,7 @@ export class ClaimHeap<T extends Timed> {
       const turn = turns[at] as number
       if (isOld(claim, turn)) continue
       if (claim.visibleAt <= time) taken?.(claim)
-      else this.#rise(this.#keys.length, claim, turn, claim.visibleAt)
+      else this.#siftUp(this.#keys.length, claim, turn, claim.visibleAt)
     }
     this.#compactAt = Math.max(COMPACT_AT_MIN, 2 * this.#keys.length)
   }
@@ -124,7 +124,7 @@ export class ClaimHeap<T extends Timed> {
     this.#set(to, this.#claims[from] as T, this.#turns[from] as number, this.#keys[from] as number)
   }
 
-  #rise(from: number, claim: T, turn: number, key: number): void {
+  #siftUp(from: number, claim: T, turn: number, key: number): void {
     let at = from
     while (at > 0) {
       const parent = (at - 1) >> 1

@@ -51,8 +51,8 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
   let valid = false
   if (group !== undefined && consumer !== undefined) {
     const held = heldDelivery(state, receipt)
-    const isOver = !consumer.inFlight.has(receipt.offset) && receipt.offset < consumer.cursor
-    valid = held !== undefined || (isOver && isOfNow(consumer, receipt))
+    const isConsumed = !consumer.inFlight.has(receipt.offset) && receipt.offset < consumer.cursor
+    valid = held !== undefined || (isConsumed && isOfNow(consumer, receipt))
     if (held !== undefined) {
       const pointer = consumer.queue.moved.get(receipt.offset)?.pointer() ?? command.pointer
       if (pointer.position >= state.rising) moveToDeadLetters(state, group, held, pointer)

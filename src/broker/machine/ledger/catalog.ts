@@ -50,7 +50,7 @@ function expireLedgers(state: LedgerState): LedgerReply {
   const pagesBefore = state.accounting.count
   for (const ledger of [...state.byId.values()].sort((one, other) => one.id - other.id)) {
     if (state.level >= BULK_LEVEL && pagesBefore - state.accounting.count >= BULK_STEP_COST_MAX) break
-    if (!ledger.isOver(state.expiryTime)) continue
+    if (!ledger.isExpiryDue(state.expiryTime)) continue
     ledger.expire(state.expiryTime)
     state.changed.add(ledger.id)
   }

@@ -201,7 +201,7 @@ export class Ledger extends Row implements LedgerView {
   }
 
   /** Whether `expire` would delete entries by age, or drop pages that have no retained entries. */
-  isOver(now: Millis): boolean {
+  isExpiryDue(now: Millis): boolean {
     const page = this.#firstPage
     if (page === undefined) return false
     const { ageMsMax } = this.retention

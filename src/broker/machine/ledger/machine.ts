@@ -134,7 +134,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   isExpiryDue(now: Millis): boolean {
-    for (const ledger of this.#state.byId.values()) if (ledger.isOver(now)) return true
+    for (const ledger of this.#state.byId.values()) if (ledger.isExpiryDue(now)) return true
     return false
   }
 

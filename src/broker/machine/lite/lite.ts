@@ -204,8 +204,8 @@ function offsetOf(start: LiteStart, { source }: LiteTopic): QueueOffset {
 export function dropLite(state: MachineState, command: DropLite): Reply {
   for (const { groupId, client, renewedAt } of command.leases) {
     const subscription = state.lite.subscription(groupId, keyText(client))
-    const isOver = subscription?.renewedAt === renewedAt && renewedAt + LITE_LEASE_MS <= state.now
-    if (subscription !== undefined && isOver) endSubscription(state, subscription)
+    const isExpired = subscription?.renewedAt === renewedAt && renewedAt + LITE_LEASE_MS <= state.now
+    if (subscription !== undefined && isExpired) endSubscription(state, subscription)
   }
   for (const queue of command.queues) {
     const lite = state.lite.byQueue.get(queue)

@@ -40,13 +40,13 @@ export function floor(state: MachineState, command: Floor): Reply {
   ) as LogPosition
   if (passed <= state.floor) return DONE
   pruneLosses(state)
-  if (!endLeftBehind(state, passed)) return unfinished(state)
+  if (!dropMessagesBelow(state, passed)) return unfinished(state)
   state.floor = passed
   return DONE
 }
 
 /** Drops the messages left below `position`, one whole consumer at a time. False if the step's budget ran out. */
-function endLeftBehind(state: MachineState, position: LogPosition): boolean {
+function dropMessagesBelow(state: MachineState, position: LogPosition): boolean {
   const stopBelow = state.inFlight + state.parked - stepCostMax(state)
   for (const consumer of holdingConsumers(state)) {
     if (state.inFlight + state.parked <= stopBelow) return false

@@ -52,7 +52,7 @@ export class RowTracker {
   readonly digest = new DigestSum()
   #changed: Row[] = []
   #pending: Pending[] = []
-  #keysComeAgain = false
+  #mayRepeatKeys = false
   #isDrainDue = false
   readonly #deferred = new Set<Iterator<Uint8Array, undefined>>()
   #writer = new Writer(BUFFER_BYTES)
@@ -74,7 +74,7 @@ export class RowTracker {
 
   /** Declares that, until the next `take`, new rows may reuse the keys of removed rows. */
   expectKeysAgain(): void {
-    this.#keysComeAgain = true
+    this.#mayRepeatKeys = true
   }
 
   /** Marks a row as new or changed. */
@@ -156,8 +156,8 @@ export class RowTracker {
     this.#pending = []
     this.#isDrainDue = false
     this.#takeDeferred(writes)
-    if (!this.#keysComeAgain) return writes
-    this.#keysComeAgain = false
+    if (!this.#mayRepeatKeys) return writes
+    this.#mayRepeatKeys = false
     return lastOfEachKey(writes)
   }
 

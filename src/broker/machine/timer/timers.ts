@@ -85,7 +85,7 @@ export class Timers {
   /** Rows that have changed since the last drain, by timer id. */
   readonly #fresh = new Map<number, TimerRow>()
   readonly #ends = new TimerEnds()
-  #made: Timer[] = []
+  #created: Timer[] = []
   /** The number of timers added, moved or removed since the last drain. */
   #changes = 0
 
@@ -120,7 +120,7 @@ export class Timers {
     this.dueCounts.add(dueMs, 1)
     this.topicCounts.add(topicId, 1)
     this.#rows.touch(row)
-    this.#made.push(timer)
+    this.#created.push(timer)
     return timer
   }
 
@@ -131,9 +131,9 @@ export class Timers {
 
   /** The timers added or moved since the last call, for the shell. */
   takeAdded(): readonly Timer[] {
-    const made = this.#made
-    if (made.length > 0) this.#made = []
-    return made
+    const created = this.#created
+    if (created.length > 0) this.#created = []
+    return created
   }
 
   /** Whether a timer with this id is pending. */
@@ -163,7 +163,7 @@ export class Timers {
     row.timer = { ...timer, position }
     this.#sums.set(timer.id, crcOf(row.timer))
     this.#rows.touch(row)
-    this.#made.push(row.timer)
+    this.#created.push(row.timer)
   }
 
   /** Called after a drain, when all changed rows can be read from the table. */

@@ -109,7 +109,7 @@ async function openFile<T>(
   const file = await disk.open(META_PATH, { create })
   try {
     const found = await readSlots(file, META_MAGIC)
-    if (create) return make(file, await makeNew(disk, file, found?.newest))
+    if (create) return make(file, await initializeFile(disk, file, found?.newest))
     if (found === undefined) {
       throw new BrokerError(
         'DATA_DAMAGED',
@@ -128,7 +128,7 @@ async function openFile<T>(
   }
 }
 
-async function makeNew(disk: Disk, file: DiskFile, found: Slot | undefined): Promise<Slot> {
+async function initializeFile(disk: Disk, file: DiskFile, found: Slot | undefined): Promise<Slot> {
   if (found !== undefined && found.first !== 0) {
     throw new BrokerError(
       'FOLDER_REFUSED',
