@@ -213,7 +213,7 @@ export class MessageScan {
 
   #text(at: WireReader): void {
     if (at.wireType !== WIRE_BYTES) throw new WireError('a field has the wrong wire type')
-    if (!isUtf8(this.bytes, at.valueStart, at.valueEnd)) throw new WireError('a text is not UTF-8')
+    if (!isUtf8(this.bytes, at.valueStart, at.valueEnd)) throw new WireError('a string is not UTF-8')
   }
 }
 

@@ -153,9 +153,10 @@ export class HpackDecoder {
     const length = this.#integer(7)
     const start = this.#at
     const end = start + length
-    if (end > this.#block.length) fail('a string ends behind its block')
+    if (end > this.#block.length) fail('a string extends past the end of its block')
     this.#at = end
-    if (isHuffman) return huffmanText(this.#block, start, end) ?? fail('a string is no Huffman code')
+    if (isHuffman)
+      return huffmanText(this.#block, start, end) ?? fail('a string has an invalid Huffman encoding')
     return this.#block.toString('latin1', start, end)
   }
 

@@ -38,7 +38,7 @@ export function danglingFaults({ level, topics, groups, losses }: MachineState):
     }
   }
   for (const id of losses.keys()) {
-    if (id !== ALL_GROUPS && !groups.byId.has(id)) faults.push('losses are of a group that exists')
+    if (id !== ALL_GROUPS && !groups.byId.has(id)) faults.push('recorded losses refer to an existing group')
   }
   return faults
 }

@@ -81,7 +81,7 @@ export class Directory implements DirectoryView {
   faults(): string[] {
     const faults: string[] = []
     if ([...this.#rows.values()].filter((row) => row.isOwn).length > 1) {
-      faults.push('at most one broker group is the own one')
+      faults.push('at most one broker group is the local one')
     }
     if (this.#rows.size > BROKER_GROUPS_MAX) faults.push('broker groups are within their limit')
     return faults

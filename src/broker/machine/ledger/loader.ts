@@ -91,7 +91,7 @@ export class LedgerLoader {
       this.#pages.delete(ledger.id)
       const problem = ledger.restore(pages)
       if (problem !== undefined) problems.push(problem)
-      if (ledger.id >= state.meta.nextId) problems.push('a ledger has a number that was not given out')
+      if (ledger.id >= state.meta.nextId) problems.push('a ledger has an id that was never assigned')
       state.add(ledger)
     }
     if (this.#pages.size > 0) problems.push('a page has no ledger')

@@ -112,7 +112,7 @@ export class PageLoader {
       } else if (queue === undefined && number < this.#state.nextQueue && hasNoHoles(found)) {
         this.#state.rows.deleteLater(pageRowKeys(number, found.first, found.newest.number + 1))
       } else {
-        problems.push('the pages of a queue do not fit it')
+        problems.push('the pages of a queue do not match its offsets')
         for (const { total } of found.older) this.#state.rows.restoreSum(total)
         this.#state.rows.digest.addRow(found.newest.key, found.newest.value)
       }

@@ -171,7 +171,8 @@ export class OpenTransactions {
       bytes += open.size
       if (open.parked) parked++
       const listed = this.#due.get(open.topicId)?.has(open) === true
-      if (listed === open.parked) faults.push('a transaction is listed to be checked until it is parked')
+      if (listed === open.parked)
+        faults.push('an open transaction is scheduled for a check unless it is parked')
       if (open.gone) faults.push('an open transaction has a row')
     }
     if (bytes !== this.bytes) faults.push('the bytes of open transactions are counted')
