@@ -164,7 +164,7 @@ export class Receivers {
       )
       waiting.claiming = false
       const { messages } = expectReply(reply, 'claimed')
-      if (messages.length > 0) void this.#hand(waitList, waiting, messages, [])
+      if (messages.length > 0) void this.#deliver(waitList, waiting, messages, [])
       else this.#pump(waitList)
     } catch (error) {
       waiting.claiming = false
@@ -376,8 +376,8 @@ export class Receivers {
       if (claimed.length === 0 && hasMessages) waiting.key = randomBytes(16)
       if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
       else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
-      else if (claimed.length > 0) void this.#hand(waitList, waiting, claimed, plan.chosen)
-      else if (this.#isOver(waiting)) this.#end(waitList, waiting, [])
+      else if (claimed.length > 0) void this.#deliver(waitList, waiting, claimed, plan.chosen)
+      else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
       return claimed.length > 0 || plan.chosen.length === 0
     } catch (error) {
       waiting.claiming = false
@@ -395,15 +395,15 @@ export class Receivers {
     }
     const count = draft.chosen.length
     this.release(claimed.slice(count).map((message) => ({ groupId: waitList.groupId, ...message })))
-    void this.#hand(waitList, waiting, claimed.slice(0, count), draft.chosen)
+    void this.#deliver(waitList, waiting, claimed.slice(0, count), draft.chosen)
   }
 
-  #isOver(waiting: Waiting): boolean {
+  #isPollEnded(waiting: Waiting): boolean {
     return waiting.request.signal.aborted || this.#options.clock.mono() >= waiting.request.pollUntilMono
   }
 
   /** Reads the claimed messages and replies. Releases them if they can no longer reach the client. */
-  async #hand(
+  async #deliver(
     waitList: WaitList,
     waiting: Waiting,
     claimed: readonly ClaimedMessage[],
@@ -433,13 +433,13 @@ export class Receivers {
         else (matches ? messages : passedOver).push(received)
       }
       if (expired.length > 0) this.#expire(expired)
-      if (passedOver.length > 0) this.#passOver(passedOver.map(({ receipt }) => receipt))
+      if (passedOver.length > 0) this.#ackMismatched(passedOver.map(({ receipt }) => receipt))
       if (unreadable.length > 0) this.#drop(unreadable)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
       this.#options.traffic.received(waitList.groupId, waitList.topicId, messages)
       if (messages.length === 0) memory?.release()
-      if (messages.length > 0 || this.#isOver(waiting)) this.#end(waitList, waiting, messages)
+      if (messages.length > 0 || this.#isPollEnded(waiting)) this.#end(waitList, waiting, messages)
       else this.#pump(waitList)
     } catch (error) {
       waiting.claiming = false
@@ -449,13 +449,13 @@ export class Receivers {
   }
 
   /** Acknowledges messages that matched only by a tag hash collision. Like any mismatch, they count as consumed. */
-  #passOver(receipts: readonly Receipt[]): void {
+  #ackMismatched(receipts: readonly Receipt[]): void {
     this.#proposeQuietly(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
   }
 
   /** Ends the claims on messages that cannot be read. If that fails, they are claimed and dropped again. */
   #drop(receipts: readonly Receipt[]): void {
-    if (this.#options.view.level < INTEGRITY_LEVEL) this.#passOver(receipts)
+    if (this.#options.view.level < INTEGRITY_LEVEL) this.#ackMismatched(receipts)
     else dropUnreadableClaims(this.#options, receipts).catch(rethrowInvariant)
   }
 
@@ -466,7 +466,7 @@ export class Receivers {
     // A group at an older format level refuses this command.
     this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
       rethrowInvariant(error)
-      this.#passOver(receipts)
+      this.#ackMismatched(receipts)
     })
   }
 

@@ -4,25 +4,25 @@
  */
 import type { Clock } from '../../base/ports.ts'
 
-const TELL_EVERY_MS = 2_000
+const REPORT_INTERVAL_MS = 2_000
 /** This many pending handles trigger an immediate flush. */
 const HANDLES_MAX = 4_096
 
 export class DeliveryReports {
   readonly #clock: Clock
-  readonly #tell: (handles: readonly string[]) => void
+  readonly #report: (handles: readonly string[]) => void
   #handles: string[] = []
   #cancelTimer: (() => void) | null = null
 
-  constructor(clock: Clock, tell: (handles: readonly string[]) => void) {
+  constructor(clock: Clock, report: (handles: readonly string[]) => void) {
     this.#clock = clock
-    this.#tell = tell
+    this.#report = report
   }
 
   add(handles: readonly string[]): void {
     this.#handles.push(...handles)
     if (this.#handles.length >= HANDLES_MAX) this.flush()
-    else this.#cancelTimer ??= this.#clock.timer(TELL_EVERY_MS, () => this.flush())
+    else this.#cancelTimer ??= this.#clock.timer(REPORT_INTERVAL_MS, () => this.flush())
   }
 
   flush(): void {
@@ -30,6 +30,6 @@ export class DeliveryReports {
     this.#cancelTimer = null
     const handles = this.#handles
     this.#handles = []
-    if (handles.length > 0) this.#tell(handles)
+    if (handles.length > 0) this.#report(handles)
   }
 }

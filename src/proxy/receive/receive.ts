@@ -28,7 +28,7 @@ import { isRetryable } from '../../routing/retry.ts'
 /** If the leader has not responded this long after the polling time, the client's member responds itself. */
 const BACKSTOP_MS = 30
 /** A premature empty response is withheld, and the receive is retried after this delay. */
-const AGAIN_MS = 20
+const RETRY_MS = 20
 
 /** In a cluster, a claim that follows the end of a wait may take this long. */
 const CLUSTER_BACKSTOP_MS = 350
@@ -113,7 +113,7 @@ async function receive(
       const items = await attempt(options, head, request, deadline, cluster, pollUntilMono)
       if (items !== undefined && !isEmpty(items)) return items
       const leftMs = pollUntilMono - clock.mono()
-      if (leftMs > 0) await clock.sleep(Math.min(leftMs, AGAIN_MS), context.signal)
+      if (leftMs > 0) await clock.sleep(Math.min(leftMs, RETRY_MS), context.signal)
       if (clock.mono() >= pollUntilMono) return emptyItems(clock.wall())
     }
   } catch (error) {
