@@ -183,7 +183,7 @@ export class Operations implements LeaderOperations {
 
   async release(receipts: readonly Receipt[]): Promise<void> {
     this.#requireLeading()
-    await this.#propose({ type: 'release', deliveries: receipts })
+    if (receipts.length > 0) await this.#propose({ type: 'release', deliveries: receipts })
   }
 
   async handedOver(receipts: readonly Receipt[]): Promise<void> {

@@ -105,7 +105,7 @@ export class Proxy {
     this.#options = options
     this.#access = new CallerAccess(options.access, options.groups?.links)
     this.#tasks = new Tasks(logger)
-    this.#parked = new ParkedPolls(context.clock)
+    this.#parked = new ParkedPolls()
     this.#calls = new Admission(
       options.requestsMax ?? REQUESTS_WAITING_MAX,
       options.requestBytesMax ?? REQUEST_BYTES_WAITING_MAX,
@@ -120,12 +120,12 @@ export class Proxy {
     this.#consumers =
       this.#groups && new ClusterConsumers(this.#groups, context.clock, options.consumerGroupPeers)
     this.#life = new Heartbeats(context.clock, (caller) => {
-      this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING, true)
+      this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING)
     })
     this.#handedOver = new DeliveryReports(context.clock, (handles) => {
       const entries = handles.map((receiptHandle) => ({ receiptHandle }))
       const head = headOf(NOBODY, 'handedOver', this.#requestKeys.next())
-      this.#tell(head, ackRequests.encode({ entries }), true)
+      this.#tell(head, ackRequests.encode({ entries }))
     })
     this.#telemetry = new Telemetry({
       access: this.#access,
@@ -138,7 +138,7 @@ export class Proxy {
       announced: (caller, subscription) => {
         const head = headOf(caller, 'contact', this.#requestKeys.next())
         const request = subscriptions.encode(subscription)
-        this.#tell(this.#access.confine(head, caller, request), request, true)
+        this.#tell(this.#access.confine(head, caller, request), request)
       },
     })
     this.methods = this.#methods()
@@ -245,8 +245,7 @@ export class Proxy {
       legs: this.#receiveLegs,
       requestKeys: this.#requestKeys,
       parked: this.#parked,
-      // Never retried: by then another consumer may hold the message under the same attempt number.
-      release: (head, request) => this.#tell(head, request, false),
+      release: (head, request, brokerGroup) => this.#tell(head, request, brokerGroup),
       handedOver: (handles) => this.#handedOver.add(handles),
     })
   }
@@ -392,6 +391,11 @@ export class Proxy {
     return routeConsumerCall(cluster, call) ?? routeProducerCall(joined, call)
   }
 
+  /** Rejects if the group has left the cluster. */
+  async #routeTo(brokerGroup: string, call: RoutedCall): Promise<readonly Uint8Array[]> {
+    return (this.#groups?.routerOf(brokerGroup) ?? this.#router).call(call)
+  }
+
   #heard({ clientId }: Caller): void {
     this.#telemetry.sessions.heard(clientId, this.#options.context.clock.mono())
   }
@@ -400,18 +404,20 @@ export class Proxy {
     return firstOf(refusalReply(method, request, statusOf(error), this.#options.context.clock.wall()))
   }
 
-  /** Sends a background call to the leader. No client waits for it. */
-  #tell(head: CallHead, request: Uint8Array, repeatable: boolean): void {
+  /** Sends a background call to the leader of `brokerGroup`, or of each group that it concerns. No client waits for it. */
+  #tell(head: CallHead, request: Uint8Array, brokerGroup?: string): void {
     if (this.#isClosed) return
     const { clock } = this.#options.context
     const deadline = new Deadline(clock, clock.mono() + BACKGROUND_MS)
     this.#untold.add(deadline)
     const admission = head.method === 'release' ? this.#releases : this.#background
-    const call = { head, request, deadline, admission, reserveMs: 0, repeatable, abortable: false }
-    const told = this.#route(call).finally(() => {
-      deadline.close()
-      this.#untold.delete(deadline)
-    })
+    const call = { head, request, deadline, admission, reserveMs: 0, repeatable: true, abortable: false }
+    const told = (brokerGroup === undefined ? this.#route(call) : this.#routeTo(brokerGroup, call)).finally(
+      () => {
+        deadline.close()
+        this.#untold.delete(deadline)
+      },
+    )
     this.#tasks.add(told, 'could not notify the leader')
   }
 }

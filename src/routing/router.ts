@@ -46,7 +46,7 @@ export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = reado
   readonly abortable: boolean
   /**
    * Called if the call failed although an attempt may have succeeded: with the late reply if one arrives, or with
-   * `undefined` if it was lost.
+   * `undefined` if none does.
    */
   readonly onReplyLost?: (reply: Reply | undefined) => void
 }
@@ -126,14 +126,11 @@ class RoutedAttempts<Head extends RoutedHead, Request extends Sized, Reply> impl
       const reply = await this.#running
       onReplyLost?.(reply)
     } catch (error) {
-      if (isLost(asBrokerError(error))) onReplyLost?.(undefined)
+      // Reports a defect. Even a refused or cancelled attempt may have done work that its leader could not undo.
+      asBrokerError(error)
+      onReplyLost?.(undefined)
     } finally {
       admission.leave(request.byteLength)
     }
   }
-}
-
-/** Whether a reply may have been lost in flight. A leader that receives a cancellation in time undoes its work. */
-function isLost(error: BrokerError): boolean {
-  return error.outcome === 'unknown' && error.code !== 'CANCELLED'
 }

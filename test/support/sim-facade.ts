@@ -1,5 +1,7 @@
 /** The facade of a group of one member, on the broker of `sim-broker.ts`: calls are bytes in and bytes out. */
 import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
+import type { Clock } from '../../src/base/ports.ts'
+import type { Broker } from '../../src/broker/broker.ts'
 import type { Signal } from '../../src/base/signal.ts'
 import { Proxy } from '../../src/proxy/proxy.ts'
 import { runLeaderCall } from '../../src/proxy/leader-calls.ts'
@@ -16,22 +18,7 @@ export class SimFacade {
 
   constructor(sim: SimBroker) {
     this.#sim = sim
-    const { broker, clock } = sim
-    const context: LeaderContext = {
-      operations: broker.operations,
-      offsets: broker.queueReads,
-      deadLetters: broker.deadLetters,
-      lite: broker.lite,
-      view: broker.machine,
-      clock,
-      now: () => broker.storeTime(),
-      storeHost: '127.0.0.1:8081',
-      brokerName: 'group',
-      delayMsMax: CONFIG_DEFAULTS.messages.delayMsMax,
-      checkAfterMs: CONFIG_DEFAULTS.transactions.checkAfterMs,
-      advertised: () => ({ scheme: 1, addresses: [{ host: '127.0.0.1', port: 8081 }] }),
-      createTopic: null,
-    }
+    const context = leaderContextOf(sim)
     this.proxy = new Proxy({
       context,
       logger: this.logger,
@@ -81,6 +68,24 @@ export class SimFacade {
       deadlineMono: this.#sim.clock.mono() + waitMs,
       signal: new AbortController().signal,
     }
+  }
+}
+
+export function leaderContextOf({ broker, clock }: { broker: Broker; clock: Clock }): LeaderContext {
+  return {
+    operations: broker.operations,
+    offsets: broker.queueReads,
+    deadLetters: broker.deadLetters,
+    lite: broker.lite,
+    view: broker.machine,
+    clock,
+    now: () => broker.storeTime(),
+    storeHost: '127.0.0.1:8081',
+    brokerName: 'group',
+    delayMsMax: CONFIG_DEFAULTS.messages.delayMsMax,
+    checkAfterMs: CONFIG_DEFAULTS.transactions.checkAfterMs,
+    advertised: () => ({ scheme: 1, addresses: [{ host: '127.0.0.1', port: 8081 }] }),
+    createTopic: null,
   }
 }
 

@@ -24,7 +24,7 @@ export interface Waiting {
    * (`base/memory/number-map.ts`), and would retain all messages of its reply through this field.
    */
   caller: Caller | undefined
-  /** The request key. After a claim with it returns no messages, it is replaced by a random one. */
+  /** The key of its claims (`claim-keys.ts`). */
   key: Uint8Array
   /** A claim for this call is in progress, and its result decides how the call ends. */
   claiming: boolean

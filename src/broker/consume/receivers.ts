@@ -13,6 +13,7 @@ import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
+import { claimKeyOf } from './claim-keys.ts'
 import { type Chosen, Draft } from './claim-planner.ts'
 import { EarlyClaimPlanner } from './early-claims.ts'
 import { type PendingMessages, PendingSends } from './pending-sends.ts'
@@ -130,7 +131,7 @@ export class Receivers {
         request,
         receiver: receiverOf(request),
         caller: { resolve, reject },
-        key: request.requestKey,
+        key: claimKeyOf(this.#options.view, request.requestKey),
         claiming: false,
         cancelTimer: () => undefined,
       }
@@ -147,7 +148,7 @@ export class Receivers {
       waitList.waiting.add(waiting)
       waitList.lite?.add(waiting)
       this.#parked++
-      const held = this.#options.view.claimsOfRequest(request.requestKey)
+      const held = this.#options.view.claimsOfRequest(waiting.key)
       if (held.length > 0) void this.#repeat(waitList, waiting)
       else if (request.signal.aborted) giveUp()
       else this.#pump(waitList)
@@ -156,11 +157,11 @@ export class Receivers {
 
   /** A retried receive gets the same messages again, and their invisible time restarts. */
   async #repeat(waitList: WaitList, waiting: Waiting): Promise<void> {
-    const { requestKey: request, invisibleMs } = waiting.request
+    const { invisibleMs } = waiting.request
     waiting.claiming = true
     try {
       const { reply } = await this.#options.log.propose(
-        encodeCommand({ type: 'claimRepeat', request, invisibleMs: invisibleMs as Millis }),
+        encodeCommand({ type: 'claimRepeat', request: waiting.key, invisibleMs: invisibleMs as Millis }),
       )
       waiting.claiming = false
       const { messages } = expectReply(reply, 'claimed')
@@ -373,7 +374,8 @@ export class Receivers {
       if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
       const claimed = reply.type === 'claimed' ? reply.messages : []
       waiting.claiming = false
-      if (claimed.length === 0 && hasMessages) waiting.key = randomBytes(16)
+      if (claimed.length === 0 && hasMessages)
+        waiting.key = claimKeyOf(this.#options.view, request.requestKey)
       if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
       else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
       else if (claimed.length > 0) void this.#deliver(waitList, waiting, claimed, plan.chosen)
@@ -482,7 +484,7 @@ export class Receivers {
     if (deliveries.length > 0) this.#proposeQuietly(encodeCommand({ type: 'release', deliveries }))
   }
 
-  /** Ignores failure: the claims then expire, or the new leader finds them by their request key. */
+  /** Ignores failure: the client's member then retries or releases by request key, or the claims expire. */
   #proposeQuietly(command: ReturnType<typeof encodeCommand>): void {
     this.#options.log.propose(command).catch(rethrowInvariant)
   }

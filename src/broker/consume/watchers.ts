@@ -21,6 +21,7 @@ import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import { claimKeyOf } from './claim-keys.ts'
 import { type Receiver, receiverOf, roundPlanner } from './receive-round.ts'
 
 /** How long a woken watcher has for its claim before the same work wakes another one. */
@@ -89,7 +90,7 @@ export class Watchers {
     if (group === undefined || topic === undefined || !group.topics.includes(topic.id)) return 'ready'
     // Only a receive takes the group over from classic consumers, and with it their pending retries.
     if (group.classic?.isClassic === true) return 'ready'
-    if (view.claimsOfRequest(request.requestKey).length > 0) return 'held'
+    if (view.claimsOfRequest(claimKeyOf(view, request.requestKey)).length > 0) return 'held'
     if (request.signal.aborted) return 'idle'
     const list = this.#open(group.id, topic.id, topic.messageType === MESSAGE_TYPE_LITE)
     return new Promise((resolve, reject) => {

@@ -1,4 +1,5 @@
 /** The shell's read access to the machine's state. Nothing here affects the result of any command. */
+import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
@@ -289,6 +290,13 @@ export class StateView implements MachineView {
 
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[] {
     return heldUnder(this.state, request)
+  }
+
+  isClaimKeyUsedUp(request: RequestKey): boolean {
+    const { requests, ledNow } = this.state
+    return (
+      requests.find(request, COMMAND_KINDS.claim, ledNow) >= 0 && this.claimsOfRequest(request).length === 0
+    )
   }
 
   visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[] {

@@ -300,6 +300,8 @@ export interface MachineView {
   claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[]
   /** The claims that a request created and still holds. */
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[]
+  /** Whether a claim with this key was applied and holds nothing, so that another one would get no messages. */
+  isClaimKeyUsedUp(request: RequestKey): boolean
   /** At most `max` claims that a client currently holds in a group, or in all groups if `groupId` is `null`. */
   heldBy(client: ClientHash, groupId: GroupId | null, max: number): readonly Receipt[]
   /** The earliest `visibleAt` among all claims in flight that is after `after`; `undefined` without one. */

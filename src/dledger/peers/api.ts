@@ -119,7 +119,7 @@ export interface PeerHandlers {
   onRaft(from: NodeId, body: Uint8Array): void
   /**
    * Handles one call. Rejecting with a `BrokerError` sends its code, outcome and message to the caller. `signal` aborts
-   * when the caller cancels or disconnects, and a later reply is dropped. `body` is shared as in `onRaft`. The returned
+   * when the caller cancels or disconnects. The call is answered all the same. `body` is shared as in `onRaft`. The returned
    * bytes must not be modified afterwards.
    */
   onCall(from: NodeId, kind: number, body: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]>

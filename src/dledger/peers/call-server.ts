@@ -1,6 +1,6 @@
 /**
  * The running calls of one incoming connection, limited by count and bytes. The caller or the end of the connection
- * cancels a call, and its reply is then dropped.
+ * cancels a call. A cancelled call is still answered, so that a caller that lingers learns how it ended.
  */
 import type { NodeId } from '../../base/brand.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
@@ -22,12 +22,9 @@ export class CallServer {
   readonly #peer: NodeId
   readonly #connection: Connection
   readonly #handlers: CallHandlers
-  /** The running calls that have not been cancelled. */
   readonly #running = new NumberMap<number, Aborter>()
   /** One for each held reply that is not written yet. */
   readonly #releases = new Set<() => void>()
-  // Rule: both include cancelled calls whose handler is still running.
-  #count = 0
   #bytes = 0
 
   constructor(peer: NodeId, connection: Connection, handlers: CallHandlers) {
@@ -43,7 +40,7 @@ export class CallServer {
     else throw new FrameError(`frame kind ${kind} is not allowed on a call connection`)
   }
 
-  /** Cancels all calls without replying, because the connection has ended. */
+  /** Cancels all calls, because the connection has ended. */
   ended(): void {
     for (const number of this.#running.keys()) this.#giveUp(number)
     for (const release of this.#releases) release()
@@ -52,7 +49,10 @@ export class CallServer {
   #start(body: Uint8Array): void {
     const { number, kind, request } = readCall(body)
     if (this.#running.has(number)) throw new FrameError('duplicate call number')
-    if (this.#count >= REQUESTS_WAITING_MAX || this.#bytes + body.byteLength > CALL_BYTES_RUNNING_MAX) {
+    if (
+      this.#running.size >= REQUESTS_WAITING_MAX ||
+      this.#bytes + body.byteLength > CALL_BYTES_RUNNING_MAX
+    ) {
       this.#answerError(
         number,
         new BrokerError('BUSY', 'the member has too many calls in progress from this peer'),
@@ -65,21 +65,14 @@ export class CallServer {
   }
 
   async #run(number: number, signal: Signal, kind: number, request: Uint8Array): Promise<void> {
-    this.#count++
     this.#bytes += request.byteLength
     try {
       const reply = await this.#handlers.onCall(this.#peer, kind, request, signal)
-      // The caller may have cancelled the call and reused its number while the handler ran.
-      if (signal.aborted) return
-      this.#running.take(number)
       this.#send(FrameKind.callReply, [numberHead(number), ...reply], this.#hold(kind, reply))
     } catch (error) {
-      const failure = asBrokerError(error, { peer: this.#peer, kind })
-      if (signal.aborted) return
-      this.#running.take(number)
-      this.#answerError(number, failure)
+      this.#answerError(number, asBrokerError(error, { peer: this.#peer, kind }))
     } finally {
-      this.#count--
+      this.#running.take(number)
       this.#bytes -= request.byteLength
     }
   }
@@ -106,6 +99,6 @@ export class CallServer {
   }
 
   #giveUp(number: number): void {
-    this.#running.take(number)?.abort(new BrokerError('CANCELLED', 'the caller gave up'))
+    this.#running.get(number)?.abort(new BrokerError('CANCELLED', 'the caller gave up'))
   }
 }

@@ -12,13 +12,18 @@ import { isEmpty } from './receive-message.ts'
 type Call = RoutedCall<GroupCallHead>
 type Items = readonly Uint8Array[]
 
+export interface ReceiveCall extends Call {
+  /** In a cluster, `brokerGroup` is the one whose reply was lost. The client may hold messages of the others. */
+  readonly onReplyLost?: (reply: Items | undefined, brokerGroup?: string) => void
+}
+
 /**
  * Returns the response items; `undefined` if no message arrived by `untilMono`. The call is admitted once, and
  * `admission` counts the calls that it makes.
  */
 export async function clusterReceive(
   consumers: ClusterConsumers,
-  call: Call,
+  call: ReceiveCall,
   untilMono: number,
   admission: Admission,
 ): Promise<Items | undefined> {
@@ -27,8 +32,13 @@ export async function clusterReceive(
   consumers.reads(call.head.clientId, topic)
   const route = await consumers.routeOf(call, topic)
   const named = messageQueue?.broker?.name ?? ''
+  const claimAt = (group: string): Call => ({
+    ...call,
+    onReplyLost: (reply) => call.onReplyLost?.(reply, group),
+  })
   // Only push consumers request renewal, and they poll the assignments of all groups concurrently.
-  if (autoRenew && readableGroups(route).includes(named)) return consumers.groups.routerOf(named).call(call)
+  if (autoRenew && readableGroups(route).includes(named))
+    return consumers.groups.routerOf(named).call(claimAt(named))
 
   const at = (leg: Call, group: string, waitMs: number, deadline: Deadline): Promise<Items> =>
     consumers.groups
@@ -48,7 +58,7 @@ export async function clusterReceive(
       untilMono,
       deadline: call.deadline,
       watch: async (...leg) => readinessOf(await at(watch, ...leg)),
-      claim: async (...leg) => claimOf(await at(call, ...leg)),
+      claim: async (group, ...leg) => claimOf(await at(claimAt(group), group, ...leg)),
     })
   } finally {
     call.admission.leave(call.request.byteLength)

@@ -58,15 +58,12 @@ async function ack(cluster: ClusterConsumers, call: Call): Promise<Items> {
   return [codecs.ackResponses.encode({ status, entries })]
 }
 
-/** A release without handles names a request key, which any group may hold. */
+/** Sends each handle to the group that issued it. */
 async function report(cluster: ClusterConsumers, call: Call): Promise<Items> {
   const decoded = codecs.ackRequests.decode(call.request)
-  const legs =
-    decoded.entries.length === 0
-      ? cluster.available(cluster.allGroups).map((group) => leg(cluster, group, call))
-      : [...cluster.byIssuer(decoded.entries)].map(([group, entries]) =>
-          leg(cluster, group, { ...call, request: codecs.ackRequests.encode({ entries }) }),
-        )
+  const legs = [...cluster.byIssuer(decoded.entries)].map(([group, entries]) =>
+    leg(cluster, group, { ...call, request: codecs.ackRequests.encode({ entries }) }),
+  )
   await Promise.all(legs)
   return []
 }

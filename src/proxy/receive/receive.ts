@@ -19,10 +19,10 @@ import { Deadline } from '../../routing/deadline.ts'
 import { pollingMs } from './polling.ts'
 import { emptyItems, isEmpty, receiveParametersOf } from './receive-message.ts'
 import type { RequestKeys } from '../../routing/request-keys.ts'
-import type { RoutedCall, Router } from '../../routing/router.ts'
+import type { Router } from '../../routing/router.ts'
 import { statusOf } from '../status.ts'
 import type { ClusterConsumers } from '../../routing/groups/cluster-consumers.ts'
-import { clusterReceive } from './cluster-receive.ts'
+import { clusterReceive, type ReceiveCall } from './cluster-receive.ts'
 import { isRetryable } from '../../routing/retry.ts'
 
 /** If the leader has not responded this long after the polling time, the client's member responds itself. */
@@ -44,8 +44,8 @@ export interface ReceiveOptions {
   readonly legs: Admission
   readonly requestKeys: RequestKeys
   readonly parked: ParkedPolls
-  /** Releases claims in the background. */
-  release(head: CallHead, request: Uint8Array): void
+  /** Releases claims in the background. A retry is safe: a later claim of a message has another key and deadline. */
+  release(head: CallHead, request: Uint8Array, brokerGroup?: string): void
   /** Reports that auto-renewed messages reached their client. */
   handedOver(handles: readonly string[]): void
 }
@@ -137,7 +137,7 @@ function attempt(
   pollUntilMono: number,
 ): Promise<readonly Uint8Array[] | undefined> {
   const { router, admission, legs } = options
-  const call: RoutedCall = {
+  const call: ReceiveCall = {
     head,
     request,
     deadline,
@@ -145,9 +145,9 @@ function attempt(
     admission,
     repeatable: true,
     abortable: true,
-    onReplyLost: (items) => {
+    onReplyLost: (items, brokerGroup) => {
       if (items !== undefined) releaseClaims(options, head, items)
-      else releaseUnseenClaims(options, head, request)
+      else releaseUnseenClaims(options, head, request, brokerGroup)
     },
   }
   return cluster === undefined ? router.call(call) : clusterReceive(cluster, call, pollUntilMono, legs)
@@ -183,10 +183,15 @@ function releaseClaims(options: ReceiveOptions, head: CallHead, items: readonly 
  * Releases the claims of a lost response by request key. A receive with an attempt id is skipped, because its client
  * may retry under the same key and then hold the messages.
  */
-function releaseUnseenClaims(options: ReceiveOptions, head: CallHead, request: Uint8Array): void {
+function releaseUnseenClaims(
+  options: ReceiveOptions,
+  head: CallHead,
+  request: Uint8Array,
+  brokerGroup: string | undefined,
+): void {
   const { attemptId = '', group } = receiveRequests.decode(request)
   if (attemptId !== '') return
-  options.release({ ...head, method: 'release' }, ackRequests.encode({ group, entries: [] }))
+  options.release({ ...head, method: 'release' }, ackRequests.encode({ group, entries: [] }), brokerGroup)
 }
 
 function handlesOf(items: readonly Uint8Array[]): string[] {

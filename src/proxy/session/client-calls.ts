@@ -4,6 +4,7 @@
  */
 import { checkGroup } from '../../base/text/request-rules.ts'
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
+import { claimKeyOf } from '../../broker/consume/claim-keys.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
 import { readHandle } from '../receive/issued-handle.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
@@ -48,7 +49,8 @@ export const release: LeaderPart = async (context, { requestKey }, request) => {
   const { entries, group } = ackRequests.decode(request)
   const receipts =
     entries.length > 0 ? receiptsOf(context, entries) : heldUnder(view, requestKey, group?.name ?? '')
-  if (receipts.length > 0) await operations.release(receipts)
+  // Called without receipts too: only a leader that has applied all earlier entries knows that there are none.
+  await operations.release(receipts)
   return []
 }
 
@@ -67,7 +69,7 @@ function receiptsOf(context: LeaderContext, entries: AckMessageRequest['entries'
 function heldUnder(view: MachineView, requestKey: Uint8Array, groupName: string): Receipt[] {
   const group = view.group(groupName)
   if (group === undefined) return []
-  return view.claimsOfRequest(requestKey).map((claim) => ({ ...claim, groupId: group.id }))
+  return view.claimsOfRequest(claimKeyOf(view, requestKey)).map((claim) => ({ ...claim, groupId: group.id }))
 }
 
 /** Makes the messages that the client holds visible again. */

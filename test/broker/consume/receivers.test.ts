@@ -3,7 +3,11 @@ import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import { headOf } from '../../../src/proxy/caller.ts'
+import { ackRequests } from '../../../src/proxy/codecs.ts'
+import { release } from '../../../src/proxy/session/client-calls.ts'
 import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
+import { leaderContextOf } from '../../support/sim-facade.ts'
 
 const FIFO = 2
 const MINUTE_MS = 60_000
@@ -118,4 +122,32 @@ test('a defect in planning for a waiting receiver fails that receiver alone', as
   await sim.send('t', ['a'])
   expect(await sim.finish(failed)).toMatchObject({ name: 'InvariantError' })
   expect(await sim.finish(served)).toHaveLength(1)
+})
+
+test('a retry finds the messages that a receive claimed after its key was used up', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
+  const request = { requestKey: requestKey() }
+  await sim.send('t', ['a'])
+  const [{ receipt }] = await sim.finish(sim.receive(request))
+  await sim.finish(sim.broker.operations.release([receipt]))
+  expect((await sim.finish(sim.receive(request))).map(bodyText)).toEqual(['a'])
+  expect((await sim.finish(sim.receive(request))).map(bodyText)).toEqual(['a'])
+})
+
+test('only the leader confirms that there is nothing to release', async () => {
+  const sim = await SimBroker.start()
+  const call = (): Promise<unknown> => {
+    const head = headOf(
+      { clientId: '', language: '', clientVersion: '', userAgent: '' },
+      'release',
+      requestKey(),
+    )
+    const request = ackRequests.encode({ group: { name: 'g' }, entries: [] })
+    return release(leaderContextOf(sim), head, request, new AbortController().signal)
+  }
+  await call()
+  await sim.finish(sim.broker.close())
+  await expect(call()).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })

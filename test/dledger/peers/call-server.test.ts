@@ -28,19 +28,20 @@ function call(pair: Pair, number: number, body = new Uint8Array()): void {
 }
 
 describe('calls that run', () => {
-  test('what a cancelled call answers is dropped, and its number can be used again', async () => {
+  test('a cancelled call is still answered, and then its number can be used again', async () => {
     await using pair = await Pair.make()
     const { runs } = serverOf(pair)
     call(pair, 7)
     await until(() => runs.length === 1, 'it runs')
     pair.left.send(FrameKind.callCancel, [numberHead(7)], 1)
     await until(() => runs[0]?.signal.aborted === true, 'the handler knows')
+    runs[0]?.answer([new Uint8Array([1])])
+    await until(() => pair.leftSeen.length === 1, 'it is answered')
     call(pair, 7)
     await until(() => runs.length === 2, 'the next runs')
-    runs[0]?.answer([new Uint8Array([1])])
     runs[1]?.answer([new Uint8Array([2])])
-    await until(() => pair.leftSeen.length > 0, 'an answer came')
-    expect(pair.leftSeen.map(({ body }) => [...readReply(body).reply])).toEqual([[2]])
+    await until(() => pair.leftSeen.length === 2, 'the next is answered')
+    expect(pair.leftSeen.map(({ body }) => [...readReply(body).reply])).toEqual([[1], [2]])
     expect(runs[1]?.signal.aborted).toBe(false)
   })
 

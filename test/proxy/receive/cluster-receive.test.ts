@@ -27,9 +27,10 @@ const RECEIVE = receiveRequests.encode({ group: { name: 'g' }, messageQueue: { t
 class Scene {
   readonly clock = new ManualClock()
   readonly calls: string[] = []
+  readonly lostAt: string[] = []
   readonly consumers: ClusterConsumers
 
-  constructor(answer: (group: string, method: LeaderMethod) => Items) {
+  constructor(answer: (group: string, method: LeaderMethod, call: RoutedCall) => Items) {
     const shards = ['a', 'b'].map((group) => ({ group, permission: Permission.READ_WRITE }))
     const directory = { groups: new Map(shards.map((shard) => [shard.group, shard])) }
     const groups = {
@@ -37,9 +38,10 @@ class Scene {
       routes: { cached: () => ({ shards }), onChange: () => () => {} },
       has: () => true,
       routerOf: (group: string) => ({
-        call: async ({ head }: RoutedCall) => {
+        call: async (call: RoutedCall) => {
+          const { head } = call
           this.calls.push(`${group} ${head.method}`)
-          return answer(group, head.method)
+          return answer(group, head.method, call)
         },
       }),
     } as unknown as GroupRouters
@@ -54,7 +56,8 @@ class Scene {
   }
 
   async receive(pollMs: number): Promise<Items | undefined> {
-    const call = this.call('receiveMessage', RECEIVE, pollMs + 350)
+    const onReplyLost = (_: unknown, group: string) => this.lostAt.push(group)
+    const call = { ...this.call('receiveMessage', RECEIVE, pollMs + 350), onReplyLost }
     const items = clusterReceive(this.consumers, call, this.clock.mono() + pollMs, new Admission(10, 10_000))
     await settle()
     this.clock.advance(pollMs)
@@ -82,6 +85,17 @@ test.each([
   })
   await scene.receive(10_000)
   expect(claims).toBe(expected.claims)
+})
+
+test('a lost reply is reported with its group, so that the messages of another group stay claimed', async () => {
+  const scene = new Scene((group, method, call) => {
+    if (method === 'awaitMessages') return READY
+    if (group === 'b') return MESSAGE
+    call.onReplyLost(undefined)
+    throw new BrokerError('TIMEOUT', 'no reply', { outcome: 'unknown' })
+  })
+  expect(await scene.receive(10_000)).toEqual(MESSAGE)
+  expect(scene.lostAt).toEqual(['a'])
 })
 
 test('a heartbeat reaches every group that may renew claims, also on a member that the client is new to', async () => {

@@ -39,7 +39,7 @@ function pullBytes(changes: Draft<PullMessageRequest> = {}): Buffer {
 function scene(place: 'here' | 'nobody' = 'here') {
   const at = world()
   const cluster = new FakeCluster(place)
-  const parked = new ParkedPolls(at.clock)
+  const parked = new ParkedPolls()
   const runHere: RunHere = (head, request, signal) => runLeaderCall(at.context, head, request, signal)
   const handle = pullMethod({
     access: new CallerAccess(),

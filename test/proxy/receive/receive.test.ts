@@ -33,7 +33,7 @@ class Case {
 
   constructor(place: LeaderPlace, parkedMax = 10) {
     const { clock, context } = this.world
-    this.parked = new ParkedPolls(clock)
+    this.parked = new ParkedPolls()
     this.cluster = new FakeCluster(place)
     this.admission = new Admission(parkedMax, 1_000_000)
     const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
@@ -155,18 +155,6 @@ describe('a node that stops', () => {
   )
 })
 
-test('a node that stops still hands out what is on its way to a poll that has just begun', async () => {
-  const at = new Case('elsewhere')
-  const { clock, operations } = at.world
-  at.cluster.onCall = (head, request, signal) => runLeaderCall(at.world.context, head, request, signal)
-  operations.onReceive = () => new Promise((resolve) => clock.timer(10, () => resolve([receivedAt(5)])))
-  const kept = at.receive()
-  await at.pass(5)
-  at.parked.end()
-  await at.pass(10)
-  expect(outlineOf(kept)).toEqual([Code.OK, 'message', 'deliveryTimestamp'])
-})
-
 describe('messages', () => {
   test('are answered as soon as there are some', async () => {
     const at = new Case('here')
@@ -272,6 +260,19 @@ describe('messages whose answer comes from the leader too late are given back', 
     at.cluster.change('nobody')
     await settle()
     call.aborter.abort()
+    await settle()
+    expect(at.lost).toEqual([{ requestKey: at.cluster.calls[0]?.head.requestKey, group: 'billing' }])
+  })
+
+  test.each(['CANCELLED', 'NOT_LEADER'])('by key, when the ended poll fails with %s', async (code) => {
+    const at = new Case('elsewhere')
+    let fail: (error: Error) => void = () => undefined
+    at.cluster.onCall = () => new Promise((_, reject) => (fail = reject))
+    at.receive()
+    await settle()
+    at.parked.end()
+    await settle()
+    fail(new BrokerError(code, 'the leader could not release the claim'))
     await settle()
     expect(at.lost).toEqual([{ requestKey: at.cluster.calls[0]?.head.requestKey, group: 'billing' }])
   })

@@ -82,6 +82,7 @@ export class FakeView {
       topic: (name: string) => this.topicsByName.get(name),
       topicById: (id: number) => [...this.topicsByName.values()].find((topic) => topic.id === id),
       group: (name: string) => this.groupsByName.get(name),
+      isClaimKeyUsedUp: () => false,
       claimsOfRequest: (key: Uint8Array) => this.held.get(String(key)) ?? [],
     }
     return asked as unknown as MachineView
@@ -148,7 +149,7 @@ export class FakeOperations implements LeaderOperations {
   }
 
   release(receipts: readonly Receipt[]): Promise<void> {
-    this.releases.push(receipts)
+    if (receipts.length > 0) this.releases.push(receipts)
     return Promise.resolve()
   }
 

@@ -86,6 +86,8 @@ export class ServiceMember {
   directory = new DataDirectory()
   /** Every sync takes at least this long. */
   syncFloorUs = 0
+  /** Called when the member's role changes, and when it starts or stops serving as the leader. */
+  onLeadership: () => void = () => undefined
   readonly #world: MemberEnvironment
   readonly #prng: Prng
   readonly #logger: Logger
@@ -303,8 +305,14 @@ export class ServiceMember {
         schedule: (run) => this.#soon(process, run),
       },
       {
-        roleChanged: ({ role, term }) => this.#world.note(`member ${this.id} is ${role} in term ${term}`),
-        leadingChanged: () => this.#world.disturbed(),
+        roleChanged: ({ role, term }) => {
+          this.#world.note(`member ${this.id} is ${role} in term ${term}`)
+          this.onLeadership()
+        },
+        leadingChanged: () => {
+          this.#world.disturbed()
+          this.onLeadership()
+        },
         catalogChanged: nothing,
         applied: () => void opened.ledgers.takeChanged(),
         stateReceived: () => {
@@ -327,6 +335,7 @@ export class ServiceMember {
       ...RAFT_TIMES,
       id: this.id,
       voters: this.#world.ids,
+      priorities: this.#world.settings.priorities,
       seed: this.#prng.uint32(),
       inflightCountMax: 64,
       inflightBytesMax: 1 << 20,

@@ -1,4 +1,5 @@
 /** The random settings of a service-ring seed: the retention policy, disk and link speeds, and the faults. */
+import type { NodeId } from '../../../src/base/brand.ts'
 import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 
@@ -58,6 +59,7 @@ export interface ServiceSettings {
   readonly tailCacheBytesMax: number
   /** Until this time the group stays at the previous format level. 0 without `upgrade` and `lostBytes`. */
   readonly upgradeMs: number
+  readonly priorities?: ReadonlyMap<NodeId, number>
 }
 
 /** Under a retention of one minute, the messages that these faults target would expire during the fault. */
