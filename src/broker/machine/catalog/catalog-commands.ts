@@ -64,7 +64,7 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     const what = same ? 'another lite.topic.expiration' : `${existing.queues.length} queues`
     return refused(
       'TOPIC_EXISTS',
-      `topic ${name} is there, of type ${messageTypeName(existing.messageType)} with ${what}; update it instead`,
+      `topic ${name} already exists with type ${messageTypeName(existing.messageType)} and ${what}; update it instead`,
     )
   }
   const lengthMax = name.startsWith(DEAD_LETTER_PREFIX)
@@ -108,7 +108,10 @@ export function createGroup(state: MachineState, command: CreateGroup): Reply {
   const same =
     isSamePolicy(existing.policy, { ...command, fifo }) && isSameStart(existing.start, command.start)
   if (same) return { type: 'group', groupId: existing.id }
-  return refused('GROUP_EXISTS', `group ${command.name} is there with other settings; update it instead`)
+  return refused(
+    'GROUP_EXISTS',
+    `consumer group ${command.name} already exists with different settings; update it instead`,
+  )
 }
 
 function addGroup(

@@ -61,7 +61,10 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (fifo !== group.fifo && group.topics.length > 0) {
-    return refused('GROUP_EXISTS', `group ${group.name} has begun to read: its order stays as it is`)
+    return refused(
+      'GROUP_EXISTS',
+      `group ${group.name} already reads a topic, so its FIFO setting cannot change`,
+    )
   }
   const relist = attemptsMax !== group.attemptsMax
   const [fewer, more] = [Math.min(attemptsMax, group.attemptsMax), Math.max(attemptsMax, group.attemptsMax)]

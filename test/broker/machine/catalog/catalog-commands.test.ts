@@ -27,7 +27,10 @@ describe('a topic', () => {
     const harness = new Harness()
     expect(harness.one(topic('a', 2))).toEqual({ type: 'topic', topicId: 1 })
     expect(harness.one(topic('a', 2))).toEqual({ type: 'topic', topicId: 1 })
-    expect(harness.one(topic('a', 3))).toMatchObject({ code: 'TOPIC_EXISTS' })
+    expect(harness.one(topic('a', 3))).toMatchObject({
+      code: 'TOPIC_EXISTS',
+      message: 'topic a already exists with type NORMAL and 2 queues; update it instead',
+    })
     expect(harness.one(topic('a', 2, 2))).toMatchObject({ code: 'TOPIC_EXISTS' })
     expect([...harness.machine.topics()]).toHaveLength(1)
   })
@@ -96,7 +99,10 @@ describe('a group', () => {
     const timed = group('g', { from: 'time', time: 5 as Millis })
     expect(harness.one(timed)).toEqual({ type: 'group', groupId: 1 })
     expect(harness.one(timed)).toEqual({ type: 'group', groupId: 1 })
-    expect(harness.one(group('g'))).toMatchObject({ code: 'GROUP_EXISTS' })
+    expect(harness.one(group('g'))).toMatchObject({
+      code: 'GROUP_EXISTS',
+      message: 'consumer group g already exists with different settings; update it instead',
+    })
     expect(harness.one({ ...timed, attemptsMax: 4 })).toMatchObject({ code: 'GROUP_EXISTS' })
     expect(harness.one(group('g', { from: 'time', time: 6 as Millis }))).toMatchObject({
       code: 'GROUP_EXISTS',
