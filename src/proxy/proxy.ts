@@ -52,7 +52,7 @@ const BACKGROUND_CALLS_MAX = 10_000
 const RELEASE_MS_MAX = 2_000
 const NOTHING = new Uint8Array(0)
 /** The caller of calls that the member itself originates. */
-const NOBODY: Caller = { clientId: '', language: '', clientVersion: '', userAgent: '' }
+const INTERNAL_CALLER: Caller = { clientId: '', language: '', clientVersion: '', userAgent: '' }
 const OK_REPLY = statusReply(OK)
 const refuseUntaken: NotTakenReply = (reason, message) => statusReply(notTaken(reason, message))
 
@@ -85,7 +85,7 @@ export class Proxy {
   readonly #groups: GroupRouters | undefined
   readonly #consumers: ClusterConsumers | undefined
   readonly #telemetry: Telemetry
-  readonly #life: Heartbeats
+  readonly #heartbeats: Heartbeats
   readonly #tasks: Tasks
   readonly #handedOver: DeliveryReports
   readonly #requestKeys = new RequestKeys()
@@ -94,7 +94,7 @@ export class Proxy {
   readonly #receives: Admission
   readonly #parked: ParkedPolls
   /** The deadlines of the background calls in progress. */
-  readonly #untold = new Set<Deadline>()
+  readonly #pendingNotifications = new Set<Deadline>()
   readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
   readonly #releases = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
   readonly #receiveLegs = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
@@ -119,13 +119,13 @@ export class Proxy {
     this.#groups = options.groups && new GroupRouters(options.groups, this.#router, context.clock)
     this.#consumers =
       this.#groups && new ClusterConsumers(this.#groups, context.clock, options.consumerGroupPeers)
-    this.#life = new Heartbeats(context.clock, (caller) => {
-      this.#tell(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING)
+    this.#heartbeats = new Heartbeats(context.clock, (caller) => {
+      this.#notifyLeader(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING)
     })
     this.#handedOver = new DeliveryReports(context.clock, (handles) => {
       const entries = handles.map((receiptHandle) => ({ receiptHandle }))
-      const head = headOf(NOBODY, 'handedOver', this.#requestKeys.next())
-      this.#tell(head, ackRequests.encode({ entries }))
+      const head = headOf(INTERNAL_CALLER, 'handedOver', this.#requestKeys.next())
+      this.#notifyLeader(head, ackRequests.encode({ entries }))
     })
     this.#telemetry = new Telemetry({
       access: this.#access,
@@ -134,11 +134,11 @@ export class Proxy {
       group: (name) => context.view.group(name),
       remote: () => this.#cluster(),
       readsLite: (name) => readsLite(context.view, name),
-      seen: (caller) => this.#life.seen(caller),
+      seen: (caller) => this.#heartbeats.seen(caller),
       announced: (caller, subscription) => {
         const head = headOf(caller, 'contact', this.#requestKeys.next())
         const request = subscriptions.encode(subscription)
-        this.#tell(this.#access.confine(head, caller, request), request)
+        this.#notifyLeader(this.#access.confine(head, caller, request), request)
       },
     })
     this.methods = this.#methods()
@@ -183,7 +183,7 @@ export class Proxy {
     this.#handedOver.flush()
     await this.#releaseClaims()
     this.#isClosed = true
-    for (const deadline of this.#untold) deadline.abandon()
+    for (const deadline of this.#pendingNotifications) deadline.abandon()
     await this.#tasks.idle()
   }
 
@@ -245,7 +245,7 @@ export class Proxy {
       legs: this.#receiveLegs,
       requestKeys: this.#requestKeys,
       parked: this.#parked,
-      release: (head, request, brokerGroup) => this.#tell(head, request, brokerGroup),
+      release: (head, request, brokerGroup) => this.#notifyLeader(head, request, brokerGroup),
       handedOver: (handles) => this.#handedOver.add(handles),
     })
   }
@@ -266,7 +266,7 @@ export class Proxy {
     return async (context, request) => {
       try {
         const caller = this.#access.identify(context)
-        if (method === 'heartbeat') this.#heard(caller)
+        if (method === 'heartbeat') this.#recordHeartbeat(caller)
         return await this.#ask(context, caller, method, request)
       } catch (error) {
         if (unreached !== undefined && isRetryable(error)) return unreached
@@ -293,7 +293,7 @@ export class Proxy {
         caller,
         request,
       )
-      this.#life.seen(caller)
+      this.#heartbeats.seen(caller)
       const how = { admission: this.#calls, reserveMs: 0, repeatable: true, abortable: false }
       return await clusterRoute(groups, context, { head, request, deadline, ...how })
     } catch (error) {
@@ -310,7 +310,7 @@ export class Proxy {
         const caller = this.#access.identify(context)
         const reply = this.joined ? undefined : answer(this.#options.context, request)
         if (reply === undefined) return await this.#ask(context, caller, method, request)
-        this.#life.seen(caller)
+        this.#heartbeats.seen(caller)
         return reply
       } catch (error) {
         return this.#refusal(method, request, error)
@@ -396,7 +396,7 @@ export class Proxy {
     return (this.#groups?.routerOf(brokerGroup) ?? this.#router).call(call)
   }
 
-  #heard({ clientId }: Caller): void {
+  #recordHeartbeat({ clientId }: Caller): void {
     this.#telemetry.sessions.heard(clientId, this.#options.context.clock.mono())
   }
 
@@ -405,20 +405,20 @@ export class Proxy {
   }
 
   /** Sends a background call to the leader of `brokerGroup`, or of each group that it concerns. No client waits for it. */
-  #tell(head: CallHead, request: Uint8Array, brokerGroup?: string): void {
+  #notifyLeader(head: CallHead, request: Uint8Array, brokerGroup?: string): void {
     if (this.#isClosed) return
     const { clock } = this.#options.context
     const deadline = new Deadline(clock, clock.mono() + BACKGROUND_MS)
-    this.#untold.add(deadline)
+    this.#pendingNotifications.add(deadline)
     const admission = head.method === 'release' ? this.#releases : this.#background
     const call = { head, request, deadline, admission, reserveMs: 0, repeatable: true, abortable: false }
-    const told = (brokerGroup === undefined ? this.#route(call) : this.#routeTo(brokerGroup, call)).finally(
-      () => {
-        deadline.close()
-        this.#untold.delete(deadline)
-      },
-    )
-    this.#tasks.add(told, 'could not notify the leader')
+    const notified = (
+      brokerGroup === undefined ? this.#route(call) : this.#routeTo(brokerGroup, call)
+    ).finally(() => {
+      deadline.close()
+      this.#pendingNotifications.delete(deadline)
+    })
+    this.#tasks.add(notified, 'could not notify the leader')
   }
 }
 

@@ -178,8 +178,8 @@ export const BROKER_MUTANTS = [
     ],
     [
       'lets two tries of a receive hold the same deliveries',
-      'if (isOfEarlierTry(claimed, plan.chosen, early))',
-      'if (isOfEarlierTry([], [], undefined))',
+      'if (isOfEarlierAttempt(claimed, plan.chosen, early))',
+      'if (isOfEarlierAttempt([], [], undefined))',
     ],
   ]),
   ...mutantsOf('proxy/receive/receive.ts', null, [

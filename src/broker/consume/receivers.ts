@@ -376,7 +376,7 @@ export class Receivers {
       waiting.claiming = false
       if (claimed.length === 0 && hasMessages)
         waiting.key = claimKeyOf(this.#options.view, request.requestKey)
-      if (isOfEarlierTry(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
+      if (isOfEarlierAttempt(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
       else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
       else if (claimed.length > 0) void this.#deliver(waitList, waiting, claimed, plan.chosen)
       else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
@@ -515,7 +515,7 @@ export class Receivers {
 }
 
 /** Whether the reply is that of an earlier attempt with the same key, still in flight when this one was planned. */
-function isOfEarlierTry(
+function isOfEarlierAttempt(
   [first]: readonly ClaimedMessage[],
   chosen: readonly Chosen[],
   early: readonly ClaimPart[] | undefined,

@@ -3,11 +3,11 @@ import type { Deadline } from '../../routing/deadline.ts'
 
 export class ParkedPolls {
   readonly #waiting = new Set<Deadline>()
-  #isOver = false
+  #isDraining = false
 
   /** Tracks a poll's deadline until `leave`. During shutdown, the poll ends immediately. */
   enter(deadline: Deadline): void {
-    if (this.#isOver) deadline.abandon()
+    if (this.#isDraining) deadline.abandon()
     else this.#waiting.add(deadline)
   }
 
@@ -17,7 +17,7 @@ export class ParkedPolls {
 
   /** Ends all current and future polls as if they had timed out. */
   end(): void {
-    this.#isOver = true
+    this.#isDraining = true
     for (const deadline of this.#waiting) deadline.abandon()
   }
 }
