@@ -7,12 +7,14 @@ import { CallClient } from '../../../src/dledger/peers/call-client.ts'
 import { CallServer } from '../../../src/dledger/peers/call-server.ts'
 import { runLeaderCall } from '../../../src/proxy/leader-calls.ts'
 import { Proxy } from '../../../src/proxy/proxy.ts'
+import { Calls } from '../../../src/routing/calls/calls.ts'
+import { CLIENT_CALL } from '../../../src/routing/client-call.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
-import { answerCall, InternalCalls } from '../../../src/routing/internal-calls.ts'
 import { leaderContextOf } from '../../support/sim-facade.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
 
+const GROUP = 'group'
 const CALL_TIMEOUT_MS = 15_000
 /** A call connection sometimes stalls for up to this long, as it does while its reader collects garbage. */
 const STALL_US_MAX = 40_000
@@ -32,6 +34,7 @@ export class FrontEnd {
   readonly #member: ServiceMember
   readonly #context: ReturnType<typeof leaderContextOf>
   readonly #proxy: Proxy
+  readonly #registry: Calls['registry']
   readonly #outgoing = new Map<FrontEnd, CallClient>()
   readonly #calls = new Set<Promise<unknown>>()
   readonly #onExit: (() => void)[] = []
@@ -40,12 +43,25 @@ export class FrontEnd {
     this.#world = world
     this.#member = member
     this.#context = leaderContextOf(member.service)
-    const calls = new InternalCalls({
+    const transport = {
       call: (to, ...call) =>
         this.#clientOf(to)?.call(...call) ?? Promise.reject(new BrokerError('NO_LEADER', 'not connected')),
       abandonCalls: (to, kind, reason) => this.#clientOf(to)?.abandon(kind, reason),
+    }
+    const { boundary } = member.server
+    const calls = new Calls({
+      ownGroup: GROUP,
+      ownId: member.id,
+      transport,
+      boundary,
+      clock: this.#context.clock,
     })
     const cluster = new GroupCluster(member.id, member.server, calls)
+    calls.attach({ own: cluster, budget: { during: (_, work) => work() } })
+    calls.serve(CLIENT_CALL, ({ head, request }, signal) =>
+      runLeaderCall(this.#context, head, request, signal),
+    )
+    this.#registry = calls.registry
     member.onLeadership = () => cluster.changed()
     cluster.changed()
     this.#proxy = new Proxy({ cluster, context: this.#context, logger: world.cluster.loggerOf(member.id) })
@@ -98,7 +114,6 @@ export class FrontEnd {
         return true
       },
     })
-    const handlers = { clientCall: (...call) => runLeaderCall(peer.#context, ...call) }
     const client = new CallClient(
       connection(toPeer, () => server),
       this.#context.clock,
@@ -106,7 +121,7 @@ export class FrontEnd {
     const server = new CallServer(
       this.#member.id,
       connection(fromPeer, () => client),
-      { onCall: (...call) => answerCall(handlers, ...call) },
+      { onCall: (id, ...call) => peer.#registry.answer({ group: GROUP, id }, ...call) },
     )
     const closed = new BrokerError('NO_LEADER', 'the connection ended', { outcome: 'unknown' })
     this.#onExit.push(() => toPeer(() => server.ended()))

@@ -54,13 +54,13 @@ export async function runPlannedStop(
   const priorities = new Map([[nodeId(1), 5]])
   const settings = { ...drawServiceSettings(seed), faults: new Set(), upgradeMs: 0, priorities }
   const cluster = new Cluster(settings, new Trace(0))
-  let result: StopResult | undefined
-  cluster.spawn(new Run(cluster, scenario).run(stops).then((done) => void (result = done)))
-  while (result === undefined) {
+  const state: { result?: StopResult } = {}
+  cluster.spawn(new Run(cluster, scenario).run(stops).then((result) => void (state.result = result)))
+  while (state.result === undefined) {
     if (cluster.nowMs > stops * STOP_MS_MAX) throw new Error(`seed ${seed} does not end`)
     await cluster.scheduler.runTo(cluster.scheduler.now + 100_000)
   }
-  return result
+  return state.result
 }
 
 class Run {
