@@ -37,8 +37,8 @@ export async function createTopic(
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
   checkType(name, type, found.parts)
   const placement = isOrdered({ messageType: type }) ? placementFor(name, targets, found) : undefined
-  const create = (group: string): Promise<CreateTopicResponse> =>
-    cluster.on(group).admin('CreateTopic', { ...request, brokerGroups: [], placement })
+  const create = (group: string, liteExpirationMs = request.liteExpirationMs): Promise<CreateTopicResponse> =>
+    cluster.on(group).admin('CreateTopic', { ...request, liteExpirationMs, brokerGroups: [], placement })
 
   // A further copy gets the rules of an existing one, unless the request sets them.
   const existing = settingsIn(TOPIC_RULES, found.parts[0]?.value.summary ?? null)
@@ -52,7 +52,9 @@ export async function createTopic(
 
   // The groups that have the topic go first: if they refuse the settings, no other group gets them.
   const holders = targets.filter((group) => found.parts.some((part) => part.group === group))
-  const repeated = await gather(holders, create)
+  const repeated = await gather(holders, (group) =>
+    create(group, request.liteExpirationMs || copiedExpirationMs(found.parts, targets, group)),
+  )
   const refusal = repeated.failed.find(({ error }) => error.code === 'TOPIC_EXISTS')
   if (refusal !== undefined) throw refusal.error
   const others = targets.filter((group) => !holders.includes(group))
@@ -88,6 +90,17 @@ export function placementFor(
   // Without a placement, ordered messages have gone to the first holder by name.
   const brokerGroups = parts[0] === undefined ? targets : [parts[0].group]
   return { epoch: 1, brokerGroups, nextBrokerGroups: [] }
+}
+
+/** The expiration that an earlier run may have copied to `group` from a group outside `targets`; otherwise 0. */
+function copiedExpirationMs(
+  copies: readonly Part<TopicDescription>[],
+  targets: readonly string[],
+  group: string,
+): number {
+  const ms = copies.find((copy) => copy.group === group)?.value.summary?.liteExpirationMs ?? 0
+  const sources = copies.filter((copy) => !targets.includes(copy.group))
+  return sources.some(({ value }) => value.summary?.liteExpirationMs === ms) ? ms : 0
 }
 
 function checkType(name: string, type: number, holders: readonly Part<TopicDescription>[]): void {

@@ -121,6 +121,18 @@ test('a further copy of a LITE topic gets the expiration of the existing one, un
   ])
 })
 
+test('a repeated creation accepts the expiration that its first run copied', async () => {
+  const holder = { DescribeTopic: { summary: { name: 't', messageType: 5, liteExpirationMs: 120_000 } } }
+  const expirationsAsked = async (brokerGroups: string[]): Promise<object[]> => {
+    const { cluster, calls } = world({ ...holder, CreateTopic: {} }, { ...holder, CreateTopic: {} })
+    await createTopic(cluster, asked('CreateTopic', { name: 't', messageType: 5, brokerGroups }))
+    return calls.map(({ request }) => request)
+  }
+  // A group refuses the creation unless it names the expiration of the group's copy.
+  expect(await expirationsAsked(['b'])).toMatchObject([{ liteExpirationMs: 120_000 }])
+  expect(await expirationsAsked([])).toMatchObject([{ liteExpirationMs: 0 }, { liteExpirationMs: 0 }])
+})
+
 test('a new topic does not go to a draining group', async () => {
   const empty = { ...NO_TOPIC, CreateTopic: {} }
   const { cluster, calls } = world(empty, empty)
