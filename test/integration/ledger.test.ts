@@ -168,7 +168,7 @@ describe('one group', () => {
     const status = (await cli('ledger', 'status', 'audit', ...at)).text
     expect(status).toContain('Ledger audit: 0 entries (none, the next is 3), 0 bytes.')
     expect(status).toMatch(
-      /It keeps up to \d+ entries, 10 MiB, 2592000 s, then refuses\. Member \d leads in term \d+\./,
+      /It keeps up to \d+ entries, 10 MiB, 2592000 s, then rejects appends\. Member \d leads in term \d+\./,
     )
     expect((await cli('ledger', 'status', 'nothing', ...at)).text).toContain('ledger create nothing')
   })

@@ -111,7 +111,7 @@ function retentionText({ retention }: LedgerStatus): string {
   const parts = [`up to ${retention.entriesMax} entries`, sizeText(retention.bytesMax)]
   if (retention.ageMsMax > 0) parts.push(`${retention.ageMsMax / 1_000} s`)
   const full =
-    retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? 'then drops the oldest' : 'then refuses'
+    retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? 'then drops the oldest' : 'then rejects appends'
   return `${parts.join(', ')}, ${full}`
 }
 

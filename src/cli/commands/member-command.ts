@@ -279,7 +279,7 @@ function listText(found: MemberList): string {
       { head: 'ROLE', worth: 8, cell: (member) => roleText(member, found.leaderId) },
       { head: 'PEERS', worth: 7, cell: ({ peerEndpoint }) => peerEndpoint },
       { head: 'CLIENTS', worth: 7, cell: ({ clientEndpoint }) => clientEndpoint },
-      { head: 'HAS', worth: 6, right: true, cell: (member) => hasText(member, found) },
+      { head: 'INDEX', worth: 6, right: true, cell: (member) => hasText(member, found) },
       {
         head: 'CONNECTED',
         worth: 5,

@@ -163,7 +163,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
 }
 
 async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
-  tell('Whole:', await verifySnapshot(framesOf(path, 'Verifying', options)), options)
+  tell('Verified:', await verifySnapshot(framesOf(path, 'Verifying', options)), options)
 }
 
 async function restore(
