@@ -68,6 +68,7 @@ const CONCURRENT = integration([
   'folders',
   'forward',
   'front-end',
+  'front-end-tls',
   'growth',
   'group-links',
   'grpc-js-transport',

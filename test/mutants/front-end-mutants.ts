@@ -39,6 +39,19 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('routing/groups/send-routing.ts', null, [
     ['tries another broker group after an unknown outcome', " && error.outcome === 'none'\n", '\n'],
   ]),
+  ...mutantsOf('proxy/receive/consumer-routing.ts', null, [
+    ["hides one broker group's refusal of a subscription", 'replies.find((items) => !isOk(items)) ?? ', ''],
+  ]),
+  ...mutantsOf('proxy/proxy.ts', null, [
+    ['stops without reporting its last deliveries', '    this.#handedOver.flush()\n', ''],
+  ]),
+  ...mutantsOf('member/member.ts', null, [
+    [
+      'keeps the old certificate on the Remoting port',
+      '      frontEnds.tell((frontEnd) => frontEnd.setTls?.(settings))\n',
+      '',
+    ],
+  ]),
   ...mutantsOf('dledger/fail-stop-boundary.ts', null, [
     [
       'lets a request catch a violated invariant of a log read',

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { LeaderPlace } from '../../src/routing/cluster.ts'
+import { ackRequests } from '../../src/proxy/codecs.ts'
 import { Proxy, type ProxyOptions } from '../../src/proxy/proxy.ts'
 import { deliverMessage } from '../../src/proxy/receive/deliver-message.ts'
 import { OK } from '../../src/proxy/status.ts'
@@ -286,6 +287,21 @@ test.each([
   expect([isClosed, node.cluster.calls[1].signal.aborted]).toEqual([false, false])
   pending[1][0]([])
   await closed
+  expect(node.world.clock.timers).toBe(0)
+})
+
+test('a stopping member reports the messages that it has just delivered, so that their claims are renewed', async () => {
+  const node = new Node('elsewhere')
+  node.cluster.onCall = () => Promise.resolve(DELIVERY)
+  const method = node.method('ReceiveMessage')
+  if (method.type !== 'serverStream') throw new Error('a receive has a stream of answers')
+  const { onDelivered } = await method.handle(callContext(30_000), receiveBytes({ autoRenew: true }))
+  onDelivered?.()
+  await node.proxy.close()
+  const reports = node.cluster.calls.filter(({ head }) => head.method === 'handedOver')
+  expect(reports.map(({ request }) => ackRequests.decode(request).entries)).toMatchObject([
+    [{ receiptHandle: 'handle' }],
+  ])
   expect(node.world.clock.timers).toBe(0)
 })
 

@@ -1,18 +1,19 @@
-/** The fan-in and the routing of heartbeats, over scripted broker groups and a manual clock. */
+/** The fan-in and the routing of a consumer's calls, over scripted broker groups and a manual clock. */
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { headOf } from '../../../src/proxy/caller.ts'
-import { heartbeatRequests, receiveRequests } from '../../../src/proxy/codecs.ts'
+import { heartbeatRequests, receiveRequests, syncLiteRequests } from '../../../src/proxy/codecs.ts'
 import { clusterReceive } from '../../../src/proxy/receive/cluster-receive.ts'
 import { routeConsumerCall } from '../../../src/proxy/receive/consumer-routing.ts'
 import { ClusterConsumers } from '../../../src/routing/groups/cluster-consumers.ts'
 import { emptyItems } from '../../../src/proxy/receive/receive-message.ts'
+import { statusReply } from '../../../src/proxy/status-reply.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import type { LeaderMethod } from '../../../src/routing/call-head.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import type { GroupRouters } from '../../../src/routing/groups/group-routers.ts'
 import type { RoutedCall } from '../../../src/routing/router.ts'
-import { Permission } from '../../../src/rpc/generated/apache-enums.ts'
+import { Code, LiteSubscriptionAction, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 type Items = readonly Uint8Array[]
@@ -106,4 +107,17 @@ test('a heartbeat reaches every group that may renew claims, also on a member th
   scene.consumers.reads(CALLER.clientId, 't')
   await routeConsumerCall(scene.consumers, scene.call('heartbeat', heartbeat, 1_000))
   expect(scene.calls.sort()).toEqual(['a heartbeat', 'b heartbeat'])
+})
+
+test.each(['a', 'b'])('a lite subscription that only group %s refuses is refused', async (refusing) => {
+  const accepted = [statusReply({ code: Code.OK, message: '' })]
+  const refused = [statusReply({ code: Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, message: 'over the quota' })]
+  const scene = new Scene((group) => (group === refusing ? refused : accepted))
+  const request = syncLiteRequests.encode({
+    action: LiteSubscriptionAction.PARTIAL_ADD,
+    topic: { name: 't' },
+    group: { name: 'g' },
+    liteTopicSet: ['one'],
+  })
+  expect(await routeConsumerCall(scene.consumers, scene.call('syncLite', request, 1_000))).toBe(refused)
 })
