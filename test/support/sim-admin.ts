@@ -63,7 +63,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     broker,
     cluster,
     calls,
-    links: { ownGroup: 'group', directory: broker.brokerGroups, answer: () => undefined },
+    links: { ownGroup: 'group', directory: broker.brokerGroups, calls },
     admin: administration,
     access: new World({ mode: 'off' }).control,
     overload: { budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger) },

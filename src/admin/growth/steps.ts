@@ -95,6 +95,7 @@ const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>
 
 /** Serves the steps of this member, for when it leads. */
 export function serveSteps(calls: Calls, steps: StepFunctions): void {
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It ties the handler to the call of the same step.
   const serve = <Name extends Step>(name: Name): void =>
     calls.serve(STEP_CALLS[name], (request) => steps[name](request))
   for (const name of Object.keys(STEP_CALLS)) if (isStep(name)) serve(name)

@@ -194,7 +194,7 @@ export class GroupRequests implements Members {
       const call = new RunningCall({ ...request, caller: this.#callerOf(request), dueMono }, clock, signal)
       return this.#handle(call, request.command).finally(() => call.finish())
     }
-    return await Promise.all(requests.map(run))
+    return Promise.all(requests.map(run))
   }
 
   /** Ends the requests that wait for a leader, and refuses new ones. */
