@@ -281,6 +281,10 @@ export const LEDGER_PAGES_PER_BYTES_MAX = 16
 /** Pages of all ledgers together: about 200 bytes of memory each. */
 export const LEDGER_PAGES_MAX = 1 << 19
 
+/** Settings and quotas that are set in one broker group, and in one change. Rule: `apply` depends on both. */
+export const SETTINGS_MAX = 8_192
+export const SETTING_CHANGES_MAX = 256
+
 assert(
   MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX < BATCH_BYTES_MAX,
   'the largest message fits a batch',

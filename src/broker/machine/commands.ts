@@ -25,6 +25,7 @@ import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { SetLeases } from './lease/leases.ts'
+import type { ChangeSettings } from './settings/settings-codec.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction/transaction-commands.ts'
@@ -333,6 +334,7 @@ export type Command =
   | DropPages
   | SetGrace
   | SetLeases
+  | ChangeSettings
   | ReclaimGroups
   | Fire
   | Recall

@@ -34,6 +34,7 @@ export {
   levelOf,
   LITE_LEVEL,
   NEWEST_LEVEL,
+  OPERATIONS_LEVEL,
   PART_MOVES_LEVEL,
   PAUSES_LEVEL,
 } from './levels.ts'

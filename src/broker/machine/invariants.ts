@@ -8,12 +8,13 @@ import { laneSetFaults } from './fifo/lane-invariants.ts'
 import { liteFaults } from './lite/lite-invariants.ts'
 import { keyText, type MachineState } from './state.ts'
 import type { Topic } from './catalog/topics.ts'
+import { settingFaults } from './settings/change-settings.ts'
 
 /** Returns the violated invariants as sentences; empty if all hold. */
 export function stateFaults(state: MachineState): string[] {
   const faults = [...state.dedupe.faults(), ...state.requests.faults(), ...transactionFaults(state)]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
-  faults.push(...danglingFaults(state))
+  faults.push(...danglingFaults(state), ...settingFaults(state))
   let parked = 0
   for (const group of state.groups.byId.values())
     for (const laneSet of group.laneSets()) parked += laneSet.parked

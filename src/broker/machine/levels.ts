@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 9
+export const NEWEST_LEVEL = 10
 
 /** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -59,6 +59,9 @@ export const CLASSIC_LEVEL = 8
 /** `apply` follows the rules for retention, deletion and age that docs/reference/machine-formats.md lists. */
 export const INTEGRITY_LEVEL = 9
 
+/** Adds settings and quotas (`settings/`). */
+export const OPERATIONS_LEVEL = 10
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -102,6 +105,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   90: [INTEGRITY_LEVEL],
   // setLeases.
   94: [INTEGRITY_LEVEL],
+  // changeSettings.
+  100: [OPERATIONS_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),

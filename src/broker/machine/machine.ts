@@ -61,6 +61,7 @@ import {
 import { applyClassic } from './classic/apply-classic.ts'
 import { noteGroupUse } from './catalog/automatic-groups.ts'
 import { reclaimGroups } from './catalog/reclaim-groups.ts'
+import { changeSettings } from './settings/change-settings.ts'
 
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 
@@ -322,6 +323,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'setLeases':
       state.leases.set(command, state.ledNow)
       return { type: 'done' }
+    case 'changeSettings':
+      return changeSettings(state, command)
     case 'setGrace':
       state.grace.set(state.rows, command)
       return { type: 'done' }

@@ -1,4 +1,5 @@
 /** The shell's read access to the machine's state. Nothing here affects the result of any command. */
+import type { Setting, SettingScope } from '../../base/attributes/settings.ts'
 import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
@@ -143,6 +144,18 @@ export class StateView implements MachineView {
 
   get leases(): LeaseView {
     return this.state.leases.byName
+  }
+
+  setting(scope: SettingScope, name: string, key: string): number | undefined {
+    return this.state.settings.get(scope, name, key)
+  }
+
+  settings(): readonly Setting[] {
+    return this.state.settings.list()
+  }
+
+  get settingsVersion(): number {
+    return this.state.settings.version
   }
 
   get grace(): Grace {

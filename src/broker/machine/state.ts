@@ -27,6 +27,7 @@ import type { MachineObserver } from './observer.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
 import { RowTracker } from './rows/rows.ts'
+import { SettingsTable } from './settings/settings-table.ts'
 import { Timers } from './timer/timers.ts'
 import { Topics } from './catalog/topics.ts'
 import type { Effects, LiteTaken } from './view.ts'
@@ -64,6 +65,7 @@ export class MachineState {
   readonly deletedTopics = new DeletedTopics(this.rows)
   readonly leases = new LeaseTable(this.rows)
   readonly users = new Users(this.rows)
+  readonly settings = new SettingsTable(this.rows)
   readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined

@@ -2,6 +2,7 @@
  * The broker shell's view of the machine. Read-only and synchronous. The objects belong to the machine and must not
  * be changed or kept across an `await`.
  */
+import type { Setting, SettingScope } from '../../base/attributes/settings.ts'
 import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
@@ -230,6 +231,12 @@ export interface MachineView {
   readonly ledNow: number
   /** The recorded leases, with their deadlines in `ledNow`. */
   readonly leases: LeaseView
+  /** The value that was set through the log; `undefined` if none is. `name` is empty in the scope `group`. */
+  setting(scope: SettingScope, name: string, key: string): number | undefined
+  /** Every setting that is set, ordered by scope, name and key. */
+  settings(): readonly Setting[]
+  /** Changes whenever a setting does. It is comparable only within one machine. */
+  readonly settingsVersion: number
   /** The recorded grace period. */
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */

@@ -89,6 +89,7 @@ function change(state: MachineState, command: AccessCommand): Reply {
       return updateUser(state, user, command)
     case 'deleteUser':
       if (isLastAdministrator(state, user)) return lastAdministrator(user)
+      state.settings.unsetAll('user', user.name)
       state.users.delete(user.name)
       return DONE
     case 'setPolicy':

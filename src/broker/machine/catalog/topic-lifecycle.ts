@@ -55,6 +55,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   forgetTransactions(state, topic)
   endForwardsOf(state, topic)
   removePlacement(state.rows, topic)
+  state.settings.unsetAll('topic', topic.name)
   state.topics.remove(topic)
   state.rows.remove(topic)
   state.mayDangle = true

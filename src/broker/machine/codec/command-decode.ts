@@ -31,6 +31,7 @@ import {
 import { readClassic } from '../classic/classic-codec.ts'
 import { NEWEST_LEVEL } from '../levels.ts'
 import { commandReader } from './command-reader.ts'
+import { readChangeSettings } from '../settings/settings-codec.ts'
 
 /** Decodes the body of a command. Its byte arrays are views of `body`, not copies. */
 export function decodeCommand(
@@ -123,6 +124,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
         idleMs: body.uint64(),
         groupIds: readList(body, 4, (item) => item.uint32()),
       }
+    case COMMAND_KINDS.changeSettings:
+      return readChangeSettings(body)
     case COMMAND_KINDS.setLeases:
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:

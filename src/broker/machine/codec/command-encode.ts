@@ -44,6 +44,7 @@
  *  80 to 87            classic clients: see `classic-codec.ts`
  *  90 reclaimGroups    u64 idle ms, list of u32 group ids
  *  94 setLeases        u32 ttl ms, u32 count, a name each
+ * 100 changeSettings   see `settings-codec.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -97,6 +98,7 @@ import {
 import type { MovedHalf, MoveTransactions } from '../transaction/transaction-commands.ts'
 import { CLASSIC_KINDS, isClassicCommand, writeClassic } from '../classic/classic-codec.ts'
 import type { ClassicCommand } from '../classic/classic-commands.ts'
+import { SETTINGS_KINDS, writeChangeSettings } from '../settings/settings-codec.ts'
 
 export const COMMAND_VERSION = 1
 /** The header of each command: u8 kind, u8 version, u16 0, u32 length of the body. */
@@ -146,6 +148,7 @@ export const COMMAND_KINDS = {
   ...ACCESS_KINDS,
   ...CLUSTER_KINDS,
   ...CLASSIC_KINDS,
+  ...SETTINGS_KINDS,
 } as const satisfies Record<Command['type'], number>
 
 /** An encoded command with its header. Large message bytes are separate chunks and are not copied. */
@@ -370,6 +373,9 @@ function writeBody(
     case 'reclaimGroups':
       into.uint64(command.idleMs).uint32(command.groupIds.length)
       for (const id of command.groupIds) into.uint32(id)
+      return
+    case 'changeSettings':
+      writeChangeSettings(into, command)
       return
     case 'setLeases':
       into.uint32(command.ttlMs).uint32(command.names.length)

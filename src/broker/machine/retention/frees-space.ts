@@ -27,6 +27,8 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.activate,
   // An operator must be able to log in to free space, and to lock out the client that fills the disks.
   ...Object.values(ACCESS_KINDS),
+  // An operator must be able to lower the retention, and to set a quota for the topic that fills the disks.
+  COMMAND_KINDS.changeSettings,
   // A full group must still be able to join a new one and move its traffic there.
   ...Object.values(CLUSTER_KINDS),
   // deleteLedger, trimLedger, expireLedgers and moveEntries, of the ledgers.

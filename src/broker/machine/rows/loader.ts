@@ -62,6 +62,7 @@ import {
   TABLE_PULL_OFFSET,
   TABLE_QUEUE,
   TABLE_REQUEST,
+  TABLE_SETTING,
   TABLE_TIMER,
   TABLE_TIMER_ENDS,
   TABLE_TOPIC,
@@ -74,6 +75,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_AUTOMATIC_GROUP,
   TABLE_GRACE,
   TABLE_LEASE,
+  TABLE_SETTING,
   TABLE_LOSS,
   TABLE_TOPIC,
   TABLE_GROUP,
@@ -227,6 +229,7 @@ export class StateLoader {
     yield* this.#each(TABLE_LEASE, ({ key, value }) => state.leases.restore(key, value))
     yield* this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     yield* this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
+    yield* this.#each(TABLE_SETTING, ({ key, value }) => state.settings.restore(key, value))
     yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
     yield* this.#loadRings(meta)

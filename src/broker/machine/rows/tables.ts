@@ -33,6 +33,7 @@
  *    63 classic group      u32 group id                         protocol, members, subscriptions and queue locks
  *    81 automatic group    u32 group id                         a group that a client created, and its last use
  *    83 lease              name                                 a deadline in led time
+ *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
  *
  * Every value starts with a u8 version.
  */
@@ -76,6 +77,7 @@ export const TABLE_PLACEMENT = 62
 export const TABLE_CLASSIC_GROUP = 63
 export const TABLE_AUTOMATIC_GROUP = 81
 export const TABLE_LEASE = 83
+export const TABLE_SETTING = 85
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -186,6 +186,11 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     return [{ type: 'openLite', topicId, names: [text] }, sendOf(topicId, [message])]
   },
   ({ groupId }) => [{ type: 'reclaimGroups', idleMs: 3000, groupIds: [groupId] }],
+  ({ request, random }) => {
+    const value = random.pick([undefined, 1, 2])
+    const changes = [{ scope: 'topic', name: random.pick(TOPICS), key: 'quota.storedBytes', value }] as const
+    return [{ type: 'changeSettings', request, changes }]
+  },
   syncLite,
   syncLite,
   ({ machine, queue }) => [{ type: 'dropLite', leases: [...machine.liteSubscriptions()], queues: [queue] }],

@@ -93,6 +93,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'moveTransactions':
       case 'reclaimGroups':
       case 'setLeases':
+      case 'changeSettings':
       case 'setGrace':
       case 'activate':
       case 'advance':

@@ -147,6 +147,14 @@ export const SAMPLES: readonly Command[] = [
   },
   { type: 'dropPages', queue: 4, endPage: FAR },
   { type: 'reclaimGroups', idleMs: 0, groupIds: [1, 2, 3, 4, 5, 0xffff_ffff] },
+  {
+    type: 'changeSettings',
+    request: Buffer.from(requestKey(5)),
+    changes: [
+      { scope: 'group', name: '', key: 'retention.hours', value: 72 },
+      { scope: 'namespace', name: 'é', key: 'quota.connections', value: undefined },
+    ],
+  },
   { type: 'setLeases', ttlMs: 65_000, names: ['lock/1/2', 'member/1/é'] },
   { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },

@@ -1,0 +1,190 @@
+/**
+ * The settings that are changed through the log: the configuration keys that apply to a whole broker group, and quotas.
+ * The configuration schema, the CLI and the console take their bounds and text from this table. `apply` does not read
+ * it, so a key can be added, or a bound changed, without a format level.
+ */
+import { DELAY_MS_MAX } from '../limits.ts'
+import type { Translation } from './attribute.ts'
+
+const MIB = 1024 * 1024
+const HOUR_MS = 3_600_000
+const UNBOUNDED = Number.MAX_SAFE_INTEGER
+
+/** Rule: the order never changes, because commands and rows store the index. */
+export const SETTING_SCOPES = ['group', 'topic', 'user', 'namespace'] as const
+export type SettingScope = (typeof SETTING_SCOPES)[number]
+
+/** What identifies a setting. `name` is that of the topic, user or namespace, and is empty in the scope `group`. */
+export interface SettingId {
+  readonly scope: SettingScope
+  readonly name: string
+  readonly key: string
+}
+
+export interface Setting extends SettingId {
+  readonly value: number
+}
+
+export interface SettingChange extends SettingId {
+  /** `undefined` unsets the key. */
+  readonly value: number | undefined
+}
+
+export interface SettingDefinition {
+  /** Every value is a whole number. A flag is 0 or 1, and a size is in bytes. */
+  readonly kind: 'flag' | 'count' | 'size' | 'milliseconds' | 'hours'
+  readonly min: number
+  readonly max: number
+  readonly scopes: readonly SettingScope[]
+  readonly label: Translation
+  readonly help: Translation
+}
+
+const GROUP = { scopes: ['group'] } as const
+const GROUP_FLAG = { ...GROUP, kind: 'flag', min: 0, max: 1 } as const
+
+/** The keys are paths in the configuration file. */
+export const GROUP_SETTINGS = {
+  'retention.hours': {
+    ...GROUP,
+    kind: 'hours',
+    min: 1,
+    max: 1_000_000,
+    label: { en: 'Retention time', zh: '保留时间' },
+    help: {
+      en: 'A segment is deleted when all its messages are older.',
+      zh: '日志段中的所有消息都超过此时间后，该段即被删除。',
+    },
+  },
+  'retention.bytes': {
+    ...GROUP,
+    kind: 'size',
+    min: 128 * MIB,
+    max: UNBOUNDED,
+    label: { en: 'Retention size', zh: '保留大小' },
+    help: {
+      en: 'The oldest segments are deleted while the log is larger.',
+      zh: '日志超过此大小时，最旧的日志段会被删除。',
+    },
+  },
+  'retention.awayBytes': {
+    ...GROUP,
+    kind: 'size',
+    min: 0,
+    max: UNBOUNDED,
+    label: { en: 'Log kept for absent members', zh: '为离线成员保留的日志' },
+    help: {
+      en: 'Additional log that is kept for absent or lagging members.',
+      zh: '为离线或落后的成员额外保留的日志。',
+    },
+  },
+  'retention.graceHours': {
+    ...GROUP,
+    kind: 'hours',
+    min: 0,
+    max: 1_000_000,
+    label: { en: 'Grace period', zh: '宽限期' },
+    help: {
+      en: 'How long deletion by age is suspended after a long outage.',
+      zh: '长时间停机后，暂停按时间删除的时长。',
+    },
+  },
+  'topics.autoCreate': {
+    ...GROUP_FLAG,
+    label: { en: 'Create topics automatically', zh: '自动创建主题' },
+    help: { en: 'Create a topic on first use.', zh: '首次使用时创建主题。' },
+  },
+  'remoting.autoCreateTopics': {
+    ...GROUP_FLAG,
+    label: { en: 'Create topics for classic producers', zh: '为经典生产者自动创建主题' },
+    help: {
+      en: 'Create a topic when a classic producer first sends to it.',
+      zh: '经典生产者首次发送时创建主题。',
+    },
+  },
+  'groups.autoCreate': {
+    ...GROUP_FLAG,
+    label: { en: 'Create consumer groups automatically', zh: '自动创建消费者组' },
+    help: { en: 'Create a consumer group on first use.', zh: '首次使用时创建消费者组。' },
+  },
+  'messages.delayMsMax': {
+    ...GROUP,
+    kind: 'milliseconds',
+    min: 0,
+    max: DELAY_MS_MAX,
+    label: { en: 'Longest delay', zh: '最长延迟' },
+    help: { en: 'The longest delay of a message.', zh: '消息的最长延迟时间。' },
+  },
+  'transactions.checkAfterMs': {
+    ...GROUP,
+    kind: 'milliseconds',
+    min: 1,
+    max: HOUR_MS,
+    label: { en: 'First transaction check', zh: '首次事务回查' },
+    help: {
+      en: 'The time from a half message to its first check, unless the message sets one.',
+      zh: '从半消息到首次回查的时间；消息自带的时间优先。',
+    },
+  },
+  'transactions.checkIntervalMs': {
+    ...GROUP,
+    kind: 'milliseconds',
+    min: 100,
+    max: 24 * HOUR_MS,
+    label: { en: 'Transaction check interval', zh: '事务回查间隔' },
+    help: { en: 'The time between checks of an unresolved transaction.', zh: '未决事务两次回查之间的时间。' },
+  },
+  'transactions.checksMax': {
+    ...GROUP,
+    kind: 'count',
+    min: 1,
+    max: 1_000_000,
+    label: { en: 'Maximum transaction checks', zh: '最大事务回查次数' },
+    help: {
+      en: 'A transaction is parked after this many checks have reached a producer.',
+      zh: '送达生产者的回查达到此次数后，事务即被挂起。',
+    },
+  },
+} as const satisfies Record<string, SettingDefinition>
+
+const QUOTA = { scopes: ['user', 'namespace', 'topic'], min: 1, max: UNBOUNDED } as const
+
+/** A quota that is not set is unlimited. */
+export const QUOTA_SETTINGS = {
+  'quota.messagesPerSecond': {
+    ...QUOTA,
+    kind: 'count',
+    label: { en: 'Messages per second', zh: '每秒消息数' },
+    help: { en: 'The most messages that may be sent per second.', zh: '每秒最多可发送的消息数。' },
+  },
+  'quota.bytesPerSecond': {
+    ...QUOTA,
+    kind: 'size',
+    label: { en: 'Bytes per second', zh: '每秒字节数' },
+    help: { en: 'The most bytes that may be sent per second.', zh: '每秒最多可发送的字节数。' },
+  },
+  'quota.connections': {
+    ...QUOTA,
+    kind: 'count',
+    label: { en: 'Connections', zh: '连接数' },
+    help: { en: 'The most client connections that may be open.', zh: '最多可同时打开的客户端连接数。' },
+  },
+  'quota.storedBytes': {
+    ...QUOTA,
+    scopes: ['topic'],
+    kind: 'size',
+    label: { en: 'Stored bytes', zh: '存储字节数' },
+    help: {
+      en: 'Sends are refused while the topic stores more.',
+      zh: '主题的存储量超过此值时，发送会被拒绝。',
+    },
+  },
+} as const satisfies Record<string, SettingDefinition>
+
+export type GroupSettingKey = keyof typeof GROUP_SETTINGS
+export type QuotaKey = keyof typeof QUOTA_SETTINGS
+
+/** Every key that this version knows. */
+export const SETTINGS: ReadonlyMap<string, SettingDefinition> = new Map(
+  Object.entries({ ...GROUP_SETTINGS, ...QUOTA_SETTINGS }),
+)

@@ -1,0 +1,74 @@
+/**
+ * Applies `changeSettings`. It checks only shapes, counts and that a named topic or user exists. The leader checks keys
+ * and bounds before it proposes, so that those can change without a format level.
+ */
+import type { SettingChange, SettingId } from '../../../base/attributes/settings.ts'
+import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base/limits.ts'
+import type { Refused, Reply } from '../commands.ts'
+import { type MachineState, refused } from '../state.ts'
+import { type ChangeSettings, SETTINGS_KINDS } from './settings-codec.ts'
+
+const DONE: Reply = { type: 'done' }
+const KEY = /^[a-zA-Z0-9.]{1,64}$/
+
+export function changeSettings(state: MachineState, { request, changes }: ChangeSettings): Reply {
+  const kind = SETTINGS_KINDS.changeSettings
+  if (state.requests.find(request, kind, state.ledNow) >= 0) return DONE
+  const refusal = refusalOf(state, changes)
+  if (refusal !== undefined) return refusal
+  for (const { value, ...id } of changes) {
+    if (value === undefined) state.settings.unset(id)
+    else state.settings.set({ ...id, value })
+  }
+  state.requests.rememberDone(request, kind, state.ledNow)
+  return DONE
+}
+
+/** Why a batch is invalid in any state; `undefined` if it is valid. */
+export function settingChangesFault(changes: readonly SettingId[]): string | undefined {
+  if (changes.length === 0 || changes.length > SETTING_CHANGES_MAX) {
+    return `a change names 1 to ${SETTING_CHANGES_MAX} settings`
+  }
+  const seen = new Set<string>()
+  for (const { scope, name, key } of changes) {
+    if (!KEY.test(key)) return 'a key has 1 to 64 letters, digits and dots'
+    if (scope === 'group' && name !== '') return 'a setting of the broker group has no name'
+    if (scope !== 'group' && (name === '' || name.length > NAME_BYTES_MAX)) {
+      return `the name of a ${scope} has 1 to ${NAME_BYTES_MAX} characters`
+    }
+    const id = `${scope} ${key} ${name}`
+    if (seen.has(id)) return `the change names ${key} twice`
+    seen.add(id)
+  }
+  return undefined
+}
+
+/** Violated invariants, as sentences. */
+export function settingFaults(state: MachineState): string[] {
+  const isDangling = state.settings.list().some((setting) => missingOwner(state, setting) !== undefined)
+  return isDangling ? ['a setting belongs to a topic or user that exists'] : []
+}
+
+function refusalOf(state: MachineState, changes: readonly SettingChange[]): Refused | undefined {
+  const fault = settingChangesFault(changes)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  let count = state.settings.count
+  for (const change of changes) {
+    const missing = missingOwner(state, change)
+    if (missing !== undefined) return missing
+    const before = state.settings.get(change.scope, change.name, change.key)
+    count += Number(change.value !== undefined) - Number(before !== undefined)
+  }
+  if (count <= SETTINGS_MAX) return undefined
+  return refused('LIMIT_REACHED', `there can be at most ${SETTINGS_MAX} settings and quotas`)
+}
+
+function missingOwner({ topics, users }: MachineState, { scope, name }: SettingId): Refused | undefined {
+  if (scope === 'topic' && topics.named(name) === undefined) {
+    return refused('TOPIC_NOT_FOUND', `topic "${name}" does not exist`)
+  }
+  if (scope === 'user' && users.user(name) === undefined) {
+    return refused('USER_NOT_FOUND', `user "${name}" does not exist`)
+  }
+  return undefined
+}
