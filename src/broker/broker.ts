@@ -56,6 +56,7 @@ import { type CheckRelay, TransactionChecker } from './transaction/transaction-c
 import { TransactionMover } from './transaction/transaction-mover.ts'
 import { CreationTimes } from './traffic/creation-times.ts'
 import { Traffic } from './traffic/traffic.ts'
+import { Usage } from './usage/usage.ts'
 import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 import { readRestorePoint } from './classic/restore-point.ts'
@@ -145,6 +146,7 @@ export class Broker {
   readonly room: RetainedBudget
   readonly timerMetrics = new TimerMetrics()
   readonly traffic: Traffic
+  readonly usage: Usage
   readonly creationTimes: CreationTimes
   readonly reader: MessageReader
   readonly unreadable: UnreadableMessages
@@ -205,6 +207,7 @@ export class Broker {
     })
     this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
     const log = this.log
+    this.usage = new Usage({ machine, log, clock, logger })
     this.clusterChanges = new ClusterChanges(log)
     this.placementProgress = new PlacementProgress(machine, () => readBarrier(log))
     const stepped = (): void => {
@@ -391,6 +394,7 @@ export class Broker {
       this.classic,
       this.diskGuard,
       this.log.retained,
+      this.usage,
     ].map(({ health }) => health)
   }
 
@@ -413,6 +417,7 @@ export class Broker {
     await this.diskGuard.start()
     this.clocks.start()
     this.log.start()
+    this.usage.refresh()
   }
 
   async close(): Promise<void> {
@@ -433,6 +438,7 @@ export class Broker {
     this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
+    this.usage.stop()
     await this.log.close()
   }
 
@@ -486,6 +492,7 @@ export class Broker {
     this.#events.applied()
     this.users.applied()
     this.brokerGroups.applied()
+    this.usage.refresh()
     const effects = this.machine.takeEffects()
     if (effects.catalogChanged) this.traffic.catalogChanged()
     if (effects.catalogChanged) this.#events.catalogChanged()

@@ -81,6 +81,7 @@ async function pagesRead(kv: Kv): Promise<number> {
   })
   expect(machine.digests()).toEqual(whole.digests())
   expect(machine.faults()).toEqual([])
+  expect(machine.storedBytes(1)).toBe(whole.storedBytes(1))
   expect(machine.latePages(1, ANYWHERE)).toEqual(whole.latePages(1, ANYWHERE))
   const differing = (await allRows(kv)).filter(
     ([key, value]) =>
@@ -249,16 +250,16 @@ test('a start knows the late pointers of pages that it does not read', async () 
   expect(machine.latePages(1, logPosition(QUEUE_PAGE_POINTERS + 1))).toEqual(late.slice(1))
 })
 
-test('a summary of version 1, which lacks the late pointers, is replaced at the first start', async () => {
+test.each([1, 2])('a summary of the older version %i is replaced at the first start', async (version) => {
   const older = Object.assign(new Member(), { isOlder: true })
   await older.append(1, 65)
-  await older.kv.batch([summaryFixture(1)])
+  await older.kv.batch([summaryFixture(version)])
   expect(await pagesRead(older.kv)).toBe(65)
   expect(await pagesRead(older.kv)).toBe(1)
 })
 
-test('a summary of version 2 is written and read as it always was', async () => {
-  const { key, value } = summaryFixture(2)
+test('a summary of version 3 is written and read as it always was', async () => {
+  const { key, value } = summaryFixture(3)
   const { kv } = await withLatePages(true)
   await kv.batch([{ key, value }])
   expect(await pagesRead(kv)).toBe(1)

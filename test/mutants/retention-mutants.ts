@@ -16,6 +16,12 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       'void late',
     ],
   ]),
+  ...mutantsOf('broker/machine/queue/head-sizes.ts', null, [
+    ['accepts a size that was measured before a trim', 'queue.minOffset === head.start && ', ''],
+  ]),
+  ...mutantsOf('broker/machine/queue/page-summaries.ts', null, [
+    ['forgets the size of summarized pages', 'messageBytes: uint64At(value, SIZE_AT)', 'messageBytes: 0'],
+  ]),
   ...mutantsOf('broker/retention/queue-trimmer.ts', null, [
     [
       'leaves expired messages behind a late one',

@@ -66,6 +66,9 @@ function batchFaults(state: MachineState, key: string, batch: ClaimBatch, faults
 function topicFaults(state: MachineState, topic: Topic, faults: string[]): void {
   rule(faults, topic.id < state.nextTopicId, 'topic ids are not given out twice')
   rule(faults, topic.nextQueue < topic.queues.length, 'the next queue of a topic exists')
+  const queues = [...topic.queueList, ...Array.from(state.lite.of(topic.id).values(), ({ source }) => source)]
+  const queued = queues.reduce((sum, { bytes }) => sum + bytes.total, 0)
+  rule(faults, queued === topic.queued.bytes, 'the size of a topic is that of its queues')
   rule(faults, state.topics.named(topic.name) === topic, 'a topic is found by its name')
   for (const [queueId, queue] of topic.queueList.entries()) {
     movedFaults(state, queue, faults)
@@ -81,6 +84,7 @@ function queueFaults(queue: Queue, faults: string[]): void {
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count
   rule(faults, end === nextOffset, 'the newest page reaches the end of its queue')
+  rule(faults, minOffset < nextOffset || queue.bytes.total === 0, 'an empty queue has no size')
   const retainedFrom = queue.firstPage ?? 0
   rule(faults, retainedFrom <= pageOf(minOffset), 'the pages of a queue reach back to its minimum')
 }

@@ -45,6 +45,7 @@ import { resetOffsets } from './consume/reset-offsets.ts'
 import { SET_BACK_LEVEL } from './levels.ts'
 import { setTimeBack } from './timer/time-set-back.ts'
 import type { Dedupe } from './dedupe/dedupe.ts'
+import { HeadSizes } from './queue/head-sizes.ts'
 import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
 import { send } from './queue/send.ts'
 import type { RowTracker } from './rows/rows.ts'
@@ -79,6 +80,7 @@ export interface MachineLoader {
 export class BrokerMachine extends StateView implements StateMachine<Reply> {
   readonly audit: MachineAudit
   readonly pageSummaries: PageSummaries
+  readonly headSizes: HeadSizes
   readonly #meta: Meta
   readonly #part: MachinePart | null
   #savedIndex: number
@@ -98,6 +100,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.#part = part
     this.audit = new MachineAudit(state, part)
     this.pageSummaries = new PageSummaries(state.topics.queues)
+    this.headSizes = new HeadSizes(state.topics.unmeasured)
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.retainedByPart = () => part.retainedBytes

@@ -198,6 +198,13 @@ export class StateView implements MachineView {
     return this.state.timers.topicCounts
   }
 
+  storedBytes(topicId: TopicId): number {
+    const { topics, timers, transactions } = this.state
+    const queued = topics.byId.get(topicId)?.queued.bytes
+    if (queued === undefined) return 0
+    return queued + (timers.topicBytes.get(topicId) ?? 0) + (transactions.topicBytes.get(topicId) ?? 0)
+  }
+
   timerInMemory(id: number): Timer | undefined {
     return this.state.timers.inMemory(id)
   }

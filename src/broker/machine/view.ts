@@ -30,6 +30,7 @@ import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { LatePage } from './queue/late-pages.ts'
+import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
@@ -44,6 +45,8 @@ export interface TopicView extends TopicSettings {
   readonly createdAt: Millis
   /** The broker groups that take its ordered messages; `undefined` unless one was stored. */
   readonly placement: Placement | undefined
+  /** The messages that were sent or forwarded to it, without duplicates. */
+  readonly sent: Pick<RecentRate, 'at'>
 }
 
 export interface GroupView {
@@ -60,6 +63,8 @@ export interface GroupView {
   readonly startTimes: ReadonlyMap<TopicId, Millis>
   /** `undefined` until a classic client uses the group. */
   readonly classic: ClassicGroupView | undefined
+  /** The messages that its consumers acknowledged or committed. It counts no bytes. */
+  readonly consumed: Pick<RecentRate, 'at'>
   /** Set while the group is one that a client created and that may be reclaimed. */
   readonly automatic?: { readonly usedAt: Millis } | undefined
 }
@@ -255,6 +260,8 @@ export interface MachineView {
   readonly timers: { readonly count: number; readonly bytes: number }
   /** The number of pending delayed messages by topic. It may include deleted topics. */
   readonly timersByTopic: ReadonlyMap<TopicId, number>
+  /** See `Usage.storedBytes`. */
+  storedBytes(topicId: TopicId): number
   topic(name: string): TopicView | undefined
   topicById(id: TopicId): TopicView | undefined
   topics(): Iterable<TopicView>

@@ -44,6 +44,7 @@ export async function auditMember(
   assert(broker.unreadable.count === 0 || cluster.lostBelow > 0, 'no reader skips an unreadable message', {
     id,
   })
+  checkSizes(cluster, broker)
   const { machine, problems } = await loadMachine(directory.kv.copy())
   const loadFaults = [...problems, ...faultsOf(machine)]
   assert(loadFaults.length === 0, 'the stored rows load without problems', { id, loadFaults })
@@ -59,6 +60,23 @@ export async function auditMember(
     id,
     unreadable,
   })
+}
+
+/** Compares each topic's size with its pointers. Skips a topic whose pages or timers would have to be read. */
+function checkSizes(cluster: Cluster, { machine, reader, usage }: Broker): void {
+  if (!usage.isExact) return
+  const sizes = new Map(Array.from(machine.topics(), ({ id }) => [id, 0]))
+  const add = (id: number, size = Number.NaN): unknown => sizes.set(id, (sizes.get(id) ?? Number.NaN) + size)
+  for (const { queue, topicId, minOffset, nextOffset } of machine.queues()) {
+    for (let offset: number = minOffset; offset < nextOffset; offset++)
+      add(topicId, reader.cachedPointer(queue, queueOffset(offset))?.size)
+  }
+  for (const { topicId, size } of machine.transactions()) add(topicId, size)
+  for (const [id, size] of sizes) {
+    if (Number.isNaN(size) || machine.timersByTopic.has(id)) continue
+    if (size > 0) cluster.tally.add('reached: the size of a topic is checked')
+    assert(usage.storedBytes(id) === size, 'the size of a topic is that of its messages', { id, size })
+  }
 }
 
 /** Resolves to `undefined` if the member stops first, because its reads then never complete. */

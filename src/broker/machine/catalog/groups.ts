@@ -14,6 +14,7 @@ import type { Claim, Consumer } from '../consume/consumer.ts'
 import { type GroupPolicy, hasAttributes, isPlainPolicy, writeOrder } from './group-policy.ts'
 import { LaneSet } from '../fifo/lane.ts'
 import type { PullOffset } from '../consume/pull-offset.ts'
+import { RecentRate } from './recent-rate.ts'
 import { Row } from '../rows/rows.ts'
 import {
   GROUP_ATTRIBUTES_VERSION,
@@ -36,6 +37,7 @@ export class Group extends Row implements GroupView {
   readonly startTimes = new Map<TopicId, Millis>()
   /** Messages in flight in all queues. Derived. */
   inFlight = 0
+  readonly consumed = new RecentRate()
   /** The group's position in each queue of its topics. */
   readonly consumers = new Map<QueueNumber, Consumer>()
   /** Maps a source topic to the group's retry topic for it. Derived from topic names on loading. */

@@ -3,7 +3,7 @@ import type { TopicId } from '../commands.ts'
 
 /** A topic whose count is 0 has no entry. */
 export class TopicTally extends Map<TopicId, number> {
-  add(topicId: TopicId, delta: 1 | -1): void {
+  add(topicId: TopicId, delta: number): void {
     const count = (this.get(topicId) ?? 0) + delta
     if (count === 0) this.delete(topicId)
     else this.set(topicId, count)

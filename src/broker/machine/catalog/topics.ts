@@ -13,6 +13,8 @@ import type { Writer } from '../../../base/bytes.ts'
 import type { PlacementRow } from '../cluster/placements.ts'
 import type { QueueNumber, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
+import type { BytesAccount } from '../queue/queue-bytes.ts'
+import { RecentRate } from './recent-rate.ts'
 import { Row } from '../rows/rows.ts'
 import {
   ROW_VERSION,
@@ -115,6 +117,9 @@ export class Topic extends Row implements TopicView {
   /** Which queue the next message goes to. Rule: below the number of queues. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
+  /** The size of the messages in its queues and lite topics. Derived. */
+  readonly queued: BytesAccount = { bytes: 0 }
+  readonly sent = new RecentRate()
 
   constructor(id: TopicId, name: string, messageType: number, createdAt: Millis, queues: readonly Queue[]) {
     super()
@@ -185,6 +190,8 @@ export class Topics {
   readonly byId = new Map<TopicId, Topic>()
   readonly #byName = new Map<string, Topic>()
   readonly queues = new Map<QueueNumber, Queue>()
+  /** The queues whose size is interpolated (`queue-bytes.ts`). Derived. */
+  readonly unmeasured = new Set<Queue>()
 
   named(name: string): Topic | undefined {
     return this.#byName.get(name)
@@ -193,19 +200,40 @@ export class Topics {
   add(topic: Topic): void {
     this.byId.set(topic.id, topic)
     this.#byName.set(topic.name, topic)
-    for (const queue of topic.queueList) this.queues.set(queue.queue, queue)
+    for (const queue of topic.queueList) this.addQueue(queue)
   }
 
   /** Adds queues to an existing topic. */
   grow(topic: Topic, added: readonly Queue[]): void {
     topic.queueList = [...topic.queueList, ...added]
     topic.queues = topic.queueList.map((queue) => queue.queue)
-    for (const queue of added) this.queues.set(queue.queue, queue)
+    for (const queue of added) this.addQueue(queue)
   }
 
   remove(topic: Topic): void {
     this.byId.delete(topic.id)
     this.#byName.delete(topic.name)
-    for (const queue of topic.queues) this.queues.delete(queue)
+    for (const queue of topic.queueList) this.removeQueue(queue)
+  }
+
+  /** Registers a queue, which may be that of a lite topic. Its topic must be registered. */
+  addQueue(queue: Queue): void {
+    this.queues.set(queue.queue, queue)
+    queue.bytes.chargeTo(this.byId.get(queue.topicId)?.queued)
+  }
+
+  removeQueue(queue: Queue): void {
+    this.queues.delete(queue.queue)
+    this.unmeasured.delete(queue)
+    queue.bytes.chargeTo(undefined)
+  }
+
+  /** Updates the size of a queue whose minimum offset has risen from `before`. */
+  trimmed(queue: Queue, before: number): void {
+    const { minOffset, nextOffset } = queue
+    if (minOffset === before) return
+    queue.bytes.trim(before, minOffset, nextOffset)
+    if (minOffset === nextOffset) this.unmeasured.delete(queue)
+    else this.unmeasured.add(queue)
   }
 }

@@ -9,7 +9,7 @@ import type { Group } from '../catalog/groups.ts'
 import type { Reply } from '../commands.ts'
 import { endClaim, endConsumer } from '../consume/claim-ownership.ts'
 import type { Consumer } from '../consume/consumer.ts'
-import { forgetPullOffset, storePullOffset } from '../consume/pull-offset-commands.ts'
+import { commitPullOffset, forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { resetPlace } from '../consume/reset-offsets.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { PullOffsetView } from '../view.ts'
@@ -84,7 +84,7 @@ export function commitOffset(state: MachineState, group: Group, command: CommitO
   }
   state.requests.rememberDone(request, CLASSIC_KINDS.commitOffset, state.ledNow)
   if (stored !== undefined && isStaleCommit(stored, offset, group.classic.hasClusteringMembers)) return DONE
-  storePullOffset(state, group, queue.queue, offset)
+  commitPullOffset(state, group, queue, offset)
   const consumer = group.consumers.get(queue.queue)
   if (consumer !== undefined) follow(state, consumer, offset)
   return DONE

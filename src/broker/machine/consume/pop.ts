@@ -175,17 +175,17 @@ export function ack(state: MachineState, command: Ack): Reply {
   const repeat = state.requests.find(command.request, COMMAND_KINDS.ack, state.ledNow)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
   const valid: boolean[] = []
-  for (const receipt of command.receipts) valid.push(ackOne(state, receipt))
+  for (const receipt of command.receipts) valid.push(ackOne(state, receipt, true))
   state.requests.rememberAck(command.request, valid, state.ledNow)
   return { type: 'acked', valid }
 }
 
 /** Like `ack`, but without request deduplication, because it is never retried. */
 export function expire(state: MachineState, { receipts }: Expire): Reply {
-  return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt)) }
+  return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt, false)) }
 }
 
-function ackOne(state: MachineState, receipt: Receipt): boolean {
+function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boolean {
   const consumer = state.groups.consumer(receipt.groupId, receipt.queue)
   if (consumer === undefined) return false
   const held = consumer.inFlight.get(receipt.offset)
@@ -195,6 +195,7 @@ function ackOne(state: MachineState, receipt: Receipt): boolean {
   }
   if (held.acked && held.delivery === receipt.attempt) return receipt.deadline > state.ledNow
   if (!isHeldBy(state, held, receipt)) return false
+  if (isConsumed) state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, 1, 0)
   if (held.lane === undefined || held.lane.open[0] === held) endClaim(state, held)
   else ackOutOfOrder(state, held)
   return true

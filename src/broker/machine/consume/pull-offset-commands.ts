@@ -4,6 +4,7 @@ import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
 import type { UpdateOffset } from './consume-commands.ts'
 import type { Group } from '../catalog/groups.ts'
+import type { Queue } from '../queue/consume-queue.ts'
 import { PullOffset } from './pull-offset.ts'
 import { type MachineState, refused } from '../state.ts'
 
@@ -23,9 +24,16 @@ export function updateOffset(state: MachineState, command: UpdateOffset): Reply 
   if (command.offset > queue.nextOffset) {
     return refused('ILLEGAL_OFFSET', `the queue ends at ${queue.nextOffset}, before ${command.offset}`)
   }
-  storePullOffset(state, group, queue.queue, command.offset)
+  commitPullOffset(state, group, queue, command.offset)
   state.requests.rememberDone(command.request, kind, state.ledNow)
   return DONE
+}
+
+/** Stores a consumer's own offset, and counts its advance as consumed. A group can start anywhere, so the first is none. */
+export function commitPullOffset(state: MachineState, group: Group, queue: Queue, offset: QueueOffset): void {
+  const before = Math.max(group.pullOffsets.get(queue.queue)?.offset ?? offset, queue.minOffset)
+  if (offset > before) group.consumed.add(state.now, offset - before, 0)
+  storePullOffset(state, group, queue.queue, offset)
 }
 
 /** Stores an offset that is in range. */

@@ -74,6 +74,7 @@ function append(state: MachineState, to: Topic, message: Uint8Array, position: n
   const orderHash = type === MESSAGE_TYPE_FIFO ? orderHashOf(view.getUint32(56)) : 0
   const queue = queueOf(to, type, view, 0)
   queue.append(state.rows, position, message.byteLength, view.getUint32(16), 0, orderHash)
+  to.sent.add(state.now, 1, message.byteLength)
   state.observer?.stored(to.id, type, message.byteLength)
 }
 

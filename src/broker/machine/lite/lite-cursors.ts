@@ -77,7 +77,7 @@ export function endLiteTopic(state: MachineState, lite: LiteTopic): void {
   }
   forgetAllMoved(state, lite.source)
   lite.source.remove(state.rows)
-  state.topics.queues.delete(lite.queue)
+  state.topics.removeQueue(lite.source)
   state.lite.remove(lite)
   state.rows.remove(lite)
   state.mayDangle = true

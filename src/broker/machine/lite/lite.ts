@@ -57,7 +57,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
     const number = state.nextQueue++
     const queue = new Queue(number, topicId, liteQueueId(number))
     const lite = new LiteTopic(name, queue, state.now)
-    state.topics.queues.set(number, queue)
+    state.topics.addQueue(queue)
     state.lite.add(lite)
     state.rows.touch(queue)
     state.rows.touch(lite)

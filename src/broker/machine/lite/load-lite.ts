@@ -30,7 +30,7 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
   const lite = new LiteTopic(name, queue, createdAt)
   lite.idleSince = idleSince
   state.lite.add(lite)
-  state.topics.queues.set(queue.queue, queue)
+  state.topics.addQueue(queue)
   state.rows.restore(lite, row.key, row.value)
 }
 

@@ -27,6 +27,7 @@ import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
 import { LatePages } from './late-pages.ts'
 import { PageSums } from './page-sums.ts'
+import { QueueBytes } from './queue-bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   PAGE_ORDER_VERSION,
@@ -139,6 +140,7 @@ export class Queue extends Row implements QueueView {
   full: Map<number, Page> | undefined
   /** The digest sums of all pages of the queue. */
   readonly pages = new PageSums()
+  readonly bytes = new QueueBytes()
   /** Messages that were moved up. These override the pointers in the pages. */
   readonly moved = new Map<QueueOffset, Moved>()
   /** `undefined` until the queue has a late pointer. */
@@ -175,6 +177,7 @@ export class Queue extends Row implements QueueView {
     }
     assert(page.number * QUEUE_PAGE_POINTERS + page.count === offset, 'pages have no holes')
     page.add(position, size, tagHash, sinceSeconds, orderHash)
+    this.bytes.add(offset, size)
     if (sinceSeconds > 0) this.addLate(page.number, position)
     this.nextOffset = (offset + 1) as QueueOffset
     rows.touch(page)
@@ -235,6 +238,7 @@ export class Queue extends Row implements QueueView {
     const dropped = inMemory.filter(({ number }) => number < endPage)
     for (const { number } of dropped) this.full?.delete(number)
     this.late?.dropBelow(endPage)
+    this.bytes.dropBelow(endPage * QUEUE_PAGE_POINTERS)
     rows.removeMany(this.pages.dropBelow(endPage), dropped, keys)
   }
 
@@ -277,6 +281,14 @@ export function lowestLatePosition(page: Uint8Array): number | undefined {
     if (lowest === undefined || position < lowest) lowest = position
   }
   return lowest
+}
+
+/** The total size of the messages in a page row of valid length. */
+export function messageBytesInPage(page: Uint8Array): number {
+  let bytes = 0
+  const end = PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES
+  for (let at = PAGE_HEADER_BYTES; at < end; at += POINTER_BYTES) bytes += uint32At(page, at + 8)
+  return bytes
 }
 
 /** How many messages a page holds. */

@@ -7,6 +7,7 @@ import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
 import {
   lowestLatePosition,
+  messageBytesInPage,
   ORDER_HASH_BYTES,
   Page,
   PAGE_HEADER_BYTES,
@@ -17,6 +18,7 @@ import { DigestSum } from '../rows/digest.ts'
 import type { LatePage } from './late-pages.ts'
 import type { PageSummary } from './page-summaries.ts'
 import { PageSums } from './page-sums.ts'
+import { blockOf } from './queue-bytes.ts'
 import type { MachineState } from '../state.ts'
 import { PAGE_ORDER_VERSION, pageRowKeys } from '../rows/tables.ts'
 
@@ -42,6 +44,8 @@ export class PageLoader {
   /** The pages that are known from summaries, in runs of consecutive pages. */
   readonly #summarized = new Map<QueueNumber, PageSums[]>()
   readonly #late = new Map<QueueNumber, LatePage[]>()
+  /** The size of the messages, by an offset in their block. Rows in key order yield one entry for each block. */
+  readonly #sizes = new Map<QueueNumber, { readonly offset: number; bytes: number }[]>()
 
   constructor(state: MachineState) {
     this.#state = state
@@ -56,6 +60,7 @@ export class PageLoader {
     checkPage(page)
     const position = lowestLatePosition(value)
     if (position !== undefined) this.#addLate(queue, { page: page.number, position })
+    this.#addSize(queue, page.number, messageBytesInPage(value))
     const found = this.#found.get(queue)
     if (found === undefined) {
       const { number } = page
@@ -75,13 +80,23 @@ export class PageLoader {
   }
 
   /** Adds a summary instead of its pages, which must not be added. */
-  addSummary({ queue, firstPage, sums, late }: PageSummary): void {
+  addSummary({ queue, firstPage, sums, messageBytes, late }: PageSummary): void {
     const runs = this.#summarized.get(queue) ?? []
     this.#summarized.set(queue, runs)
     let run = runs.at(-1)
     if (run?.isNext(firstPage) !== true) runs.push((run = new PageSums()))
     run.addEncoded(firstPage, sums)
+    this.#addSize(queue, firstPage, messageBytes)
     for (const page of late) this.#addLate(queue, page)
+  }
+
+  #addSize(queue: QueueNumber, page: number, bytes: number): void {
+    const offset = page * QUEUE_PAGE_POINTERS
+    const sizes = this.#sizes.get(queue)
+    const last = sizes?.at(-1)
+    if (last !== undefined && blockOf(last.offset) === blockOf(offset)) last.bytes += bytes
+    else if (sizes === undefined) this.#sizes.set(queue, [{ offset, bytes }])
+    else sizes.push({ offset, bytes })
   }
 
   #addLate(queue: QueueNumber, page: LatePage): void {
@@ -136,6 +151,9 @@ export class PageLoader {
     queue.pages.add(newest.number)
     const late = this.#late.get(queue.queue)?.sort((one, other) => one.page - other.page) ?? []
     for (const { page: number, position } of late) queue.addLate(number, position)
+    const sizes = this.#sizes.get(queue.queue)?.sort((one, other) => one.offset - other.offset) ?? []
+    for (const { offset, bytes } of sizes) queue.bytes.add(offset, bytes)
+    this.#state.topics.trimmed(queue, found.first * QUEUE_PAGE_POINTERS)
     this.#state.rows.restore(page, newest.key, newest.value)
   }
 }

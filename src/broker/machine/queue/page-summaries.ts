@@ -1,33 +1,36 @@
 /**
- * A page summary holds the digest sums of 64 consecutive full pages of a queue, and lists those with late pointers, so
- * that startup does not have to read the pages. Summaries are local to a member: they are stored with the tables,
- * outside the replicated rows.
+ * A page summary holds the digest sums of 64 consecutive full pages of a queue, the size of their messages, and those
+ * with late pointers, so that startup does not have to read the pages. Summaries are local to a member: they are stored
+ * with the tables, outside the replicated rows.
  *
  *   key    u8 0xff, u8 0xff, u8 1, u32 queue number, u64 number of the first page, a multiple of 64
- *   value  u8 version, 2; for each page u32 and u32: its two sums; for each page with late pointers u8 its index among
- *          the 64 and u64 their lowest position; u32 CRC-32 of the key and all preceding bytes
+ *   value  u8 version, 3; for each page u32 and u32: its two sums; u64 the size of all messages; for each page with late
+ *          pointers u8 its index among the 64 and u64 their lowest position; u32 CRC-32 of the key and all preceding bytes
  *
- * Version 1 lacked the late pointers, so it is ignored and replaced.
+ * Version 1 lacked the late pointers and version 2 the size, so they are ignored and replaced.
  *
  * A full page never changes, so a summary is valid as long as its first page exists. The newest page of a queue is
  * never in a summary, because the machine needs its pointers.
  */
 import { Reader, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
+import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { KvWrite } from '../../../base/ports.ts'
 import type { QueueNumber } from '../commands.ts'
 import { rowCrc } from '../rows/digest.ts'
 import { TABLE_PAGE } from '../rows/tables.ts'
 import type { Queue } from './consume-queue.ts'
 import type { LatePage } from './late-pages.ts'
+import { BLOCK_PAGES } from './queue-bytes.ts'
 
-export const SUMMARY_PAGES = 64
+export const SUMMARY_PAGES = BLOCK_PAGES
 /** All summaries have keys with `SUMMARIES_START <= key < SUMMARIES_END`. */
 export const SUMMARIES_START = Uint8Array.of(0xff, 0xff, 1)
 export const SUMMARIES_END = Uint8Array.of(0xff, 0xff, 2)
 
-const VERSION = 2
+const VERSION = 3
 const KEY_BYTES = 15
-const LATE_AT = 1 + 8 * SUMMARY_PAGES
+const SIZE_AT = 1 + 8 * SUMMARY_PAGES
+const LATE_AT = SIZE_AT + 8
 const LATE_PAGE_BYTES = 9
 const CRC_BYTES = 4
 
@@ -36,6 +39,7 @@ export interface PageSummary {
   readonly firstPage: number
   /** Two big-endian u32 for each page. */
   readonly sums: Uint8Array
+  readonly messageBytes: number
   readonly late: readonly LatePage[]
 }
 
@@ -51,7 +55,7 @@ export function readPageSummary(key: Uint8Array, value: Uint8Array): PageSummary
   for (let at = LATE_AT; at < crcAt; at += LATE_PAGE_BYTES) {
     late.push({ page: firstPage + (value[at] as number), position: uint64At(value, at + 1) })
   }
-  return { queue, firstPage, sums: value.subarray(1, LATE_AT), late }
+  return { queue, firstPage, sums: value.subarray(1, SIZE_AT), messageBytes: uint64At(value, SIZE_AT), late }
 }
 
 /** Derives summaries from the queues of a machine. Rule: the machine is drained, or was just loaded. */
@@ -100,6 +104,7 @@ function summaryOf(queue: Queue, firstPage: number): KvWrite {
   const late = queue.late?.find(firstPage, firstPage + SUMMARY_PAGES) ?? []
   const value = new Writer(LATE_AT + late.length * LATE_PAGE_BYTES + CRC_BYTES).uint8(VERSION)
   queue.pages.write(value, firstPage, SUMMARY_PAGES)
+  value.uint64(queue.bytes.ofBlock(firstPage * QUEUE_PAGE_POINTERS))
   for (const { page, position } of late) value.uint8(page - firstPage).uint64(position)
   return { key, value: value.uint32(rowCrc(key, value.done())).done() }
 }

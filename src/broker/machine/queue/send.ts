@@ -90,6 +90,7 @@ export function send(
     const type = typed ? entry.getUint8(at + 1) : MESSAGE_TYPE_NORMAL
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
     if (slot < 0) state.observer?.stored(topicId, entry.getUint8(at + 1), size)
+    if (slot < 0) topic.sent.add(now, 1, size)
     if (slot >= 0) {
       messages.push(answered(dedupe, slot, isLite && type === MESSAGE_TYPE_LITE))
     } else if (dueMs > now) {

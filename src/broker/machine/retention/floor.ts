@@ -147,6 +147,7 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
 export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, keepsParked: boolean): void {
   const before = queue.minOffset
   queue.minOffset = min
+  state.topics.trimmed(queue, before)
   state.rows.touch(queue)
   for (const consumer of consumersOf(state, queue)) {
     strand(consumer, before)

@@ -80,6 +80,7 @@ export class Timers {
   readonly dueCounts = new DueCounts()
   /** The number of pending timers by topic. A deleted topic keeps its timers until they are due. */
   readonly topicCounts = new TopicTally()
+  readonly topicBytes = new TopicTally()
   readonly #rows: RowTracker
   readonly #sums = new TimerSums()
   /** Rows that have changed since the last drain, by timer id. */
@@ -119,6 +120,7 @@ export class Timers {
     this.bytes += size
     this.dueCounts.add(dueMs, 1)
     this.topicCounts.add(topicId, 1)
+    this.topicBytes.add(topicId, size)
     this.#rows.touch(row)
     this.#created.push(timer)
     return timer
@@ -154,6 +156,7 @@ export class Timers {
     this.bytes -= timer.size
     this.dueCounts.add(timer.dueMs, -1)
     this.topicCounts.add(timer.topicId, -1)
+    this.topicBytes.add(timer.topicId, -timer.size)
     this.#rows.remove(row)
   }
 
@@ -190,6 +193,7 @@ export class Timers {
     this.bytes += uint32(value, 13)
     this.dueCounts.add(uint32(key, 2) * TWO_32 + uint32(key, 6), 1)
     this.topicCounts.add(uint32(value, 1), 1)
+    this.topicBytes.add(uint32(value, 1), uint32(value, 13))
     return true
   }
 

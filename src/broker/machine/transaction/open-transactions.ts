@@ -80,6 +80,7 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
 /** All open transactions, by their numbers and by topic and time. */
 export class OpenTransactions {
   readonly topicCounts = new TopicTally()
+  readonly topicBytes = new TopicTally()
   readonly byNumber = new Map<TransactionNumber, OpenTransaction>()
   /** The transactions to check, by topic. */
   readonly #due = new Map<TopicId, ClaimHeap<OpenTransaction>>()
@@ -98,6 +99,7 @@ export class OpenTransactions {
 
   add(open: OpenTransaction): void {
     this.topicCounts.add(open.topicId, 1)
+    this.topicBytes.add(open.topicId, open.size)
     assert(!this.byNumber.has(open.transaction), 'a transaction is opened once')
     this.byNumber.set(open.transaction, open)
     this.bytes += open.size
@@ -108,6 +110,7 @@ export class OpenTransactions {
   /** Removes a transaction that has ended. The caller deletes its row. */
   remove(open: OpenTransaction): void {
     this.topicCounts.add(open.topicId, -1)
+    this.topicBytes.add(open.topicId, -open.size)
     assert(this.byNumber.delete(open.transaction), 'the transaction to end is open')
     this.bytes -= open.size
     if (open.parked) this.parked--
