@@ -79,6 +79,6 @@ test('random, damaged and truncated bytes throw nothing but BytesError', () => {
 test('a text beyond the limit is refused', () => {
   const peer = 'x'.repeat(LINK_TEXT_LENGTH_MAX + 1)
   expect(() => expectReadBack(WATCH_CALL.request, { version: 0, from: { id: 1, peer } })).toThrow(
-    /at most 512/,
+    /exceeds 512 characters/,
   )
 })
