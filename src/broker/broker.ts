@@ -195,6 +195,7 @@ export class Broker {
         null,
       hasRoom: () => this.diskGuard.hasRoom,
       spares: (peer) => this.groupSpace.spares(peer),
+      unfit: () => this.groupSpace.unfitToLead,
       events: {
         roleChanged: (change) => this.#roleChanged(change),
         leadingChanged: (leading) => this.#leadingChanged(leading),

@@ -1,7 +1,6 @@
 /** Translates transport errors and RocketMQ statuses into the errors of the public API. */
 import { BrokerError, type ErrorCode as BrokerCode, messageOf } from '../base/errors.ts'
 import type { Status } from '../rpc/generated/apache-definition.ts'
-import { Code } from '../rpc/generated/apache-enums.ts'
 import { accessFailureOf, describeTlsFailure } from './access-failure.ts'
 import { DledgerError, type ErrorCode } from './dledger-error.ts'
 import { errorOfStatus } from './status-error.ts'
@@ -56,8 +55,5 @@ export function publicError(error: unknown): DledgerError {
 /** Throws unless the status is OK. */
 export function checkStatus(status: Status | null | undefined): void {
   const error = errorOfStatus(status)
-  if (error === undefined) return
-  // The broker reports every unknown outcome as PROXY_TIMEOUT.
-  if (status?.code === Code.INTERNAL_SERVER_ERROR) throw new DledgerError('UNAVAILABLE', error.message)
-  throw publicError(error)
+  if (error !== undefined) throw publicError(error)
 }

@@ -27,7 +27,9 @@ export function errorOfStatus(status: Status | null | undefined): BrokerError | 
   const refused = code >= Code.BAD_REQUEST && code < Code.INTERNAL_ERROR
   const fallback = refused ? 'BAD_REQUEST' : 'CLOSED'
   const known = KNOWN[code] ?? fallback
-  const outcome = refused && known !== 'TIMEOUT' ? 'none' : 'unknown'
+  // The broker reports every unknown outcome as PROXY_TIMEOUT, so its server errors, such as a full disk, are definite.
+  const isDefinite = (refused && known !== 'TIMEOUT') || code === Code.INTERNAL_SERVER_ERROR
+  const outcome = isDefinite ? 'none' : 'unknown'
   const words = status?.message ?? ''
   return new BrokerError(known, words === '' ? `the broker answered with code ${code}` : words, {
     outcome,

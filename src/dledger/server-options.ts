@@ -31,6 +31,8 @@ export interface DLedgerOptions<Reply> {
   readonly hasRoom?: () => boolean
   /** Whether to withhold entries from this peer for now. Default: false. */
   readonly spares?: (peer: NodeId) => boolean
+  /** The members that should not lead now. A leader among them hands over to another. Default: none. */
+  readonly unfit?: () => ReadonlySet<NodeId>
   /** The dependencies of snapshot transfer. */
   readonly states: StateOptions
   readonly events: DLedgerEvents

@@ -254,7 +254,7 @@ export class DLedgerServer<Reply> {
 
   #tick(): void {
     this.#cancelTick = this.#options.clock.timer(this.#options.tickMs, () => {
-      this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind })
+      this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind, unfit: this.#options.unfit?.() })
       this.retained.tick()
       this.#tick()
     })

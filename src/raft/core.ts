@@ -39,7 +39,7 @@ export interface Following {
 /** A leadership transfer. */
 export interface Transfer {
   readonly to: NodeId
-  /** The leader started the transfer itself, because the target has a higher priority. */
+  /** The leader started the transfer itself, because it prefers the target. */
   readonly isOwn: boolean
   /** `Core.ticks` when it began. */
   readonly sinceTick: number
@@ -103,6 +103,8 @@ export class Core {
   isStopping = false
   /** The state machine has an apply backlog, so this node could not serve yet. */
   isBehind = false
+  /** The voters that should not lead, as of the last tick. */
+  unfit: ReadonlySet<NodeId> | undefined
   /** The node does not campaign before this tick. */
   campaignBlockedUntil = 0
   /** Ticks since startup. */

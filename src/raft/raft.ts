@@ -117,6 +117,7 @@ function take(core: Core, input: Input): void {
     case 'tick':
       core.ticks++
       core.isBehind = input.isBehind === true
+      core.unfit = input.unfit
       return tick(core)
     case 'propose':
       return onPropose(core, input.payloads)

@@ -2,8 +2,9 @@
  * Leadership transfer (thesis 3.10): the leader refuses proposals, brings the target up to date and asks it to campaign
  * immediately. If its term has not ended within an election timeout, it accepts proposals again.
  *
- * A leader also starts a transfer to a voter with a higher priority. Priority never prevents a voter from campaigning,
- * because the lower-priority one of two survivors may be the only one with all committed entries.
+ * A leader also starts a transfer to a voter that it prefers: one that is fit to lead, and has a higher priority unless
+ * the leader itself is unfit. Preference never prevents a voter from campaigning, because the less preferred one of two
+ * survivors may be the only one with all committed entries.
  */
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -53,13 +54,15 @@ export function tickTransfer(core: Core, leading: Leading): void {
 /** Looks for a caught-up preferred voter once per election timeout, unless a membership change is in progress. */
 function handToPreferred(core: Core, leading: Leading): void {
   const { priorities, electionTicksMax } = core.options
-  if (priorities === undefined || core.ticks < leading.preferAtTick) return
+  const isUnfit = (voter: NodeId): boolean => core.unfit?.has(voter) === true
+  if ((priorities === undefined && !isUnfit(core.id)) || core.ticks < leading.preferAtTick) return
+  const rank = (voter: NodeId): number => (isUnfit(voter) ? -Infinity : (priorities?.get(voter) ?? 0))
   leading.preferAtTick = core.ticks + electionTicksMax
   const { latest, current } = core.membership
   if (isJoint(current) || latest.index > core.commitIndex) return
   let preferred: NodeId = core.id
   for (const voter of current.voters) {
-    const isHigher = (priorities.get(voter) ?? 0) > (priorities.get(preferred) ?? 0)
+    const isHigher = rank(voter) > rank(preferred)
     if (isHigher && isCaughtUp(core, leading, voter) && isFastEnoughToLead(core, leading, voter))
       preferred = voter
   }

@@ -172,9 +172,9 @@ export interface Target {
 export type Input =
   /**
    * A fixed interval of monotonic time has passed. `isBehind`: the node has an apply backlog, so it could not serve for
-   * a while if elected.
+   * a while if elected. `unfit`: the voters that should not lead now, such as those with a full disk.
    */
-  | { readonly type: 'tick'; readonly isBehind?: boolean }
+  | { readonly type: 'tick'; readonly isBehind?: boolean; readonly unfit?: ReadonlySet<NodeId> | undefined }
   /** Payloads to append, in order. All are refused on a non-leader or during a leadership transfer. */
   | { readonly type: 'propose'; readonly payloads: readonly Payload[] }
   /** Changes the membership to this target. The outcome is reported in `Ready.changes`. */

@@ -12,7 +12,8 @@ test.each([
   [Code.ILLEGAL_MESSAGE_TAG, 'BAD_REQUEST', 'none'],
   [Code.TOO_MANY_REQUESTS, 'BUSY', 'none'],
   [Code.REQUEST_TIMEOUT, 'TIMEOUT', 'unknown'],
-  [Code.INTERNAL_SERVER_ERROR, 'CLOSED', 'unknown'],
+  [Code.INTERNAL_SERVER_ERROR, 'CLOSED', 'none'],
+  [Code.INTERNAL_ERROR, 'CLOSED', 'unknown'],
   [Code.HA_NOT_AVAILABLE, 'NO_LEADER', 'unknown'],
 ])('status %i is the error %s with the outcome %s', (code, expected, outcome) => {
   expect(errorOfStatus({ code, message: 'why' })).toMatchObject({ code: expected, outcome, message: 'why' })

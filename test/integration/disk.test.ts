@@ -44,27 +44,21 @@ function bodyOf(name: string): string {
 }
 
 possible(
-  'with its reserve left a leader refuses sends clearly and goes on to deliver and to acknowledge',
+  'a leader without its reserve hands over, and the group goes on to store and to deliver',
   async () => {
     const running = await startOnSmallDisks(24 * MIB)
     const leader = await running.healthy()
     const client = new RawClient(running.others(leader)[0]?.endpoint ?? '')
     for (let n = 0; n < 50; n++) await client.send(TOPIC, [{ body: bodyOf(`m${n}`) }])
     fill(leader.dataFolder, 12 * MIB)
-    await until('the leader sees it', 30_000, async () => {
-      const state = await leader.admin.describeMember()
-      return state?.problems.some((problem) => problem.includes('the disk is nearly full')) === true
+    await until('another member leads', 30_000, async () => {
+      const leaderId = (await leader.admin.describeMember())?.leaderId ?? 0
+      return leaderId !== 0 && leaderId !== leader.id
     })
-    const { status } = await client.send(TOPIC, [{ body: bodyOf('refused') }])
-    expect(status?.code).toBe(Code.INTERNAL_SERVER_ERROR)
-    expect(status?.message).toMatch(/the leader's disk has \d+ MiB left and keeps 24 MiB/)
-    expect(await client.drain(TOPIC, 'g', 50)).toHaveLength(50)
-    expect((await leader.admin.describeGroup('g')).summary).toMatchObject({ lag: 0, inFlight: 0 })
+    expect(await says(leader, 'the disk is nearly full')).toBe(true)
+    expect((await client.send(TOPIC, [{ body: bodyOf('after') }])).status?.code).toBe(Code.OK)
+    expect(await client.drain(TOPIC, 'g', 51)).toHaveLength(51)
     clear(leader.dataFolder)
-    await until('the leader takes sends again', 30_000, async () => {
-      return (await client.send(TOPIC, [{ body: bodyOf('again') }])).status?.code === Code.OK
-    })
-    expect(await client.drain(TOPIC, 'g', 1)).toHaveLength(1)
     client.close()
     expect(running.members.every((member) => member.alive)).toBe(true)
     await running.sameDigest()

@@ -241,6 +241,34 @@ describe('a vote that the leader wants', () => {
   })
 })
 
+describe('a voter that is unfit to lead', () => {
+  /** The voter that member 1 hands over to within two election timeouts; 0 for none. */
+  function successor(node: Solo, ...unfit: readonly number[]): number {
+    for (let at = 0; at < 2 * ELECTION_TICKS_MAX && node.status.transferTo === 0; at++) {
+      node.answer(2, 3)
+      node.step({ type: 'tick', unfit: new Set(unfit.map(nodeId)) })
+    }
+    return node.status.transferTo
+  }
+
+  const preferring = (id: number): Solo => solo({ priorities: new Map([[nodeId(id), 5]]) }).lead()
+
+  test('hands over to one that is fit, whatever the priorities', () => {
+    expect(successor(leading(), 1, 2)).toBe(3)
+    expect(successor(preferring(1), 1, 3)).toBe(2)
+  })
+
+  test('keeps leading if no voter is fit', () => {
+    expect(successor(preferring(2), 1, 2, 3)).toBe(0)
+  })
+
+  test('gets the leadership back by its priority only when it is fit again', () => {
+    const node = preferring(2)
+    expect(successor(node, 2)).toBe(0)
+    expect(successor(node)).toBe(2)
+  })
+})
+
 describe('a preferred voter', () => {
   const PRIORITIES = new Map([
     [nodeId(2), 1],

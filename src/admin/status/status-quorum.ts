@@ -56,6 +56,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
     (voter) =>
       replicating.includes(voter) &&
       voter.status?.logCondition?.inDoubt !== true &&
+      !isDiskFull(voter.status) &&
       replicationLagOf(voter.id, leader) <= LAG_ENTRIES_MAX,
   )
   const margin = Math.max(0, marginOf(dependable, needed, brokenLinks))
@@ -86,6 +87,11 @@ export function isConnected(state: MemberStatus | undefined, id: number): boolea
 export function replicationLagOf(id: number, leader: MemberStatus | undefined): number {
   const matchIndex = peerOf(leader, id)?.matchIndex
   return leader === undefined || matchIndex === undefined ? 0 : Math.max(0, leader.commitIndex - matchIndex)
+}
+
+/** A member without its disk reserve does not count toward the majority that sends need. */
+function isDiskFull(state: MemberStatus | undefined): boolean {
+  return state !== undefined && state.diskFreeBytes < (state.diskReserveBytes ?? 0)
 }
 
 /** -1 if `voters` cannot elect a leader even now. */

@@ -3,7 +3,7 @@
  * unless a majority has its reserve. While the others form a majority, a member with a nearly full disk is spared: it
  * gets no more entries, stays up, and catches up when it has space again. Otherwise the last part of the reserve is
  * kept for commands that free space. A follower without that part accepts no entries (`disk-guard.ts`), which would
- * block even retention.
+ * block even retention. A leader without its reserve hands over to a member that has space.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -17,6 +17,8 @@ const ASK_EVERY_MS = 1_000
 const SPARED_SHARE = 1 / 4
 /** Unless a majority has this share of its reserve free, the log accepts only commands that free space. */
 const CRITICAL_SHARE = 1 / 8
+/** A member needs this share of its reserve to be handed the leadership. The surplus prevents repeated handovers. */
+const SUCCESSOR_SHARE = 9 / 8
 const MIB = 1024 * 1024
 
 /** The disk of a member's data directory. */
@@ -50,6 +52,8 @@ export class GroupDiskSpace {
   /** Rule: only with a refusal. */
   #isReserveExhausted = false
   #spared: ReadonlySet<NodeId> = new Set()
+  /** `undefined` until this leader has polled the members. */
+  #unfitToLead: ReadonlySet<NodeId> | undefined
   /** Incremented at each leadership change, so that the result of a stale round is discarded. */
   #epoch = 0
   #cancelTimer: () => void = () => undefined
@@ -79,6 +83,11 @@ export class GroupDiskSpace {
     return this.#spared
   }
 
+  /** The leader if it lacks its reserve, and the other members unless they are known to have space. */
+  get unfitToLead(): ReadonlySet<NodeId> {
+    return this.#unfitToLead ?? new Set(this.#options.spaces.peers())
+  }
+
   spares(peer: NodeId): boolean {
     return this.#spared.has(peer)
   }
@@ -100,6 +109,7 @@ export class GroupDiskSpace {
     this.#refusal = null
     this.#isReserveExhausted = false
     this.#spared = new Set()
+    this.#unfitToLead = undefined
   }
 
   async #round(epoch: number): Promise<void> {
@@ -131,6 +141,8 @@ export class GroupDiskSpace {
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []
     this.#spared = new Set(spared.filter((id) => id !== ownId))
+    const isUnfit = (id: NodeId): boolean => !hasShare(known.get(id), id === ownId ? 1 : SUCCESSOR_SHARE)
+    this.#unfitToLead = new Set([ownId, ...spaces.peers()].filter(isUnfit))
   }
 }
 

@@ -23,6 +23,11 @@ describe('healthy', () => {
     expect(verdict.summary).toBe('3 of 3 members answer, 1 more may fail, member 1 leads in term 2')
   })
 
+  test('a member without its disk reserve is not one that may be relied on', () => {
+    expect(judge(up(1), up(2, { diskFreeBytes: 99, diskReserveBytes: 100 }), up(3)).margin).toBe(0)
+    expect(judge(up(1), up(2, { diskFreeBytes: 100, diskReserveBytes: 100 }), up(3)).margin).toBe(1)
+  })
+
   test('a learner counts for nothing that has to do with votes', () => {
     const members = [1, 2, 3, 4].map((id) => {
       const role = id === 4 ? 'learner' : 'voter'

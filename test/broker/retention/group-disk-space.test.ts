@@ -59,6 +59,18 @@ async function become(two: number | 'old' | null, three: number | 'old' | null):
   await settle()
 }
 
+test('a member is fit to take over only if it is known to have more than its reserve', async () => {
+  expect([...space.unfitToLead]).toEqual([])
+  await become(105, null)
+  expect([...space.unfitToLead]).toEqual([TWO, THREE])
+  disk.capacityBytes = RESERVE_BYTES - 1
+  await become(113, 'old')
+  await become(113, 'old')
+  expect([...space.unfitToLead]).toEqual([ONE])
+  space.stop()
+  expect([...space.unfitToLead]).toEqual([TWO, THREE])
+})
+
 test('sends are refused while two of three have less than their reserve, and taken again when one has room', async () => {
   await become(99, 500)
   space.requireSpace()
