@@ -112,6 +112,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'admin/grpc/front-end.ts',
     'admin/grpc/growth.ts',
     'admin/grpc/monitor.ts',
+    'admin/grpc/storage-service.ts',
     'admin/member-queries.ts',
     'core/cluster-wide.ts',
     'core/members-handlers.ts',

@@ -11,6 +11,7 @@ import { ClientAdmin, type LocalClients } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
 import type { MemberFacts } from './status/describe-member.ts'
+import { StorageOperations } from './storage-operations.ts'
 import { TransactionOperations } from './transaction-operations.ts'
 
 export interface AdministrationOptions {
@@ -36,6 +37,7 @@ export class Administration {
   readonly broker: BrokerAdmin
   readonly members: MemberAdmin
   readonly clients: ClientAdmin
+  readonly storage: StorageOperations
   readonly transactions: TransactionOperations
   readonly access: AccessAdmin
 
@@ -60,6 +62,7 @@ export class Administration {
       clock,
       logger,
     })
+    this.storage = new StorageOperations(broker.retention, calls)
     this.transactions = new TransactionOperations(
       new TransactionAdmin(machine, log, reader, operations),
       calls,

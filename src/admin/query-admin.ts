@@ -202,10 +202,10 @@ export class QueryAdmin {
   /** Where in the log the message came into its queue. The bytes of one that came late may stand anywhere. */
   async #positionOf({ queue, offset }: FoundMessage): Promise<LogPosition> {
     const { reader, view, bodiesFrom } = this.#options
-    const { sinceSeconds = 0 } = (await reader.entry(queue, offset)) ?? {}
+    const { sinceSeconds = 0, position = 0 } = (await reader.entry(queue, offset)) ?? {}
     if (sinceSeconds > 0) return positionByTime(bodiesFrom, view.floors.position, 1_000 * sinceSeconds)
-    const pointer = await reader.pointer(queue, offset)
-    return pointer?.position ?? view.floors.position
+    // The page keeps the original position of a message that was moved.
+    return Math.max(position, view.floors.position) as LogPosition
   }
 
   async #deadLetter(

@@ -280,6 +280,7 @@ export class Broker {
       logger,
       expiryTime,
       passed: () => this.#driver.poke(),
+      room: () => groupSpace.room(),
     })
     this.#checker = new TransactionChecker({
       config: options.transactions,

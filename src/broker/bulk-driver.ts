@@ -9,7 +9,7 @@ import { BULK_STEP_COST_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
 import { LeaderJob } from './leader-job.ts'
-import type { Command, Floor, ReleaseClient, Reply, Trim } from './machine/commands.ts'
+import type { Command, Floor, Purge, ReleaseClient, Reply, Trim } from './machine/commands.ts'
 import { encodeCommand } from './machine/index.ts'
 import { BULK_LEVEL } from './machine/levels.ts'
 import type { MachineView } from './machine/view.ts'
@@ -46,8 +46,11 @@ async function complete({ view, log }: BulkLog, operation: LogIndex): Promise<Ap
   }
 }
 
-/** Proposes a floor or a trim until all of its work is done. Throws as `propose` does. */
-export async function proposeUntilFinished(log: BulkLog['log'], command: Floor | Trim): Promise<void> {
+/** Proposes a floor, a trim or a purge until all of its work is done. Throws as `propose` does. */
+export async function proposeUntilFinished(
+  log: BulkLog['log'],
+  command: Floor | Trim | Purge,
+): Promise<void> {
   while ((await log.propose(encodeCommand(command))).reply.type === 'unfinished');
 }
 

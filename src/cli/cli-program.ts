@@ -10,6 +10,7 @@ import { addConsumeCommand } from './commands/consume-command.ts'
 import { addDlqCommand } from './commands/dlq-command.ts'
 import { addGroupCommand } from './commands/group-command.ts'
 import { addLedgerCommand } from './commands/ledger-command.ts'
+import { addLogCommand } from './commands/storage-commands.ts'
 import { addMemberCommand } from './commands/member-command.ts'
 import { addMessageCommand } from './commands/message-command.ts'
 import { addOffsetCommand } from './commands/offset-command.ts'
@@ -57,6 +58,7 @@ export function cliProgram(): Command {
   addConsumeCommand(program)
   addMessageCommand(program)
   addLedgerCommand(program)
+  addLogCommand(program)
   addSnapshotCommand(program)
   addMemberCommand(program)
   addClusterCommand(program)

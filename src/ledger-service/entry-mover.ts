@@ -6,7 +6,8 @@ import type { LogPosition } from '../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../base/bytes.ts'
 import { LEDGER_POINTER_BYTES, MOVED_BYTES_TARGET } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
-import type { PartMover } from '../broker/retention/retention.ts'
+import type { PartMover } from '../broker/retention/compaction.ts'
+import type { Extent } from '../broker/retention/live-data.ts'
 import { EntryReader } from './entry-reader.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeMove, type PageToMove } from '../broker/machine/ledger/move-codec.ts'
@@ -43,6 +44,16 @@ export class EntryMover implements PartMover {
       if (this.#bytes >= MOVED_BYTES_TARGET) await this.#propose()
     }
     await this.#propose()
+  }
+
+  *extentsBelow(target: LogPosition): Generator<Extent> {
+    const { view } = this.#options
+    for (const { ledgerId, firstIndex } of view.pagesBelow(target)) {
+      const page = view.pageAt(ledgerId, Math.max(view.ledgerById(ledgerId)?.firstIndex ?? 0, firstIndex))
+      if (page === undefined) continue
+      const size = page.bytes + (page.endIndex - page.firstIndex) * LEDGER_POINTER_BYTES
+      yield { position: page.lowestPosition, size }
+    }
   }
 
   /** Reads a page and its retained entries; `undefined` if none of them is below `target` any more. */

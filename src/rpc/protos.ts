@@ -45,6 +45,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
     'dledger/v1/query.proto',
     'dledger/v1/snapshots.proto',
     'dledger/v1/clients.proto',
+    'dledger/v1/storage.proto',
     'dledger/v1/transactions.proto',
     'dledger/v1/access.proto',
     'dledger/v1/cluster.proto',

@@ -5,7 +5,7 @@ import { Group, type GroupOptions } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
-import { startInVain } from './programs.ts'
+import { cli, startInVain } from './programs.ts'
 import { clear, fill, NO_SMALL_DISKS, SmallDisks } from '../../jepsen-like/cluster/small-disk.ts'
 
 const MIB = 1024 * 1024
@@ -27,12 +27,12 @@ afterEach(async () => {
   }
 })
 
-async function startOnSmallDisks(diskReserveBytes: number): Promise<Group> {
-  const made = new SmallDisks(64 * MIB)
+async function startOnSmallDisks(diskReserveBytes: number, diskBytes = 64 * MIB): Promise<Group> {
+  const made = new SmallDisks(diskBytes)
   disks = made
   const options: GroupOptions = {
     dataFolder: (id) => made.mount(`member-${id}`),
-    config: { log: { diskReserveBytes } },
+    config: { log: { diskReserveBytes, segmentBytes: 64 * MIB } },
   }
   group = await Group.start(options)
   await group.member(1).admin.createTopic(TOPIC)
@@ -64,6 +64,36 @@ possible(
     await running.sameDigest()
   },
 )
+
+possible('after one topic has filled all disks, a purge and a compaction bring sends back', async () => {
+  const running = await startOnSmallDisks(64 * MIB, 256 * MIB)
+  const leader = await running.healthy()
+  const endpoints = running.members.map(({ endpoint }) => endpoint).join(',')
+  const run = (...args: readonly string[]): ReturnType<typeof cli> => cli(...args, '--endpoints', endpoints)
+  const client = new RawClient(leader.endpoint)
+  await leader.admin.createTopic('noisy')
+  await client.send(TOPIC, [{ body: 'unread' }])
+  for (let n = 0; n < 36; n++) await client.send('noisy', [{ body: String(n).padEnd(2 * MIB, '.') }])
+  // The followers first, so that the leader has no successor.
+  for (const member of running.others(leader)) fill(member.dataFolder, 32 * MIB)
+  await until('the leader knows', 30_000, () => says(leader, 'dledger-cli log compact'))
+  fill(leader.dataFolder, 32 * MIB)
+
+  const refused = await run('produce', TOPIC, 'refused')
+  expect(refused.text).toContain('MiB left and keeps 64 MiB')
+  expect(refused.text).not.toContain('unknown')
+  expect(await run('topic', 'purge', 'noisy')).toMatchObject({ code: 64 })
+  expect((await run('topic', 'purge', 'noisy', '--yes')).text).toContain('Purged 36 messages')
+  expect(await run('log', 'compact')).toMatchObject({ code: 0, text: expect.stringContaining('Freed about') })
+
+  await running.healthy()
+  await until('sends are taken again', 30_000, async () => {
+    return (await client.send(TOPIC, [{ body: 'again' }])).status?.code === Code.OK
+  })
+  expect(await client.drain(TOPIC, 'g', 2)).toHaveLength(2)
+  client.close()
+  await running.sameDigest()
+})
 
 async function says(member: Member, text: string): Promise<boolean> {
   return (await member.admin.describeMember())?.problems.some((one) => one.includes(text)) === true

@@ -27,7 +27,8 @@ const ADDRESSES = {
   'link member administrative': '72 73',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets planRedrive redrive access/change transactions/list
-    transactions/show transactions/end members/list members/add members/update members/remove members/transfer`,
+    transactions/show transactions/end members/list members/add members/update members/remove members/transfer
+    storage/previewPurge storage/purge storage/plan storage/compact`,
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place

@@ -22,6 +22,21 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/queue/page-summaries.ts', null, [
     ['forgets the size of summarized pages', 'messageBytes: uint64At(value, SIZE_AT)', 'messageBytes: 0'],
   ]),
+  ...mutantsOf('broker/retention/retention.ts', null, [
+    ['completes an interrupted compaction as retention', 'if (view.isCompacting) {', 'if (view.level < 0) {'],
+    [
+      'keeps compacted messages beyond their time',
+      'if (this.#hasCompacted) await',
+      'if (view.level < 0) await',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/live-data.ts', null, [
+    [
+      'compacts without the messages that only a group holds',
+      'Array.from(view.stranded())',
+      'Array.from(view.stranded()).slice(0, 0)',
+    ],
+  ]),
   ...mutantsOf('broker/retention/queue-trimmer.ts', null, [
     [
       'leaves expired messages behind a late one',

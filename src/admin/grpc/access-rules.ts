@@ -18,12 +18,13 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { visibleCoverage } from '../cluster/merge.ts'
 import { monitorRules, statusFor } from './monitor-service.ts'
 
-/** The rules of Admin, Members, Monitor, Clients, Query, Transactions, Snapshots and Access. */
+/** The rules of Admin, Members, Monitor, Clients, Query, Storage, Transactions, Snapshots and Access. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   return new Map([
     ...adminRules(),
@@ -31,6 +32,7 @@ export function administrationRules(view: Pick<MachineView, 'topicById'>): Acces
     ...monitorRules(),
     ...clientsRules(),
     ...queryRules(),
+    ...storageRules(),
     ...transactionsRules(view),
     ...accessRules(),
     // A backup contains every message and every secret.
@@ -161,6 +163,17 @@ function queryRules(): AccessRules {
         return { ...trace, groups: trace.groups.filter(isShown), events: trace.events.filter(isShown) }
       },
     },
+  })
+}
+
+function storageRules(): AccessRules {
+  return typedRules<StorageCalls>('dledger.v1.Storage', {
+    PurgeTopic: {
+      requires: ({ name }) => [onTopic(name, 'Delete')],
+      change: ({ name, dryRun }) => `Topic:${name}${dryRun ? ' dry run' : ''}`,
+    },
+    PlanCompaction: { requires: () => [onCluster('Update')] },
+    Compact: { requires: () => [onCluster('Update')], change: ({ target }) => `Log up to ${target}` },
   })
 }
 

@@ -5,6 +5,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import * as clients from '../cluster/clients.ts'
 import * as consumers from '../cluster/consumer-groups.ts'
@@ -12,6 +13,7 @@ import * as delayed from '../cluster/delayed-messages.ts'
 import * as forwards from '../cluster/forwards.ts'
 import { transferLeadership } from '../cluster/leadership.ts'
 import * as messages from '../cluster/messages.ts'
+import * as storage from '../cluster/storage.ts'
 import { createTopic } from '../cluster/topic-creation.ts'
 import * as topics from '../cluster/topics.ts'
 import * as transactions from '../cluster/transactions.ts'
@@ -53,6 +55,11 @@ export function administrationOperations(): ClusterOperations {
       TraceMessage: messages.traceMessage,
       CountDelayedMessages: delayed.countDelayedMessages,
       ListDelayedMessages: delayed.listDelayedMessages,
+    }),
+    ...clusterOperations<StorageCalls>('dledger.v1.Storage', {
+      PurgeTopic: storage.purgeTopic,
+      PlanCompaction: storage.planCompaction,
+      Compact: storage.compact,
     }),
     ...clusterOperations<TransactionsCalls>('dledger.v1.Transactions', {
       List: transactions.listTransactions,

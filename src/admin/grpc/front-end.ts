@@ -15,6 +15,7 @@ import { membersMethods } from './members-service.ts'
 import { MemberMonitor } from './monitor.ts'
 import { queryMethods } from './query-service.ts'
 import { snapshotMethods } from './snapshot-service.ts'
+import { storageMethods } from './storage-service.ts'
 import { transactionsMethods } from './transactions-service.ts'
 
 const SERVICES = [
@@ -23,6 +24,7 @@ const SERVICES = [
   'Snapshots',
   'Query',
   'Clients',
+  'Storage',
   'Transactions',
   'Access',
   'Cluster',
@@ -36,6 +38,7 @@ export function adminFrontEnd(core: Core): FrontEnd {
   const ownGroup = [
     ...adminMethods(admin.broker, () => describeMember(core.facts()), core.process.effectiveConfig),
     ...clientsMethods(admin.clients),
+    ...storageMethods(admin.storage),
     ...transactionsMethods(admin.transactions),
     ...accessMethods(admin.access),
     ...queryMethods(core.queries.admin),

@@ -26,6 +26,7 @@ import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
+import { runbook } from './status-facts.ts'
 
 /** How a member serves classic clients. */
 export interface ClassicFacts {
@@ -251,6 +252,11 @@ function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
   const problems: string[] = []
   if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
   if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
+  if (problems.length > 0) {
+    problems.push(
+      `to free disk space: dledger-cli topic purge, then dledger-cli log compact (${runbook('the-disks-are-full')})`,
+    )
+  }
   if (groupSpace.isReserveExhausted) {
     problems.push(
       'nothing is received or acknowledged either: the remaining disk space is reserved for retention',

@@ -24,6 +24,7 @@ import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { Compact } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { ChangeSettings } from './settings/settings-codec.ts'
 import type { SetGrace } from './retention/grace.ts'
@@ -241,6 +242,18 @@ export interface Trim {
   readonly queues: readonly { readonly queue: QueueNumber; readonly minOffset: QueueOffset }[]
 }
 
+/** As `Trim`, but also drops the in-flight and parked messages below the minimum, and counts no loss. */
+export interface Purge {
+  readonly type: 'purge'
+  readonly queues: Trim['queues']
+}
+
+/** Deletes pending delayed messages. */
+export interface PurgeTimers {
+  readonly type: 'purgeTimers'
+  readonly timers: readonly Timer[]
+}
+
 /** A message that is still needed, with its old position. */
 export interface MovedItem {
   readonly queue: QueueNumber
@@ -329,7 +342,10 @@ export type Command =
   | Activate
   | Advance
   | Floor
+  | Compact
   | Trim
+  | Purge
+  | PurgeTimers
   | MoveUp
   | DropPages
   | SetGrace
@@ -395,7 +411,7 @@ export type Reply =
   | { readonly type: 'fired'; readonly count: number }
   /** The state has changed since the leader read it; the leader must read it again. */
   | { readonly type: 'changedMeanwhile' }
-  /** A floor or trim did a bounded part of its work: the leader proposes the same command again. */
+  /** A floor, trim or purge did a bounded part of its work: the leader proposes the same command again. */
   | { readonly type: 'unfinished' }
   /** The group's positions after the reset. */
   | { readonly type: 'reset'; readonly queues: readonly QueuePlace[] }

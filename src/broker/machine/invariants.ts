@@ -15,6 +15,7 @@ export function stateFaults(state: MachineState): string[] {
   const faults = [...state.dedupe.faults(), ...state.requests.faults(), ...transactionFaults(state)]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
   faults.push(...danglingFaults(state), ...settingFaults(state))
+  rule(faults, state.compaction.position <= state.rising, 'no compaction is ahead of the rising floor')
   let parked = 0
   for (const group of state.groups.byId.values())
     for (const laneSet of group.laneSets()) parked += laneSet.parked

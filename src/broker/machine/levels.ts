@@ -75,6 +75,7 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   28: 2,
   29: 2,
   30: 2,
+  104: 2,
 }
 
 /** For the kinds that were added or changed after the first level: the level of each version, starting at version 1. */
@@ -112,6 +113,10 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),
   ...Object.fromEntries(Object.values(CLUSTER_KINDS).map((kind) => [kind, [CLUSTER_LEVEL]])),
   ...Object.fromEntries(Object.values(CLASSIC_KINDS).map((kind) => [kind, [CLASSIC_LEVEL]])),
+  // compact, purge and purgeTimers.
+  102: [OPERATIONS_LEVEL],
+  103: [OPERATIONS_LEVEL],
+  104: [OPERATIONS_LEVEL, OPERATIONS_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

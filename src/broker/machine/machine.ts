@@ -19,7 +19,8 @@ import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/comman
 import type { Command, Reply } from './commands.ts'
 import { deadLetter, forwardDead } from './consume/dead-letters.ts'
 import { commandEnd, readEntryHeader } from './codec/entry-codec.ts'
-import { dropPages, floor, trim } from './retention/floor.ts'
+import { compact, dropPages, floor, trim } from './retention/floor.ts'
+import { purge, purgeTimers } from './retention/purge.ts'
 import { stateFaults } from './invariants.ts'
 import { forward, startForward, stopForward } from './forward/forward.ts'
 import { StateLoader } from './rows/loader.ts'
@@ -317,6 +318,12 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return { type: 'done' }
     case 'floor':
       return floor(state, command)
+    case 'compact':
+      return compact(state, command)
+    case 'purge':
+      return purge(state, command)
+    case 'purgeTimers':
+      return purgeTimers(state, command)
     case 'trim':
       return trim(state, command)
     case 'moveUp':

@@ -174,6 +174,21 @@ export class StateView implements MachineView {
     return { position: this.state.floor, rising: this.state.rising }
   }
 
+  get compactedTo(): LogPosition {
+    return this.state.compaction.position
+  }
+
+  get isCompacting(): boolean {
+    const { floor, rising, compaction } = this.state
+    return rising > floor && rising === compaction.position
+  }
+
+  get movedCount(): number {
+    let count = 0
+    for (const { moved } of this.state.topics.queues.values()) count += moved.size
+    return count
+  }
+
   get neededByPart(): LogPosition | undefined {
     return this.state.neededByPart()
   }

@@ -11,6 +11,7 @@ import { ClaimHeap } from './consume/claim-heap.ts'
 import type { GroupId, Refused, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { Claim, ClaimBatch, ClientClaims } from './consume/consumer.ts'
+import { CompactionRow } from './retention/compaction.ts'
 import { Deadlines } from './consume/deadlines.ts'
 import { Dedupe } from './dedupe/dedupe.ts'
 import { DeletedTopics } from './catalog/deleted-topics.ts'
@@ -70,6 +71,7 @@ export class MachineState {
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined
   readonly grace = new GraceRow()
+  readonly compaction = new CompactionRow()
   /** By group id, and the total under `ALL_GROUPS`. */
   readonly losses = new Map<GroupId, LossRow>()
 

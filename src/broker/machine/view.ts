@@ -250,12 +250,18 @@ export interface MachineView {
   readonly level: number
   /** The log is never read below `position`, and no new pointer refers to a position below `rising`. */
   readonly floors: { readonly position: LogPosition; readonly rising: LogPosition }
+  /** The target of the latest compaction; 0 without one. */
+  readonly compactedTo: LogPosition
+  /** The floor is rising for a compaction, so no message below it expires. */
+  readonly isCompacting: boolean
   /** The lowest log position that another machine in this log needs. The floor never passes it. */
   readonly neededByPart: LogPosition | undefined
   /** The approximate number of bytes that this other machine needs, anywhere in the log. */
   readonly retainedByPart: number
   /** Bytes of all messages that were moved up. */
   readonly movedBytes: number
+  /** Their number. Visits every queue. */
+  readonly movedCount: number
   /** The number of pending delayed messages, and their bytes in the log. */
   readonly timers: { readonly count: number; readonly bytes: number }
   /** The number of pending delayed messages by topic. It may include deleted topics. */

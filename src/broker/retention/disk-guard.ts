@@ -9,7 +9,7 @@ import type { Clock, Disk, Logger } from '../../base/ports.ts'
 
 const CHECK_EVERY_MS = 1_000
 /** A follower accepts no entries while less than this share of its reserve is free. */
-const LAST_SHARE = 1 / 16
+export const LAST_SHARE = 1 / 16
 
 export class DiskGuard {
   readonly health: JobHealth
@@ -37,6 +37,12 @@ export class DiskGuard {
   /** `space` for the leader, which may ask before `start` and would mistake an unmeasured disk for an empty one. */
   async measuredSpace(): Promise<DiskGuard['space']> {
     if (this.#totalBytes === 0) await this.#check()
+    return this.space
+  }
+
+  /** `space`, measured now. */
+  async currentSpace(): Promise<DiskGuard['space']> {
+    await this.#check()
     return this.space
   }
 

@@ -9,7 +9,7 @@ import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { DiskGuard } from './disk-guard.ts'
+import { type DiskGuard, LAST_SHARE } from './disk-guard.ts'
 import { freesSpace } from '../machine/index.ts'
 
 const ASK_EVERY_MS = 1_000
@@ -26,6 +26,12 @@ export interface DiskSpace {
   readonly freeBytes: number
   /** Sends are refused while less is free. */
   readonly reserveBytes: number
+}
+
+/** What the fullest disk can take before its member accepts no more entries. Can be negative. */
+export interface DiskRoom {
+  readonly member: NodeId
+  readonly bytes: number
 }
 
 /** The disk space of the other members. */
@@ -98,6 +104,15 @@ export class GroupDiskSpace {
     if (this.#refusal !== null) throw new BrokerError('DISK_FULL', this.#refusal)
   }
 
+  /** Asks the members now. Those that are spared or do not answer get no entries, and are left out. */
+  async room(): Promise<DiskRoom> {
+    const known = await this.#poll(await this.#options.own.currentSpace())
+    return [...known]
+      .filter(([member]) => !this.#spared.has(member))
+      .map(([member, space]) => ({ member, bytes: space.freeBytes - LAST_SHARE * space.reserveBytes }))
+      .reduce((least, room) => (room.bytes < least.bytes ? room : least))
+  }
+
   /** Called when this member becomes the leader. Polls the other members now and every second. */
   start(): void {
     void this.#round(++this.#epoch)
@@ -113,16 +128,22 @@ export class GroupDiskSpace {
   }
 
   async #round(epoch: number): Promise<void> {
-    const { spaces, ownId, own, clock } = this.#options
-    const known = new Map<NodeId, DiskSpace>([[ownId, own.space]])
+    const { own, clock } = this.#options
+    const known = await this.#poll(own.space)
+    if (epoch !== this.#epoch) return
+    this.#evaluate(known)
+    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
+  }
+
+  async #poll(ownSpace: DiskSpace): Promise<Map<NodeId, DiskSpace>> {
+    const { spaces, ownId } = this.#options
+    const known = new Map<NodeId, DiskSpace>([[ownId, ownSpace]])
     const ask = async (peer: NodeId): Promise<void> => {
       const space = await spaces.ask(peer).catch(unreported)
       if (space !== undefined) known.set(peer, space)
     }
     await Promise.all(spaces.peers().map(ask))
-    if (epoch !== this.#epoch) return
-    this.#evaluate(known)
-    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
+    return known
   }
 
   /** A member that did not answer does not count toward a majority. */

@@ -71,6 +71,17 @@ export class MessageMover {
     await this.#propose()
   }
 
+  /** Moves these messages whatever their age, and returns how many it copied. */
+  async moveAll(places: AsyncIterable<QueuePlace>): Promise<number> {
+    let count = 0
+    for await (const place of places) {
+      const pointer = await this.#reader.readablePointer(place.queue, place.offset)
+      if (pointer !== undefined && (await this.#move(place, pointer))) count++
+    }
+    await this.#propose()
+    return count
+  }
+
   /**
    * Moves expired messages that groups still need, each group within its share of `budget`: those in flight, then
    * parked ones, then dead letters, the newest first. Dead letters without budget are trimmed; the others end when
@@ -125,17 +136,14 @@ export class MessageMover {
     }
   }
 
-  /** Copies the message unless it is safe where it is. */
-  async #move({ queue, offset }: QueuePlace, pointer: Pointer): Promise<void> {
-    // A page before the minimum is about to be dropped, wherever it leads.
-    const keepsPointer =
-      offset >= (this.#view.queue(queue)?.minOffset ?? 0) ||
-      this.#view.movedPointer(queue, offset) !== undefined
-    if (pointer.position >= this.#floor && keepsPointer) return
+  /** Copies the message unless it is safe where it is. True if it does. */
+  async #move({ queue, offset }: QueuePlace, pointer: Pointer): Promise<boolean> {
+    if (!mustMove(this.#view, { queue, offset }, pointer, this.#floor)) return false
     const stored = await this.#reader.message(pointer)
     this.#items.push({ queue, offset, position: pointer.position, stored })
     this.#bytes += stored.byteLength
     if (this.#bytes >= MOVED_BYTES_TARGET) await this.#propose()
+    return true
   }
 
   async #propose(): Promise<void> {
@@ -145,6 +153,20 @@ export class MessageMover {
     this.#bytes = 0
     await this.#log.propose(encodeCommand({ type: 'moveUp', items }))
   }
+}
+
+/** Whether a needed message would be lost if the floor rose to `floor` now. */
+export function mustMove(
+  view: MachineView,
+  place: QueuePlace,
+  pointer: Pointer,
+  floor: LogPosition,
+): boolean {
+  const { queue, offset } = place
+  // A page before the minimum is about to be dropped, wherever it leads.
+  const keepsPointer =
+    offset >= (view.queue(queue)?.minOffset ?? 0) || view.movedPointer(queue, offset) !== undefined
+  return pointer.position < floor || !keepsPointer
 }
 
 function nextOf({ places, ranges }: Needs): QueuePlace | undefined {

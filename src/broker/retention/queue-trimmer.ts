@@ -11,11 +11,11 @@ import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { binarySearch } from '../queue/binary-search.ts'
-import { offsetByTime } from '../queue/offset-by-time.ts'
+import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 
 /** Applying a trim visits every group for each queue. */
-const QUEUES_PER_COMMAND = 32
+export const QUEUES_PER_COMMAND = 32
 
 /** A floor: its position, and the log time of the first entry at or after it. */
 export interface FloorMark {
@@ -103,6 +103,22 @@ export class QueueTrimmer {
       if (topic.retentionMs === 0 || queue.minOffset === queue.nextOffset) continue
       const since = millis(Math.max(0, now - topic.retentionMs))
       const minOffset = await offsetByTime(this.#reader, queue, since)
+      if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
+    }
+    await this.trimTo(queues)
+  }
+
+  /**
+   * Trims the messages that a compaction moved from below `floor` and that entered their queue before `since`. Their
+   * segments are gone, so no rise of the floor marks the end of their retention time.
+   */
+  async trimCompacted(floor: FloorMark, since: Millis): Promise<void> {
+    const queues: Trim['queues'][number][] = []
+    for (const [, queue] of this.#queues()) {
+      if (this.#view.movedPointer(queue.queue, queue.minOffset) === undefined) continue
+      if (((await entryTimeOf(this.#reader, queue.queue, queue.minOffset)) ?? since) >= since) continue
+      const end = await this.#firstAfterFloor(queue, floor)
+      const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))
       if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
     }
     await this.trimTo(queues)

@@ -17,6 +17,8 @@ import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import { encodeCommand, PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
+import { Compaction, type PartMover } from './compaction.ts'
+import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId } from '../machine/commands.ts'
@@ -25,7 +27,8 @@ import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { LatePointers } from './late-pointers.ts'
 import { MessageMover } from './message-mover.ts'
-import { QueueTrimmer } from './queue-trimmer.ts'
+import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
+import { TopicPurge } from './topic-purge.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { TimerMover } from '../timer/timer-mover.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
@@ -44,19 +47,18 @@ export interface RetentionOptions {
   readonly expiryTime: () => Millis
   /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
-}
-
-/** Moves up the data of an embedded state machine, which is retained regardless of age. */
-export interface PartMover {
-  /** Re-appends the data that the machine needs from below `target`. Data that changed meanwhile may remain. */
-  moveAbove(target: LogPosition): Promise<void>
+  readonly room: () => Promise<DiskRoom>
 }
 
 export class Retention {
+  readonly purge: TopicPurge
+  readonly compaction: Compaction
   readonly #options: RetentionOptions
   readonly #rounds: LeaderJob
   readonly #late: LatePointers
   #ledgers: PartMover | null = null
+  /** Settles when the rounds, purges and compaction steps that were started so far have ended. */
+  #idle: Promise<unknown> = Promise.resolve()
   #isHeldByLedgers = false
   /** This round's target was capped by `#stepEnd`, so another step may follow. */
   #isStep = false
@@ -68,12 +70,24 @@ export class Retention {
     this.#options = options
     this.#late = new LatePointers(options.view, options.reader)
     const { clock, logger } = options
+    const exclusively = <T>(work: () => Promise<T>): Promise<T> => {
+      const result = this.#idle.then(work)
+      this.#idle = result.catch(() => undefined)
+      return result
+    }
+    this.purge = new TopicPurge({ ...options, exclusively })
+    this.compaction = new Compaction({
+      ...options,
+      exclusively,
+      ledgers: () => this.#ledgers,
+      waitsForMembers: () => options.config.awayBytes > 0,
+    })
     const round = async (): Promise<void> => {
       const before = options.view.losses()
       try {
         await this.#findUnreadable()
         // One step at a time, so that at most one segment of data exists both as original and as moved copy.
-        while (await this.#round());
+        while (await exclusively(() => this.#round()));
       } finally {
         this.#logLosses(before)
       }
@@ -139,6 +153,10 @@ export class Retention {
   async #round(): Promise<boolean> {
     const { view, log, reader, logger, passed } = this.#options
     this.#isStep = false
+    if (view.isCompacting) {
+      await this.compaction.finish()
+      return false
+    }
     const { position: floor, rising } = view.floors
     const target = rising > floor ? rising : await this.#target(floor)
     const since = millis(Math.max(0, this.#options.expiryTime() - this.#retentionMs))
@@ -147,10 +165,7 @@ export class Retention {
     await transactions.expireParked(since, logger)
     const isMoving = target > floor && (await this.#isFreeOfLedgers(target))
     if (isMoving) {
-      const mark = {
-        position: target,
-        stampMs: await earliestStamp(this.#options.retained.bodiesFrom(target), view),
-      }
+      const mark = await this.#markAt(target)
       const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
       // Timers move first, because none can fire from below a rising floor.
       await new TimerMover(view, log, reader).move(target)
@@ -170,9 +185,21 @@ export class Retention {
       logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
       passed()
     }
+    if (this.#hasCompacted) await trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
     await trimmer.trimTopics(this.#options.expiryTime())
     await trimmer.dropPages()
     return isMoving && this.#isStep
+  }
+
+  async #markAt(position: LogPosition): Promise<FloorMark> {
+    const { retained, view } = this.#options
+    return { position, stampMs: await earliestStamp(retained.bodiesFrom(position), view) }
+  }
+
+  /** The floor last rose by a compaction. What that moved is older than the whole log, so the next rise expires it. */
+  get #hasCompacted(): boolean {
+    const { compactedTo, floors } = this.#options.view
+    return compactedTo > 0 && compactedTo === floors.position
   }
 
   /** Logs for each group what it has lost since the snapshot `before`. */
@@ -303,11 +330,12 @@ export class Retention {
   /**
    * The size limit of the log. It is at least twice the data that is retained regardless of age, so that at most half
    * of what is deleted must be re-appended; after a configuration change, that data can exceed its admission limit.
-   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log.
+   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log. So are
+   * all copies after a compaction, which would otherwise hasten the expiry of the messages that it kept.
    */
   #bytesMax(configured: number): number {
     const { movedBytes } = this.#options.view
-    const budgeted = Math.min(movedBytes, this.#budgetBytes)
+    const budgeted = this.#hasCompacted ? 0 : Math.min(movedBytes, this.#budgetBytes)
     return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
   }
 

@@ -29,19 +29,14 @@ export class TimerMover {
 
   /** Moves every timer that is below `target` at the call. No new timer can appear there. */
   async move(target: LogPosition): Promise<void> {
-    if (this.#view.timers.count === 0) return
-    for await (const rows of this.#log.scanRows(FIRST, TIMER_ROWS_END)) {
-      for (const [key, value] of rows) {
-        const timer = readTimer(key, value)
-        if (timer !== undefined && timer.position < target) await this.#take(timer)
-      }
+    for await (const timer of pendingTimers(this.#view, this.#log, ({ position }) => position < target)) {
+      await this.#take(timer)
     }
     await this.#propose()
     await this.#end()
   }
 
   async #take(timer: Timer): Promise<void> {
-    if (!this.#view.isWaiting(timer)) return
     if (this.#view.topicById(timer.topicId) === undefined) {
       if (this.#orphans.push(timer) >= ENDED_MAX) await this.#end()
       return
@@ -63,5 +58,20 @@ export class TimerMover {
     const timers = this.#orphans
     this.#orphans = []
     if (timers.length > 0) await this.#log.propose(encodeCommand({ type: 'fire', timers }))
+  }
+}
+
+/** The selected timers among those that are pending at the call, unless they fire or change first. */
+export async function* pendingTimers(
+  view: MachineView,
+  log: ReplicatedLog,
+  isSelected: (timer: Timer) => boolean,
+): AsyncGenerator<Timer> {
+  if (view.timers.count === 0) return
+  for await (const rows of log.scanRows(FIRST, TIMER_ROWS_END)) {
+    for (const [key, value] of rows) {
+      const timer = readTimer(key, value)
+      if (timer !== undefined && isSelected(timer) && view.isWaiting(timer)) yield timer
+    }
   }
 }

@@ -16,6 +16,7 @@ const COMMANDS = [
   'acl',
   'message',
   'trace',
+  'log',
   'transaction',
   'client',
   'import',

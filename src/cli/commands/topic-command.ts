@@ -1,4 +1,4 @@
-/** `topic create|update|list|describe|delete`, and `forward` from `forward-command.ts`. */
+/** `topic create|update|list|describe|delete`, and the verbs that other files add. */
 import type { Command } from 'commander'
 import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic.ts'
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
@@ -14,6 +14,7 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../program-path.ts'
+import { addPurgeCommand } from './storage-commands.ts'
 import { unjoinedWarning } from './unjoined-groups.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
 
@@ -29,6 +30,7 @@ const EXAMPLES = `Examples:
   npm run cli -- topic list
   npm run cli -- topic describe orders                            show its queues and consumer groups
   npm run cli -- topic forward orders orders2                     copy its messages to another topic
+  npm run cli -- topic purge orders                               delete its messages
   npm run cli -- topic delete orders
 `
 
@@ -50,6 +52,7 @@ export function addTopicCommand(program: Command): void {
   withCommonOptions(topic.command('delete <NAME>'))
     .description('delete a topic and its messages')
     .action(remove)
+  addPurgeCommand(topic)
   addExtendCommand(topic)
   addForwardCommands(topic)
 }

@@ -1,7 +1,7 @@
 /** The question before a data folder is deleted. */
-import { createInterface } from 'node:readline/promises'
 import type { Readable, Writable } from 'node:stream'
 import { UsageError } from '../exit-codes.ts'
+import { isConfirmed } from '../input/confirmation.ts'
 
 /** Where a person answers, if one is there. */
 export type Keyboard = Readable & { readonly isTTY?: boolean }
@@ -11,14 +11,5 @@ export async function mayReset(folder: string, keyboard: Keyboard, screen: Writa
   if (keyboard.isTTY !== true) {
     throw new UsageError(`--reset deletes ${folder}: add --yes to confirm without a terminal`)
   }
-  const terminal = createInterface({ input: keyboard, output: screen })
-  // Ctrl-C and the end of the input are no answer, and so no.
-  const ended = new Promise<string>((resolve) => terminal.once('close', () => resolve('')))
-  try {
-    const question = `Delete ${folder} with all topics and messages? [y/N] `
-    const answer = await Promise.race([terminal.question(question), ended])
-    return /^y(es)?$/i.test(answer.trim())
-  } finally {
-    terminal.close()
-  }
+  return isConfirmed(`Delete ${folder} with all topics and messages?`, keyboard, screen)
 }

@@ -55,6 +55,7 @@ const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial
   ['CreateTopicRequest.name', TOPIC],
   ['UpdateTopicRequest.name', TOPIC],
   ['DeleteTopicRequest.name', TOPIC],
+  ['PurgeTopicRequest.name', TOPIC],
   ['DescribeTopicRequest.name', TOPIC],
   ['StartForwardRequest.from', TOPIC],
   ['StartForwardRequest.to', TOPIC],

@@ -13,6 +13,7 @@ import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-
 import { transferLeadership } from '../../../src/admin/cluster/leadership.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'
+import { compact, planCompaction, purgeTopic } from '../../../src/admin/cluster/storage.ts'
 import { createTopic } from '../../../src/admin/cluster/topic-creation.ts'
 import { deleteTopic, listTopics } from '../../../src/admin/cluster/topics.ts'
 import { endTransaction, listTransactions } from '../../../src/admin/cluster/transactions.ts'
@@ -349,4 +350,28 @@ test('the counts of delayed messages are summed over broker groups', async () =>
     topics: [{ topic: 't', messages: 3, bytes: 25, nextDueMs: 4 }],
     truncated: true,
   })
+})
+
+test('a purge adds up the groups that have the topic, and fails while one of them is down', async () => {
+  const request = asked<Parameters<typeof purgeTopic>[1]>('PurgeTopic', { name: 't' })
+  const purged = { PurgeTopic: { messages: 2, delayedMessages: 1 } }
+  expect(await purgeTopic(world(purged, purged).cluster, request)).toMatchObject({
+    messages: 4,
+    delayedMessages: 2,
+  })
+  const absent = world(purged, { PurgeTopic: 'TOPIC_NOT_FOUND' })
+  expect(await purgeTopic(absent.cluster, request)).toMatchObject({ messages: 2 })
+  await expect(purgeTopic(world(purged, {}).cluster, request)).rejects.toMatchObject({ code: 'INCOMPLETE' })
+})
+
+test('each group has its own compaction plan, and a step goes to exactly one group', async () => {
+  const script = { PlanCompaction: { plans: [{ target: 8 }] }, Compact: { floor: 4 } }
+  const { cluster, calls } = world(script, script)
+  const { plans } = await planCompaction(cluster, asked('PlanCompaction'))
+  expect(plans.map(({ brokerGroup }) => brokerGroup)).toEqual(['a', 'b'])
+  await expect(compact(cluster, asked('Compact', { target: 8 }))).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+  })
+  await compact(cluster, asked('Compact', { target: 8, brokerGroups: ['b'] }))
+  expect(calls.slice(2)).toMatchObject([{ to: 'b Compact', request: { target: 8 } }])
 })

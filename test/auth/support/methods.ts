@@ -138,6 +138,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['TraceMessage', ['Get Topic:t'], { messageId: 'M1', topic: 't' }],
     ),
     ...service(
+      'dledger.v1.Storage',
+      ['PurgeTopic', ['Delete Topic:t'], { name: 't', dryRun: true }],
+      ['PlanCompaction', ['Update Cluster:*'], {}],
+      ['Compact', ['Update Cluster:*'], { target: 0 }],
+    ),
+    ...service(
       'dledger.v1.Transactions',
       ['List', ['Get Topic:*'], {}],
       ['List', ['Get Topic:t'], { topic: 't' }],

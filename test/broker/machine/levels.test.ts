@@ -29,7 +29,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   7: ['5.2', '71.1', '72.1', '73.1', '74.1'],
   8: ['28.2', '29.2', '30.2', '80.1', '81.1', '82.1', '83.1', '84.1', '85.1', '86.1', '87.1'],
   9: ['90.1', '94.1'],
-  10: ['100.1'],
+  10: ['100.1', '102.1', '103.1', '104.1', '104.2'],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */
@@ -45,7 +45,7 @@ describe('levels of formats', () => {
     const levels = new Map<string, number>()
     for (const kind of [...Object.values(COMMAND_KINDS), ...Object.values(LEDGER_KINDS)]) {
       if (kind === COMMAND_KINDS.activate) continue
-      const isOfLedgers = kind >= LEDGER_KINDS.append
+      const isOfLedgers = Object.values<number>(LEDGER_KINDS).includes(kind)
       for (let version = 1; isOfLedgers ? version === 1 : isKnownVersion(kind, version); version++) {
         levels.set(`${kind}.${version}`, levelOf({ chunks: [Uint8Array.of(kind, version)] }))
       }

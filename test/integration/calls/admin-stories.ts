@@ -220,4 +220,32 @@ const levels: Story = {
 }
 
 /** The stories of administration. */
-export const ADMIN_STORIES: readonly Story[] = [topics, groups, resets, messages, left, forwards, levels]
+const purges: Story = {
+  claim: 'a purged topic holds only what was sent afterwards, and a log of one segment is not compacted',
+  covers: ['PurgeTopic', 'PlanCompaction', 'Compact'].map((name) => `dledger.v1.Storage/${name}`),
+  act: async (calls) => {
+    const name = 'purged'
+    await newTopic(calls, name)
+    await send(calls, name, { body: 'before' })
+    expect(await calls.ask('dledger.v1.Storage/PurgeTopic', { name })).toMatchObject({ messages: 1 })
+    await send(calls, name, { body: 'after' })
+    const { plans } = await calls.ask('dledger.v1.Storage/PlanCompaction', {})
+    expect(plans).toMatchObject([{ floor: 0, target: 0, limit: 'newestSegment' }])
+    expect(await calls.ask('dledger.v1.Storage/Compact', { target: 0 })).toMatchObject({ floor: 0 })
+    return async (after) => {
+      expect((await after.ask(`${ADMIN}/DescribeTopic`, { name })).summary.messageCount).toBe(1)
+      expect(bodies(await pulled(after, name, 1))).toEqual(['after'])
+    }
+  },
+}
+
+export const ADMIN_STORIES: readonly Story[] = [
+  purges,
+  topics,
+  groups,
+  resets,
+  messages,
+  left,
+  forwards,
+  levels,
+]

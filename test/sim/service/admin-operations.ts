@@ -18,6 +18,7 @@ import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-code
 import type { LedgerCommand } from '../../../src/broker/machine/ledger/commands.ts'
 import type { Service } from './member.ts'
 import type { Operation, Scratch } from './scratch.ts'
+import { LOG_SHAPE } from './settings.ts'
 
 const OWN_GROUP = 'simulated'
 const BROKER_GROUPS = ['other', OWN_GROUP]
@@ -58,6 +59,8 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
     },
   ],
   deleteTopic: [1, ({ admin }, scratch) => admin.deleteTopic(scratch.anyTopic())],
+  purgeTopic: [2, ({ broker }, scratch) => broker.retention.purge.run(scratch.anyTopic())],
+  compact: [1, compact],
   createGroup: [
     2,
     ({ admin, broker }, scratch) => {
@@ -119,7 +122,10 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
 
   changeUser: [
     3,
-    async ({ broker }, scratch) => broker.log.propose(encodeCommand(commandOf(userChange(scratch)))),
+    // Several changes, because most need a user or a policy that an earlier one made.
+    async ({ broker }, scratch) => {
+      for (let n = 0; n < 8; n++) await broker.log.propose(encodeCommand(commandOf(userChange(scratch))))
+    },
   ],
   changeBrokerGroup: [1, changeBrokerGroup],
   setPlacement: [
@@ -146,6 +152,15 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       return ledgerLeader.run({ type: 'append', ledger: ledgerOf(scratch), body, byteLength: body.size }, 0)
     },
   ],
+}
+
+/** Compacts one segment even without a gain. The bound keeps the copies from replacing retention. */
+async function compact({ broker }: Service, { prng }: Scratch): Promise<void> {
+  const { compaction } = broker.retention
+  const request = { ignoreLagging: prng.chance(0.5) }
+  const { floor } = await compaction.plan(request)
+  if (broker.machine.movedBytes < LOG_SHAPE.segmentBytes)
+    await compaction.step({ ...request, target: floor + 1 })
 }
 
 function policyOf({ prng }: Scratch): PolicyUpdate {

@@ -71,9 +71,16 @@ export class LogInspector {
     return end - (end % segmentBytes) - segmentBytes
   }
 
-  /** When a segment's deletion was first observed; `undefined` if every member still has it. */
+  /**
+   * When a segment's deletion was first observed; `undefined` if every member still has it. The messages of a compacted
+   * segment stay until retention deletes a later one, or else until they expire by age.
+   */
   removalOf(segment: number): Omit<Removal, 'key'> | undefined {
-    const extent = this.#extents.find(({ start }) => start > segment)
+    const { watchdog, nowMs } = this.#cluster
+    let kept = segment
+    while (watchdog.compactedEnds.has(kept + LOG_SHAPE.segmentBytes)) kept += LOG_SHAPE.segmentBytes
+    const extent = this.#extents.find(({ start }) => start > kept)
+    if (extent === undefined && kept > segment) return { atMs: nowMs, logBytes: 0 }
     return extent && { atMs: extent.atMs, logBytes: extent.end - segment }
   }
 

@@ -30,6 +30,8 @@ const FAULT_WINDOW_MS = 3000
 const FAILING = { count: 3, ms: 10_000 }
 
 export class Watchdog {
+  /** The ends of the segments that were compacted. */
+  readonly compactedEnds = new Set<number>()
   readonly #cluster: Cluster
   /** The digest of each index at which some member wrote its tables. */
   readonly #digests = new Map<number, string>()
@@ -49,6 +51,7 @@ export class Watchdog {
   watch(member: ServiceMember, { machine }: Broker, clock: MemberClock, jobs: readonly JobHealth[]): void {
     this.#replayEnds.set(machine, this.#appliedIndex)
     after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
+    after(machine, 'apply', () => this.compactedEnds.add(machine.compactedTo))
     after(machine, 'drain', () => this.checkDigest(machine))
     // Simulated time does not advance during a promise loop, so only a hook inside the loop can stop it.
     after(machine, 'queue', () => this.#step())

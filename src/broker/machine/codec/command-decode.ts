@@ -111,9 +111,12 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       return { type: 'advance' }
     case COMMAND_KINDS.floor:
       return { type: 'floor', rising: readPosition(body), position: readPosition(body) }
+    case COMMAND_KINDS.compact:
+      return { type: 'compact', position: readPosition(body) }
     case COMMAND_KINDS.trim:
+    case COMMAND_KINDS.purge:
       return {
-        type: 'trim',
+        type: kind === COMMAND_KINDS.trim ? 'trim' : 'purge',
         queues: readList(body, 12, (item) => ({ queue: item.uint32(), minOffset: readOffset(item) })),
       }
     case COMMAND_KINDS.moveUp:
@@ -134,6 +137,8 @@ function readCommand(kind: number, version: number, body: Reader): Command {
       return { type: 'dropPages', queue: body.uint32(), endPage: body.uint64() }
     case COMMAND_KINDS.fire:
       return { type: 'fire', timers: readTimers(body, version) }
+    case COMMAND_KINDS.purgeTimers:
+      return { type: 'purgeTimers', timers: readTimers(body, version) }
     case COMMAND_KINDS.recall:
       return { type: 'recall', request: body.take(REQUEST_KEY_BYTES), timer: readTimerOf(body, version) }
     case COMMAND_KINDS.moveTimers:

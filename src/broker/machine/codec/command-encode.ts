@@ -45,6 +45,9 @@
  *  90 reclaimGroups    u64 idle ms, list of u32 group ids
  *  94 setLeases        u32 ttl ms, u32 count, a name each
  * 100 changeSettings   see `settings-codec.ts`
+ * 102 compact          u64 position
+ * 103 purge            as trim
+ * 104 purgeTimers      as fire
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -149,6 +152,9 @@ export const COMMAND_KINDS = {
   ...CLUSTER_KINDS,
   ...CLASSIC_KINDS,
   ...SETTINGS_KINDS,
+  compact: 102,
+  purge: 103,
+  purgeTimers: 104,
 } as const satisfies Record<Command['type'], number>
 
 /** An encoded command with its header. Large message bytes are separate chunks and are not copied. */
@@ -176,7 +182,7 @@ function versionOf(command: Command): number {
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
-  if (command.type === 'fire') return timerVersionOf(command.timers)
+  if (command.type === 'fire' || command.type === 'purgeTimers') return timerVersionOf(command.timers)
   if (command.type === 'recall') return timerVersionOf([command.timer])
   return catalogVersionOf(command) ?? COMMAND_VERSION
 }
@@ -366,7 +372,11 @@ function writeBody(
     case 'floor':
       into.uint64(command.rising).uint64(command.position)
       return
+    case 'compact':
+      into.uint64(command.position)
+      return
     case 'trim':
+    case 'purge':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
       return
@@ -391,6 +401,7 @@ function writeBody(
       writeBulkStep(into, command)
       return
     case 'fire':
+    case 'purgeTimers':
       writeTimers(into, command.timers)
       return
     case 'recall':

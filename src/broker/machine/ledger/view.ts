@@ -25,6 +25,8 @@ export interface LedgerPageView {
   readonly endIndex: LedgerIndex
   /** The lowest log position of the page's entries. */
   readonly lowestPosition: LogPosition
+  /** The size of the page's entries. */
+  readonly bytes: number
   /** The key of the row that holds the pointers. */
   readonly key: Uint8Array
   /** The pointers while they are in memory (`pointerAt`). */

@@ -12,6 +12,7 @@ import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import { BULK_LEVEL, ORDER_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
+import type { Compact } from './compaction.ts'
 import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
 import type { MachineState } from '../state.ts'
@@ -45,6 +46,15 @@ export function floor(state: MachineState, command: Floor): Reply {
   return DONE
 }
 
+/** Starts a compaction, unless the floor is rising already or another machine still needs data below the position. */
+export function compact(state: MachineState, { position }: Compact): Reply {
+  const isFree = (state.neededByPart() ?? position) >= position
+  if (state.rising > state.floor || position <= state.floor || !isFree) return { type: 'changedMeanwhile' }
+  state.rising = position
+  state.compaction.set(state.rows, position)
+  return DONE
+}
+
 /** Drops the messages left below `position`, one whole consumer at a time. False if the step's budget ran out. */
 function dropMessagesBelow(state: MachineState, position: LogPosition): boolean {
   const stopBelow = state.inFlight + state.parked - stepCostMax(state)
@@ -75,7 +85,7 @@ function stepCostMax(state: MachineState): number {
   return state.level < BULK_LEVEL ? Number.POSITIVE_INFINITY : state.bulkStepCostMax
 }
 
-function unfinished(state: MachineState): Reply {
+export function unfinished(state: MachineState): Reply {
   state.rows.requestDrain()
   return { type: 'unfinished' }
 }
@@ -108,7 +118,7 @@ export function trim(state: MachineState, command: Trim): Reply {
 }
 
 /** How far a queue can be trimmed towards `wanted` within `costMax`. Only moved and parked messages have a cost. */
-function trimStep(
+export function trimStep(
   state: MachineState,
   queue: Queue,
   wanted: QueueOffset,

@@ -9,7 +9,10 @@ import { COMMAND_KINDS } from '../codec/command-encode.ts'
 
 const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.floor,
+  COMMAND_KINDS.compact,
   COMMAND_KINDS.trim,
+  COMMAND_KINDS.purge,
+  COMMAND_KINDS.purgeTimers,
   COMMAND_KINDS.dropPages,
   COMMAND_KINDS.moveUp,
   COMMAND_KINDS.moveTimers,

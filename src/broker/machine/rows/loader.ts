@@ -42,6 +42,7 @@ import {
   TABLE_BULK_OPERATION,
   TABLE_CLAIM,
   TABLE_CLASSIC_GROUP,
+  TABLE_COMPACTION,
   TABLE_CONSUMER,
   TABLE_DEDUPE,
   TABLE_DELETED_TOPICS,
@@ -86,6 +87,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_DEDUPE,
   TABLE_REQUEST,
   TABLE_MOVED,
+  TABLE_COMPACTION,
   TABLE_PARKED,
   TABLE_TIMER,
   TABLE_TIMER_ENDS,
@@ -213,6 +215,7 @@ export class StateLoader {
     // In-flight messages must be inserted in offset order, whatever order the rows arrived in.
     yield* this.#eachSorted(TABLE_CLAIM, (row) => readClaim(sink, row))
     yield* this.#each(TABLE_MOVED, (row) => readMoved(sink, row))
+    yield* this.#each(TABLE_COMPACTION, ({ key, value }) => state.compaction.restore(state.rows, key, value))
     yield* this.#each(TABLE_PULL_OFFSET, (row) => readPullOffset(sink, row))
     yield* this.#eachSorted(TABLE_PARKED, (row) => readParked(sink, row))
     finishLanes(sink)

@@ -34,6 +34,7 @@
  *    81 automatic group    u32 group id                         a group that a client created, and its last use
  *    83 lease              name                                 a deadline in led time
  *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
+ *    86 compaction         nothing                              the target of the latest compaction
  *
  * Every value starts with a u8 version.
  */
@@ -78,6 +79,7 @@ export const TABLE_CLASSIC_GROUP = 63
 export const TABLE_AUTOMATIC_GROUP = 81
 export const TABLE_LEASE = 83
 export const TABLE_SETTING = 85
+export const TABLE_COMPACTION = 86
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -225,5 +225,6 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     { type: 'moveUp', items: [{ queue, offset, position: 0 as LogPosition, stored: storedMessage(1) }] },
   ],
   ({ queue, offset }) => [{ type: 'trim', queues: [{ queue, minOffset: offset }] }],
+  ({ queue, offset }) => [{ type: 'purge', queues: [{ queue, minOffset: offset }] }],
   ({ topic, random }) => (random.chance(0.4) ? [{ type: 'deleteTopic', name: topic }] : []),
 ]

@@ -90,6 +90,9 @@ export class Model extends ModelCatalog implements ConsumeModel {
         return { type: 'done' }
       case 'deadLetter':
         return this.#deadLetter(command.groupId, command.queue, command.items)
+      case 'compact':
+      case 'purge':
+      case 'purgeTimers':
       case 'moveTransactions':
       case 'reclaimGroups':
       case 'setLeases':

@@ -135,6 +135,8 @@ export const SAMPLES: readonly Command[] = [
   { type: 'floor', rising: FAR as LogPosition, position: 0 as LogPosition },
   { type: 'trim', queues: [] },
   { type: 'trim', queues: [{ queue: 3, minOffset: offset(FAR) }] },
+  { type: 'compact', position: 4_096 as LogPosition },
+  { type: 'purge', queues: [{ queue: 3, minOffset: offset(FAR) }] },
   { type: 'moveUp', items: [] },
   {
     type: 'moveUp',
@@ -176,6 +178,8 @@ export const SAMPLES: readonly Command[] = [
   },
   { type: 'fire', timers: [timer, { ...timer, id: 3 }] },
   { type: 'recall', request: Buffer.from(requestKey(9)), timer },
+  { type: 'purgeTimers', timers: [timer] },
+  { type: 'purgeTimers', timers: [{ ...timer, queueId: 63 }] },
   { type: 'moveTimers', items: [] },
   { type: 'moveTimers', items: [1, 2].map((id) => movedTimer(id)) },
   {

@@ -1,0 +1,55 @@
+/** Purges and compaction across broker groups. Each group has its own log, so a compaction step names one. */
+import { BrokerError } from '../../base/errors.ts'
+import type {
+  CompactionPlans,
+  CompactRequest,
+  CompactResponse,
+  PlanCompactionRequest,
+  PurgeTopicRequest,
+  PurgeTopicResponse,
+  StorageCalls,
+} from '../../rpc/generated/storage-types.ts'
+import { changeGroups, coverageOf, readGroups, selectGroups } from './fan-out.ts'
+import type { GroupClient, GroupClients, ServiceCaller } from './group-client.ts'
+import { sumOf } from './merge.ts'
+
+/** A dry run needs every group too, because a count that lacks one would understate what is deleted. */
+export async function purgeTopic(
+  cluster: GroupClients,
+  request: PurgeTopicRequest,
+): Promise<PurgeTopicResponse> {
+  const { name, dryRun } = request
+  const purge = (on: GroupClient): Promise<PurgeTopicResponse> => storage(on)('PurgeTopic', { name, dryRun })
+  const { parts } = await changeGroups(cluster, request, purge, ['TOPIC_NOT_FOUND'])
+  return {
+    messages: sumOf(parts, (value) => value.messages),
+    delayedMessages: sumOf(parts, (value) => value.delayedMessages),
+    openTransactions: sumOf(parts, (value) => value.openTransactions),
+  }
+}
+
+export async function planCompaction(
+  cluster: GroupClients,
+  request: PlanCompactionRequest,
+): Promise<CompactionPlans> {
+  const { ignoreLagging } = request
+  const answers = await readGroups(cluster, request, (on) => storage(on)('PlanCompaction', { ignoreLagging }))
+  return {
+    plans: answers.parts.flatMap(({ group, value }) =>
+      value.plans.map((plan) => ({ ...plan, brokerGroup: group })),
+    ),
+    coverage: coverageOf(answers),
+  }
+}
+
+export async function compact(cluster: GroupClients, request: CompactRequest): Promise<CompactResponse> {
+  const { target, ignoreLagging, brokerGroups } = request
+  const [group, ...others] = selectGroups(cluster, brokerGroups)
+  if (group === undefined || others.length > 0)
+    throw new BrokerError('BAD_REQUEST', 'a compaction step needs exactly one broker group')
+  return storage(cluster.on(group))('Compact', { target, ignoreLagging })
+}
+
+function storage(on: GroupClient): ServiceCaller<StorageCalls> {
+  return on.service<StorageCalls>('dledger.v1.Storage')
+}

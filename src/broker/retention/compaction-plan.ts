@@ -1,0 +1,55 @@
+/** Decides how far a compaction goes, from the live data of each segment. Pure. */
+
+/** What compacting one segment copies. */
+export interface SegmentCost {
+  /** Written to the disk. */
+  bytes: number
+  /** Messages that are moved for the first time. Each takes memory from then on. */
+  newPointers: number
+}
+
+/** Why no later segment was considered. */
+export type CompactionLimit = 'newestSegment' | 'laggingMember' | 'diskSpace' | 'movedMessages'
+
+export interface PlanRequest {
+  /** From the oldest segment on. */
+  readonly costs: readonly Readonly<SegmentCost>[]
+  /** Why `costs` ends. */
+  readonly limit: CompactionLimit
+  readonly segmentBytes: number
+  /** What the fullest disk can take. */
+  readonly roomBytes: number
+  /** How many more moved messages fit the limit. */
+  readonly pointerRoom: number
+}
+
+export interface SegmentPlan {
+  readonly segments: number
+  readonly copiedBytes: number
+  /** After the copies are subtracted. */
+  readonly freedBytes: number
+  readonly limit: CompactionLimit
+}
+
+/** Further segments are compacted only if together they free this share of one segment. */
+const GAIN_SHARE_MIN = 1 / 8
+
+/**
+ * The oldest segments whose compaction frees the most. The log is deleted only from its start, so segments full of live
+ * data are copied if there is a gain behind them.
+ */
+export function planSegments(request: PlanRequest): SegmentPlan {
+  const { costs, segmentBytes, roomBytes, pointerRoom } = request
+  let best = { segments: 0, copiedBytes: 0, freedBytes: 0 }
+  let [copiedBytes, freedBytes, pointers] = [0, 0, 0]
+  for (const [at, { bytes, newPointers }] of costs.entries()) {
+    pointers += newPointers
+    if (newPointers > 0 && pointers > pointerRoom) return { ...best, limit: 'movedMessages' }
+    if (bytes > 0 && bytes > roomBytes + freedBytes) return { ...best, limit: 'diskSpace' }
+    copiedBytes += bytes
+    freedBytes += segmentBytes - bytes
+    if (freedBytes >= best.freedBytes + GAIN_SHARE_MIN * segmentBytes)
+      best = { segments: at + 1, copiedBytes, freedBytes }
+  }
+  return { ...best, limit: request.limit }
+}

@@ -1,0 +1,123 @@
+/** Finds everything that is still needed from the oldest part of the log, whatever its age. */
+import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import { pendingTimers } from '../timer/timer-mover.ts'
+import type { SegmentCost } from './compaction-plan.ts'
+import { LatePointers } from './late-pointers.ts'
+import { mustMove } from './message-mover.ts'
+
+/** An upper estimate of what a move writes besides the message: its part of the command, and its row. */
+const MOVE_OVERHEAD_BYTES = 64
+/** A search yields to the event loop after this many messages, because cached pages never do. */
+const SLICE_MESSAGES = 4_096
+
+/** A range of the log that a copy would append again. */
+export interface Extent {
+  readonly position: number
+  readonly size: number
+}
+
+export interface LiveDataOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly reader: MessageReader
+  readonly clock: Clock
+}
+
+export interface Survey {
+  /** The start of the first segment. */
+  readonly start: number
+  readonly segments: number
+  readonly segmentBytes: number
+  /** The survey ends with the segment in which more messages than this would be moved for the first time. */
+  readonly pointerRoom: number
+  /** The pages of ledgers in these segments. */
+  readonly ledgerPages: Iterable<Extent>
+}
+
+export class LiveData {
+  readonly #options: LiveDataOptions
+  readonly #late: LatePointers
+  #visited = 0
+
+  constructor(options: LiveDataOptions) {
+    this.#options = options
+    this.#late = new LatePointers(options.view, options.reader)
+  }
+
+  /** The cost of compacting each segment. */
+  async costs({ start, segments, segmentBytes, pointerRoom, ledgerPages }: Survey): Promise<SegmentCost[]> {
+    const { view, log, reader } = this.#options
+    const costs = Array.from({ length: segments }, () => ({ bytes: 0, newPointers: 0 }))
+    const end = (): LogPosition => (start + costs.length * segmentBytes) as LogPosition
+    // The new pointers in all segments but the last.
+    let pointers = 0
+    const add = ({ position, size }: Extent, newPointers: number): void => {
+      const cost = costs[Math.max(0, Math.floor((position - start) / segmentBytes))]
+      if (cost === undefined) return
+      cost.bytes += size + MOVE_OVERHEAD_BYTES
+      cost.newPointers += newPointers
+      if (cost !== costs.at(-1)) pointers += newPointers
+      while (pointers > Math.max(0, pointerRoom)) {
+        costs.pop()
+        pointers -= costs.at(-1)?.newPointers ?? 0
+      }
+    }
+    for await (const place of this.messages(end)) {
+      const pointer = await reader.readablePointer(place.queue, place.offset)
+      if (pointer === undefined || !mustMove(view, place, pointer, end())) continue
+      const isNew = view.movedPointer(place.queue, place.offset) === undefined
+      // A message that only its group still holds is moved by the first rise of the floor, wherever it is.
+      const isHeld = isNew && place.offset < (view.queue(place.queue)?.minOffset ?? 0)
+      add(isHeld ? { position: start, size: pointer.size } : pointer, isNew ? 1 : 0)
+    }
+    for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
+    for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
+    return costs
+  }
+
+  /**
+   * The queued messages whose bytes lie below `end`, which may fall meanwhile. Then all that groups hold below the
+   * minimum of a queue: they come last, so that a trim during the search hides none.
+   */
+  async *messages(end: () => LogPosition): AsyncGenerator<QueuePlace> {
+    const { view } = this.#options
+    this.#late.prune()
+    for (const queue of Array.from(view.queues(), (one) => one.queue)) {
+      for (const offsets of [this.#late.below(queue, end()), this.#sentBelow(queue, end)]) {
+        for await (const offset of offsets) {
+          yield { queue, offset }
+          await this.#pace()
+        }
+      }
+    }
+    for (const place of Array.from(view.stranded())) {
+      yield place
+      await this.#pace()
+    }
+  }
+
+  /** The messages that were never moved and entered the queue when they were sent. Their positions ascend. */
+  async *#sentBelow(queue: QueueNumber, end: () => LogPosition): AsyncGenerator<QueueOffset> {
+    const { view, reader } = this.#options
+    const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
+    for (let at: number = minOffset; at < nextOffset; at++) {
+      const offset = queueOffset(at)
+      if (view.movedPointer(queue, offset) !== undefined) continue
+      const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
+      if (entry === undefined) continue
+      // A late pointer ends the search too: every message after it was sent after its bytes were stored.
+      if (entry.position >= end()) return
+      if (entry.sinceSeconds === 0) yield offset
+    }
+  }
+
+  async #pace(): Promise<void> {
+    if (++this.#visited % SLICE_MESSAGES !== 0) return
+    await new Promise<void>((resolve) => this.#options.clock.timer(0, resolve))
+  }
+}

@@ -1,0 +1,100 @@
+/** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
+import { BrokerError } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import { proposeUntilFinished } from '../bulk-driver.ts'
+import { topicMissing } from '../catalog/name-resolver.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import type { Purge, Timer } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
+import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import { pendingTimers } from '../timer/timer-mover.ts'
+import { QUEUES_PER_COMMAND } from './queue-trimmer.ts'
+
+const TIMERS_PER_COMMAND = 512
+
+/** What a purge deletes, and what it leaves. */
+export interface PurgeCounts {
+  /** In the queues of the topic, of its lite topics and of its retry topics. */
+  readonly messages: number
+  readonly delayedMessages: number
+  /** These stay, because their producers decide them. */
+  readonly openTransactions: number
+}
+
+export interface TopicPurgeOptions {
+  readonly view: MachineView
+  readonly log: ReplicatedLog
+  readonly logger: Logger
+  /** Runs work while nothing moves messages. */
+  readonly exclusively: <T>(work: () => Promise<T>) => Promise<T>
+}
+
+export class TopicPurge {
+  readonly #options: TopicPurgeOptions
+
+  constructor(options: TopicPurgeOptions) {
+    this.#options = options
+  }
+
+  /** What `run` would delete now. Throws TOPIC_NOT_FOUND. */
+  async preview(name: string): Promise<PurgeCounts> {
+    await readBarrier(this.#options.log)
+    return this.#counts(this.#topic(name))
+  }
+
+  /** Messages that arrive meanwhile may be deleted too. Throws TOPIC_NOT_FOUND, and as `propose` does. */
+  async run(name: string): Promise<PurgeCounts> {
+    const { log, logger, exclusively } = this.#options
+    await readBarrier(log)
+    return exclusively(async () => {
+      const topic = this.#topic(name)
+      const counts = this.#counts(topic)
+      // Timers go first, because one that fires meanwhile enters a queue.
+      if (counts.delayedMessages > 0) await this.#purgeTimers(topic)
+      const queues: Purge['queues'] = this.#queues(topic).map(({ queue, nextOffset }) => ({
+        queue,
+        minOffset: nextOffset,
+      }))
+      for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
+        await proposeUntilFinished(log, { type: 'purge', queues: queues.slice(at, at + QUEUES_PER_COMMAND) })
+      }
+      logger.warn({ topic: name, ...counts }, 'topic purged')
+      return counts
+    })
+  }
+
+  async #purgeTimers({ id }: TopicView): Promise<void> {
+    const { view, log } = this.#options
+    const timers: Timer[] = []
+    const propose = (): Promise<unknown> =>
+      log.propose(encodeCommand({ type: 'purgeTimers', timers: timers.splice(0) }))
+    for await (const timer of pendingTimers(view, log, ({ topicId }) => topicId === id)) {
+      if (timers.push(timer) === TIMERS_PER_COMMAND) await propose()
+    }
+    if (timers.length > 0) await propose()
+  }
+
+  #topic(name: string): TopicView {
+    const topic = this.#options.view.topic(name)
+    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+    return topic
+  }
+
+  #queues(topic: TopicView): QueueView[] {
+    const { view } = this.#options
+    const retryTopics = [...view.groups()].flatMap(({ id }) => view.retryTopic(id, topic.id) ?? [])
+    return [topic, ...retryTopics]
+      .flatMap((one) => [...allQueuesOf(view, one)])
+      .flatMap((queue) => view.queue(queue) ?? [])
+  }
+
+  #counts(topic: TopicView): PurgeCounts {
+    const { view } = this.#options
+    return {
+      messages: this.#queues(topic).reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      delayedMessages: view.timersByTopic.get(topic.id) ?? 0,
+      openTransactions: view.transactionsByTopic.get(topic.id) ?? 0,
+    }
+  }
+}

@@ -1,0 +1,156 @@
+/** `topic purge` and `log compact`, which free disk space. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { MOVED_MESSAGES_MAX } from '../../base/limits.ts'
+import type { FailoverClient } from '../../client/failover-client.ts'
+import type { CompactionPlan, PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
+import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
+import { openFailoverClient } from '../clients/connections.ts'
+import { EXIT, UsageError } from '../exit-codes.ts'
+import { isConfirmed } from '../input/confirmation.ts'
+import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { bytesText } from '../output/format.ts'
+import { bytesProgressText, progressFor } from '../output/progress.ts'
+import { note, say } from '../output/terminal.ts'
+import { cliCommand } from '../program-path.ts'
+
+const EXAMPLES = `Examples:
+  npm run cli -- log compact --dry-run   show how much space a compaction would free
+  npm run cli -- log compact             free the space of purged and deleted topics
+`
+const CALL = { timeoutMs: 65_000 }
+/** A step is repeated after these errors, which an election or a long copy causes. */
+const RETRYABLE: readonly ErrorCode[] = ['TIMEOUT', 'CLOSED', 'NO_LEADER', 'NOT_LEADER', 'BUSY']
+const RETRY_PAUSE_MS = 1_000
+const STEP_MS_MAX = 600_000
+
+/** What to do about each limit of a plan, except the newest segment. */
+const LIMITS: Readonly<Record<string, string>> = {
+  laggingMember:
+    'a member lacks the later segments. Wait for it, or add --ignore-lagging; it then needs a state transfer',
+  diskSpace:
+    'a disk has no room for the live data of the next segment. Free some space on it, or purge a topic with old messages',
+  movedMessages: `more than ${MOVED_MESSAGES_MAX} messages would have to be moved. Purge a topic with old messages, or shorten its retention`,
+}
+
+type Client = FailoverClient<StorageCalls>
+
+interface PurgeOptions extends CommonOptions {
+  readonly dryRun?: true
+  readonly yes?: true
+}
+
+interface CompactOptions extends CommonOptions {
+  readonly dryRun?: true
+  readonly ignoreLagging?: true
+}
+
+export function addPurgeCommand(topic: Command): void {
+  withCommonOptions(topic.command('purge <NAME>'))
+    .description('delete all messages of a topic, and keep the topic')
+    .option('--dry-run', 'only count the messages')
+    .option('--yes', 'skip the confirmation')
+    .action(purge)
+}
+
+export function addLogCommand(program: Command): void {
+  const log = program.command('log').description('manage the log that stores the messages')
+  log.addHelpText('before', EXAMPLES)
+  withCommonOptions(log.command('compact'))
+    .description('free the disk space of deleted messages, and keep all others')
+    .option('--dry-run', 'only show what would be freed')
+    .option('--ignore-lagging', 'do not keep segments for a member that lags or is down')
+    .action(compact)
+}
+
+async function withStorage<T>(options: CommonOptions, use: (client: Client) => Promise<T>): Promise<T> {
+  const client = openFailoverClient<StorageCalls>(endpointsOf(options).addresses, 'dledger.v1.Storage')
+  try {
+    return await use(client)
+  } finally {
+    client.close()
+  }
+}
+
+async function purge(name: string, options: PurgeOptions): Promise<void> {
+  const call = (dryRun: boolean): Promise<PurgeTopicResponse> =>
+    withAdmin(options, (admin) =>
+      withTopicHint(admin, name, () =>
+        withStorage(options, (client) =>
+          client.call('PurgeTopic', { ...scopeOf(options), name, dryRun }, CALL),
+        ),
+      ),
+    )
+  const dryRun = options.dryRun === true
+  if (!dryRun && options.yes !== true) {
+    const what = `${countsText(await call(true))} of topic ${name}`
+    if (!process.stdin.isTTY)
+      throw new UsageError(`this deletes ${what}: add --yes to confirm without a terminal`)
+    if (!(await isConfirmed(`Delete ${what}?`, process.stdin, process.stderr))) {
+      process.exitCode = EXIT.failed
+      return note('Nothing was deleted.')
+    }
+  }
+  const counts = await call(dryRun)
+  if (options.json === true) return say(JSON.stringify({ topic: name, dryRun, ...counts }))
+  say(`${dryRun ? 'Would purge' : 'Purged'} ${countsText(counts)} of topic ${name}.`)
+  if (counts.openTransactions > 0) say(`Open transactions that stay: ${counts.openTransactions}.`)
+  if (!dryRun) note(`To free their disk space now: ${cliCommand()} log compact`)
+}
+
+function countsText({ messages, delayedMessages }: PurgeTopicResponse): string {
+  const queued = `${messages} message${messages === 1 ? '' : 's'}`
+  return delayedMessages === 0 ? queued : `${queued} and ${delayedMessages} delayed ones`
+}
+
+async function compact(options: CompactOptions): Promise<void> {
+  const { dryRun = false, ignoreLagging = false, json = false } = options
+  await withStorage(options, async (client) => {
+    const request = { ...scopeOf(options), ignoreLagging }
+    const { plans } = reportCoverage(await client.call('PlanCompaction', request, CALL))
+    for (const plan of plans) {
+      const prefix = plan.brokerGroup === undefined ? '' : `${plan.brokerGroup}: `
+      const remedy = LIMITS[plan.limit]
+      const hasWork = plan.target > plan.floor
+      if (!json) say(prefix + planText(plan))
+      if (remedy !== undefined)
+        note(`${prefix}${hasWork ? 'It stops there' : 'It cannot go further'}: ${remedy}.`)
+      if (dryRun) continue
+      if (!hasWork && remedy !== undefined) process.exitCode = EXIT.failed
+      if (!hasWork) continue
+      await carryOut(client, plan, options)
+      if (!json) say(`${prefix}Freed about ${bytesText(plan.freedBytes)} on each member.`)
+    }
+    if (json) say(JSON.stringify({ dryRun, plans }))
+  })
+}
+
+function planText({ floor, target, logBytes, copiedBytes, freedBytes }: CompactionPlan): string {
+  const log = `The log has ${bytesText(logBytes)}.`
+  if (target === floor) return `${log} Compaction frees nothing; it never deletes the newest segment.`
+  return `${log} Compacting its oldest ${bytesText(target - floor)} copies ${bytesText(copiedBytes)} and frees ${bytesText(freedBytes)}.`
+}
+
+/** Asks for one step after another, so that an interrupt ends the compaction with the current segment. */
+async function carryOut(client: Client, plan: CompactionPlan, options: CompactOptions): Promise<void> {
+  const { target, brokerGroup } = plan
+  const brokerGroups = brokerGroup === undefined ? [] : [brokerGroup]
+  const request = { target, ignoreLagging: options.ignoreLagging === true, brokerGroups }
+  using progress = progressFor(options)
+  let advancedMs = performance.now()
+  for (let { floor } = plan; floor < target; ) {
+    const text = `Compacting: ${bytesProgressText(floor - plan.floor, target - plan.floor)}`
+    progress.update(text)
+    try {
+      floor = (await client.call('Compact', request, CALL)).floor
+      advancedMs = performance.now()
+    } catch (error) {
+      const isRetryable = error instanceof BrokerError && RETRYABLE.includes(error.code)
+      if (!isRetryable || performance.now() - advancedMs > STEP_MS_MAX) throw error
+      if (error.code !== 'TIMEOUT') progress.update(`${text}; waiting: ${error.message}`)
+      await sleep(RETRY_PAUSE_MS)
+    }
+  }
+}

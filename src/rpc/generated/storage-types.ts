@@ -1,0 +1,81 @@
+/**
+ * @generated from proto/dledger/v1/storage.proto by scripts/proto-types.mjs. Do not edit; run `npm run generate`.
+ */
+
+import type {
+  Coverage,
+} from './admin-types.ts'
+
+/**
+ * Frees disk space, also in a group whose disks are full. On the client port of every member; the leader answers.
+ * Errors as in dledger.v1.Admin. Changes need format level 10.
+ *
+ * On a member of a joined cluster, calls act on all broker groups or on `broker_groups`, as in dledger.v1.Admin.
+ */
+export type StorageCalls = {
+  /** Deletes all messages of a topic. A repeat also deletes those that were sent in between. */
+  readonly PurgeTopic: { readonly request: PurgeTopicRequest; readonly response: PurgeTopicResponse }
+  /** Reports what a compaction would free. Changes nothing. */
+  readonly PlanCompaction: { readonly request: PlanCompactionRequest; readonly response: CompactionPlans }
+  /**
+   * Copies the live data out of the oldest log segment of one broker group, and deletes the segment. Call it until
+   * `floor` reaches the target. A step goes on after a timeout, and a repeat joins it.
+   */
+  readonly Compact: { readonly request: CompactRequest; readonly response: CompactResponse }
+}
+
+export interface PurgeTopicRequest {
+  readonly name: string
+  /** Only counts. */
+  readonly dryRun: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface PurgeTopicResponse {
+  /** In the queues of the topic, of its lite topics and of its retry topics. */
+  readonly messages: number
+  readonly delayedMessages: number
+  /** These are not deleted. */
+  readonly openTransactions: number
+}
+
+export interface PlanCompactionRequest {
+  /** Also deletes segments that a member lacks, which then needs a state transfer. */
+  readonly ignoreLagging: boolean
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface CompactionPlan {
+  /** The log position at which the log starts. */
+  readonly floor: number
+  /** Where it starts after the compaction; equal to `floor` if there is nothing to gain. */
+  readonly target: number
+  readonly logBytes: number
+  /** Estimates, for each member. The copies are already subtracted from `freed_bytes`. */
+  readonly copiedBytes: number
+  readonly freedBytes: number
+  /** Why no later segment was considered: newestSegment, laggingMember, diskSpace or movedMessages. */
+  readonly limit: string
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
+}
+
+export interface CompactionPlans {
+  readonly plans: readonly CompactionPlan[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export interface CompactRequest {
+  /** From the plan. */
+  readonly target: number
+  readonly ignoreLagging: boolean
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface CompactResponse {
+  readonly floor: number
+}
