@@ -3,6 +3,7 @@ import type { NodeId } from '../base/brand.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
+import { SettingsOperations } from '../broker/settings/settings-operations.ts'
 import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { AccessAdmin } from './access/access-admin.ts'
@@ -10,6 +11,7 @@ import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'
 import { ClientAdmin, type LocalClients } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
+import { SettingsAdmin } from './settings/settings-admin.ts'
 import type { MemberFacts } from './status/describe-member.ts'
 import { StorageOperations } from './storage-operations.ts'
 import { TransactionOperations } from './transaction-operations.ts'
@@ -25,10 +27,8 @@ export interface AdministrationOptions {
   readonly facts: () => MemberFacts
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>
-  /** The setting `groups.autoCreate`. */
-  readonly autoCreateGroups: boolean
   readonly clock: Clock
-  /** For events about clients. */
+  /** For events about clients and settings. */
   readonly logger: Logger
 }
 
@@ -40,6 +40,7 @@ export class Administration {
   readonly storage: StorageOperations
   readonly transactions: TransactionOperations
   readonly access: AccessAdmin
+  readonly settings: SettingsAdmin
 
   constructor(options: AdministrationOptions) {
     const { ownId, members, broker, catalog, changes, calls, facts, clock, logger } = options
@@ -50,7 +51,8 @@ export class Administration {
       catalog,
       calls,
       routesPublished: options.routesPublished,
-      deleteGroup: (name, remove) => this.clients.deleteGroup(name, options.autoCreateGroups, remove),
+      deleteGroup: (name, remove) =>
+        this.clients.deleteGroup(name, broker.settings.isOn('groups.autoCreate'), remove),
     })
     this.members = new MemberAdmin({ changes, calls, facts })
     this.clients = new ClientAdmin({
@@ -67,6 +69,11 @@ export class Administration {
       new TransactionAdmin(machine, log, reader, operations),
       calls,
     )
+    this.settings = new SettingsAdmin({
+      operations: new SettingsOperations(broker, logger),
+      calls,
+      serving: (index) => this.broker.serving(index),
+    })
     this.access = new AccessAdmin({
       view: machine,
       log,

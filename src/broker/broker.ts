@@ -3,7 +3,7 @@
  * so the simulator runs it unchanged.
  */
 import type { Millis, NodeId } from '../base/brand.ts'
-import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../config/config.ts'
+import { CONFIG_DEFAULTS } from '../config/config.ts'
 import type { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
@@ -61,6 +61,7 @@ import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 import { readRestorePoint } from './classic/restore-point.ts'
 import { Leases } from './lease/leases.ts'
+import { type GroupConfig, GroupSettings } from './settings/group-settings.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -76,7 +77,8 @@ export interface BrokerOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly tickMs: number
-  readonly autoCreateGroups: boolean
+  /** What is in effect until the log sets a key. */
+  readonly configured: GroupConfig
   /** Shortens the time after which an abandoned consumer group is reclaimed. */
   readonly groupIdleMs?: number | undefined
   /** The last index of the backup from which the group was restored. */
@@ -85,9 +87,7 @@ export interface BrokerOptions {
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
   readonly peerSpaces: PeerSpaces
-  readonly retention: RetentionConfig
   readonly states: StateOptions
-  readonly transactions: TransactionConfig
   /** Delivers transaction checks to producers. */
   readonly relay: CheckRelay
   /** Reads the super user that the leader stores if the log has never had a user. */
@@ -119,6 +119,7 @@ export interface BrokerEvents {
 
 export class Broker {
   readonly machine: BrokerMachine
+  readonly settings: GroupSettings
   readonly log: DLedgerServer<Reply>
   readonly operations: Operations
   readonly classic: ClassicBroker
@@ -167,6 +168,8 @@ export class Broker {
   constructor(options: BrokerOptions, events: BrokerEvents) {
     const { machine, clock, logger } = options
     this.machine = machine
+    const settings = new GroupSettings(options.configured, machine)
+    this.settings = settings
     this.users = new UserWatch(machine.users)
     this.brokerGroups = new DirectoryWatch(machine.brokerGroups, options.clusterId)
     this.#clock = clock
@@ -260,7 +263,7 @@ export class Broker {
       time: this.time,
     })
     this.grace = new RetentionGrace({
-      config: options.retention,
+      config: settings.retention,
       view: machine,
       log,
       clock,
@@ -271,7 +274,7 @@ export class Broker {
     })
     const expiryTime = (): Millis => this.grace.expiryTime()
     this.retention = new Retention({
-      config: options.retention,
+      config: settings.retention,
       view: machine,
       log,
       retained: log.retained,
@@ -283,7 +286,7 @@ export class Broker {
       room: () => groupSpace.room(),
     })
     this.#checker = new TransactionChecker({
-      config: options.transactions,
+      settings,
       view: machine,
       log,
       reader,
@@ -308,8 +311,7 @@ export class Broker {
     this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
     const { firstUser = () => undefined } = options
     this.#userMaintenance = new UserMaintenance({ view: machine, log, firstUser, now, clock, logger })
-    const { autoCreateGroups } = options
-    const names = new NameResolver({ view: machine, log, reader, autoCreateGroups, now })
+    const names = new NameResolver({ view: machine, log, reader, settings, now })
     this.names = names
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
@@ -327,7 +329,7 @@ export class Broker {
     this.deadLetters = new DeadLetters({ view: machine, log, reader, names })
     this.offsetReset = new OffsetReset({ view: machine, log, reader, names })
     this.lite = new LiteOperations({ view: machine, log, reader, names, receivers: this.receivers })
-    this.room = new RetainedBudget(machine, () => (options.retention.bytes ?? this.diskGuard.totalBytes) / 2)
+    this.room = new RetainedBudget(machine, () => (settings.retention.bytes ?? this.diskGuard.totalBytes) / 2)
     const delays = new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time })
     this.operations = new Operations({
       directory: this.brokerGroups,
@@ -350,7 +352,7 @@ export class Broker {
     this.#reclaimer = new GroupReclaimer({
       view: machine,
       log,
-      autoCreateGroups,
+      settings,
       canWrite,
       ledNow,
       idleMs: options.groupIdleMs,

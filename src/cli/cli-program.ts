@@ -6,6 +6,7 @@ import { addClientCommand } from './commands/client-command.ts'
 import { addClusterCommand } from './cluster/cluster-command.ts'
 import { addImportCommand } from './classic/import-command.ts'
 import { addMqadminCommands } from './classic/mqadmin-commands.ts'
+import { addConfigCommand } from './commands/config-command.ts'
 import { addConsumeCommand } from './commands/consume-command.ts'
 import { addDlqCommand } from './commands/dlq-command.ts'
 import { addGroupCommand } from './commands/group-command.ts'
@@ -63,6 +64,7 @@ export function cliProgram(): Command {
   addMemberCommand(program)
   addClusterCommand(program)
   addTransactionCommand(program)
+  addConfigCommand(program)
   addUserCommand(program)
   addAclCommand(program)
   addClientCommand(program)

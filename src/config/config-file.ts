@@ -108,7 +108,6 @@ export function resolveBrokerConfig(
   const remoting = resolveRemoting(classic, {
     listen: client,
     advertise: own?.client ?? '',
-    autoCreateTopics: found.topics.autoCreate,
     isShared: isBrokerConf,
   })
   const config = {

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net'
 import { z } from 'zod'
-import { CLIENT_MEMORY_BYTES_MIN, DELAY_MS_MAX, MEMORY_LIMIT_BYTES_MIN } from '../base/limits.ts'
+import { CLIENT_MEMORY_BYTES_MIN, MEMORY_LIMIT_BYTES_MIN } from '../base/limits.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
 import { checkRemotingKeys, remoting } from './remoting-schema.ts'
 import {
@@ -20,11 +20,12 @@ import {
   endpoint,
   endpoints,
   flag,
-  hours,
+  flagSetting,
   integer,
   listenAddress,
   milliseconds,
   name,
+  numberSetting,
   path,
   section,
   size,
@@ -106,31 +107,20 @@ const log = section({
 })
 
 const retention = section({
-  hours: hours(1, 1_000_000)
-    .default(DEFAULTS.retention.hours)
-    .describe('A segment is deleted when all its messages are older.'),
-  bytes: size(128 * MIB)
+  hours: numberSetting('retention.hours').default(DEFAULTS.retention.hours),
+  bytes: numberSetting('retention.bytes').optional(),
+  awayBytes: numberSetting('retention.awayBytes').default(DEFAULTS.retention.awayBytes),
+  graceHours: numberSetting('retention.graceHours')
     .optional()
-    .describe('The oldest segments are deleted while the log is larger.'),
-  awayBytes: size(0)
-    .default(DEFAULTS.retention.awayBytes)
-    .describe('Additional log that is kept for absent or lagging members.'),
-  graceHours: hours(0, 1_000_000).optional().meta({
-    description: 'How long deletion by age is suspended after a long outage.',
-    defaultText: '24h, or `retention.hours` if less',
-  }),
+    .meta({ defaultText: '24h, or `retention.hours` if less' }),
 })
 
 const transactions = section({
-  checkAfterMs: milliseconds(1, HOUR_MS)
-    .default(DEFAULTS.transactions.checkAfterMs)
-    .describe('The time from a half message to its first check, unless the message sets one.'),
-  checkIntervalMs: milliseconds(100, 24 * HOUR_MS)
-    .default(DEFAULTS.transactions.checkIntervalMs)
-    .describe('The time between checks of an unresolved transaction.'),
-  checksMax: integer(1, 1_000_000)
-    .default(DEFAULTS.transactions.checksMax)
-    .describe('A transaction is parked after this many checks have reached a producer.'),
+  checkAfterMs: numberSetting('transactions.checkAfterMs').default(DEFAULTS.transactions.checkAfterMs),
+  checkIntervalMs: numberSetting('transactions.checkIntervalMs').default(
+    DEFAULTS.transactions.checkIntervalMs,
+  ),
+  checksMax: numberSetting('transactions.checksMax').default(DEFAULTS.transactions.checksMax),
 })
 
 const priorities = structured(
@@ -195,10 +185,10 @@ export const brokerSchema = section({
   flushDiskType: ignored(['SYNC_FLUSH', 'ASYNC_FLUSH']),
   brokerRole: ignored(['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE']),
   topics: section({
-    autoCreate: flag.default(DEFAULTS.topics.autoCreate).describe('Create a topic on first use.'),
+    autoCreate: flagSetting('topics.autoCreate').default(DEFAULTS.topics.autoCreate),
   }).prefault({}),
   groups: section({
-    autoCreate: flag.default(DEFAULTS.groups.autoCreate).describe('Create a consumer group on first use.'),
+    autoCreate: flagSetting('groups.autoCreate').default(DEFAULTS.groups.autoCreate),
   }).prefault({}),
   metrics: section({
     labelSetsMax: integer(0, 10_000)
@@ -226,9 +216,7 @@ export const brokerSchema = section({
       ),
   }).prefault({}),
   messages: section({
-    delayMsMax: milliseconds(0, DELAY_MS_MAX)
-      .default(DEFAULTS.messages.delayMsMax)
-      .describe('The longest delay of a message.'),
+    delayMsMax: numberSetting('messages.delayMsMax').default(DEFAULTS.messages.delayMsMax),
   }).prefault({}),
   log: log.prefault({}),
   retention: retention.prefault({}),

@@ -154,8 +154,8 @@ export interface RemotingConfig {
   readonly stableAddress?: string | undefined
   /** The port of the write-only alias, on the hosts of `listen` and `advertise`. `undefined`: no alias. */
   readonly aliasPort?: number | undefined
-  /** Whether a classic producer's first send creates its topic. */
-  readonly autoCreateTopics: boolean
+  /** Whether a classic producer's first send creates its topic. `undefined`: as `topics.autoCreate`. */
+  readonly autoCreateTopics?: boolean | undefined
   /** The delay of level 1, 2 and so on, in milliseconds. Rule: not empty. */
   readonly delayLevels: readonly number[]
   /** How long a stopping member keeps forwarding after it left the routes, while classic clients are connected. */

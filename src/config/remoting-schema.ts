@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { parseDurationMs } from '../base/text/human-input.ts'
 import { DELAY_MS_MAX } from '../base/limits.ts'
 import { joinEndpoint, REMOTING_DEFAULTS as DEFAULTS, type RemotingConfig, splitEndpoint } from './config.ts'
-import { endpoint, flag, integer, listenAddress, milliseconds, section } from './value-types.ts'
+import { endpoint, flag, flagSetting, integer, listenAddress, milliseconds, section } from './value-types.ts'
 
 const DELAY_LEVELS_MAX = 64
 const DRAIN_MS_MAX = 600_000
@@ -60,10 +60,9 @@ export const remoting = section({
     .describe(
       'Publish a write-only alias of the broker group, and serve it on this port. Set it on all members.',
     ),
-  autoCreateTopics: flag.optional().meta({
-    description: 'Create a topic when a classic producer first sends to it.',
-    defaultText: '`topics.autoCreate`',
-  }),
+  autoCreateTopics: flagSetting('remoting.autoCreateTopics')
+    .optional()
+    .meta({ defaultText: '`topics.autoCreate`' }),
   delayLevels: delayLevels.optional().meta({
     description: 'The delays of level 1, 2 and so on. Use the same value on all members.',
     defaultText: `\`${DEFAULTS.delayLevels}\``,
@@ -99,7 +98,7 @@ export function checkRemotingKeys(
 }
 
 /** What the defaults of the section follow from. */
-export interface ClientPort extends Pick<RemotingConfig, 'listen' | 'advertise' | 'autoCreateTopics'> {
+export interface ClientPort extends Pick<RemotingConfig, 'listen' | 'advertise'> {
   /** Whether the client port serves both protocols unless the section names another address. */
   readonly isShared: boolean
 }
@@ -118,7 +117,6 @@ export function resolveRemoting(
     ...keys,
     listen: written.listen ?? onHostOf(client.listen),
     advertise: written.advertise ?? (port === clientPort ? client.advertise : onHostOf(client.advertise)),
-    autoCreateTopics: written.autoCreateTopics ?? client.autoCreateTopics,
     delayLevels: written.delayLevels ?? DEFAULT_DELAY_LEVELS_MS,
   }
 }

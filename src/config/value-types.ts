@@ -5,7 +5,15 @@
  */
 import { isCollection, parseDocument } from 'yaml'
 import { z } from 'zod'
-import { parseDurationMs, parseList, parseSizeBytes } from '../base/text/human-input.ts'
+import { assert } from '../base/assert.ts'
+import { GROUP_SETTINGS, type GroupSettingKey } from '../base/attributes/settings.ts'
+import {
+  parseCount,
+  parseDurationMs,
+  parseFlag,
+  parseList,
+  parseSizeBytes,
+} from '../base/text/human-input.ts'
 import { splitEndpoint } from './config.ts'
 
 const HOUR_MS = 3_600_000
@@ -13,10 +21,6 @@ const NAME_EXPECTED = '1 to 100 letters, digits, ".", "_" or "-"'
 const PATH_EXPECTED = 'the path of a file or directory'
 const ENDPOINT_EXPECTED = 'an address as host:port'
 const LISTEN_EXPECTED = 'an address as host:port, :port or port'
-const FLAGS = new Map([
-  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
-  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
-])
 
 /** PEM text, also in base64, and the content of a credentials file. */
 export const SECRET_TEXT = /-----BEGIN|LS0tLS1CRUdJT|secretKey[\\"']*\s*:/
@@ -35,10 +39,7 @@ export const path = z
   .meta({ type: 'path' })
 
 /** True or false, also written as yes, no, on or off. */
-export const flag = fromText(
-  (text) => FLAGS.get(text.toLowerCase()),
-  z.boolean({ error: 'true or false' }),
-).meta({ type: 'boolean' })
+export const flag = fromText(parseFlag, z.boolean({ error: 'true or false' })).meta({ type: 'boolean' })
 
 /** An address that others connect to. */
 export const endpoint = hostAndPort(ENDPOINT_EXPECTED).meta({ type: 'address' })
@@ -68,9 +69,7 @@ export const endpoints = z
 
 /** An integer from `min` to `max`. */
 export function integer(min: number, max: number): z.ZodType<number> {
-  const parse = (text: string): number | undefined =>
-    /^\d+(?:_\d+)*$/.test(text) ? Number(text.replaceAll('_', '')) : undefined
-  return fromText(parse, bounded(min, max, '')).meta({ type: 'integer', range: [min, max] })
+  return fromText(parseCount, bounded(min, max, '')).meta({ type: 'integer', range: [min, max] })
 }
 
 /** A number of bytes from `min` to `max`. */
@@ -89,13 +88,26 @@ export function milliseconds(min: number, max: number): z.ZodType<number> {
 }
 
 /** A whole number of hours from `min` to `max`. */
-export function hours(min: number, max: number): z.ZodType<number> {
+function hours(min: number, max: number): z.ZodType<number> {
   const parse = (text: string): number | undefined => {
     const ms = parseDurationMs(text, HOUR_MS)
     return ms === undefined ? undefined : ms / HOUR_MS
   }
   const schema = bounded(min, max, ' (hours), or a duration of whole hours such as 72h or 3d')
   return fromText(parse, schema).meta({ type: 'duration (hours)', range: [min, max] })
+}
+
+/** A number that can also be set online, with the bounds and the description of that setting. */
+export function numberSetting(key: GroupSettingKey): z.ZodType<number> {
+  const { kind, min, max, help } = GROUP_SETTINGS[key]
+  assert(kind !== 'flag', 'the setting is a number', { key })
+  const type = { count: integer, size, milliseconds, hours }[kind](min, max)
+  return type.meta({ ...type.meta(), description: help.en })
+}
+
+/** As `numberSetting`, for a flag. */
+export function flagSetting(key: GroupSettingKey): z.ZodType<boolean> {
+  return flag.meta({ ...flag.meta(), description: GROUP_SETTINGS[key].help.en })
 }
 
 /** One of `names`, in any case. `aliases` maps other spellings, in lower case, to names. */

@@ -21,6 +21,7 @@ import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import type { MonitorCalls } from '../rpc/generated/monitor-types.ts'
 import type { QueryCalls } from '../rpc/generated/query-types.ts'
+import type { SettingsCalls } from '../rpc/generated/settings-types.ts'
 import type { TransactionsCalls } from '../rpc/generated/transactions-types.ts'
 
 /** The gRPC services that the console can reach, by their full names. */
@@ -35,6 +36,7 @@ export interface Services {
   readonly 'dledger.v1.Members': MembersCalls
   readonly 'dledger.v1.Monitor': MonitorCalls
   readonly 'dledger.v1.Query': QueryCalls
+  readonly 'dledger.v1.Settings': SettingsCalls
   readonly 'dledger.v1.Transactions': TransactionsCalls
 }
 

@@ -175,7 +175,9 @@ export function openScrub(
   return new Scrub({
     log: storage.log.integrity,
     file: new ScrubFile(storage.disk),
-    periodMs: Math.min(log.scrubPeriodMs, (retention.hours * HOUR_MS) / READS_MIN),
+    get periodMs() {
+      return Math.min(log.scrubPeriodMs, (retention.hours * HOUR_MS) / READS_MIN)
+    },
     clock,
     logger,
   })

@@ -64,6 +64,7 @@ function leaderContextOf(core: Core): LeaderContext {
   const { config, broker, admin, members } = core
   const own = config.members.find((member) => member.id === config.id)
   assert(own !== undefined, 'a validated endpoint is host:port', { id: config.id })
+  const createTopic = (name: string): Promise<unknown> => admin.broker.createDefaultTopic(name)
   return {
     operations: broker.operations,
     offsets: broker.queueReads,
@@ -76,10 +77,16 @@ function leaderContextOf(core: Core): LeaderContext {
     now: () => broker.storeTime(),
     storeHost: own.client,
     brokerName: config.group,
-    delayMsMax: config.messages.delayMsMax,
-    checkAfterMs: config.transactions.checkAfterMs,
+    get delayMsMax() {
+      return broker.settings.value('messages.delayMsMax')
+    },
+    get checkAfterMs() {
+      return broker.settings.value('transactions.checkAfterMs')
+    },
     advertised: () => accessPoint(members.members.map(({ client }) => addressOf(client))),
-    createTopic: config.topics.autoCreate ? (name) => admin.broker.createDefaultTopic(name) : null,
+    get createTopic() {
+      return broker.settings.isOn('topics.autoCreate') ? createTopic : null
+    },
   }
 }
 

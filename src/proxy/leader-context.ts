@@ -12,7 +12,7 @@ import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { CallHead } from '../routing/call-head.ts'
 
-/** Created once per member and shared by all calls. */
+/** Created once per member and shared by all calls. Its settings change online, so it must not be copied. */
 export interface LeaderContext {
   readonly operations: LeaderOperations
   readonly offsets: OffsetOperations

@@ -58,10 +58,16 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
     cluster,
     brokerName,
     storeAddress,
-    autoCreateTopics: remoting?.autoCreateTopics ?? false,
+    get autoCreateTopics() {
+      return broker.settings.isOn('remoting.autoCreateTopics')
+    },
     delayLevelsMs,
-    delayMsMax: config.messages.delayMsMax,
-    checkAfterMs: config.transactions.checkAfterMs,
+    get delayMsMax() {
+      return broker.settings.value('messages.delayMsMax')
+    },
+    get checkAfterMs() {
+      return broker.settings.value('transactions.checkAfterMs')
+    },
   }
   const consumers = consumerFeature({ ...parts, budget: parts.overload.budget, cluster, delayLevelsMs })
   const rates = new Rates(broker.machine, clock)

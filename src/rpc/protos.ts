@@ -48,6 +48,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
     'dledger/v1/storage.proto',
     'dledger/v1/transactions.proto',
     'dledger/v1/access.proto',
+    'dledger/v1/settings.proto',
     'dledger/v1/cluster.proto',
     'dledger/v1/monitor.proto',
   ],

@@ -6,6 +6,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { withImplicitFounding } from '../../src/cli/server/implicit-founding.ts'
 import { type LoadedBroker, resolveBrokerConfig } from '../../src/config/config-file.ts'
 import { parseProperties } from '../../src/config/properties.ts'
+import { BrokerMachine } from '../../src/broker/machine/index.ts'
+import { GroupSettings } from '../../src/broker/settings/group-settings.ts'
 
 const CONF = `# The second of three
 brokerClusterName = Prod
@@ -136,10 +138,11 @@ test('listenPort and brokerIP1 also serve classic clients', () => {
   expect(remoting).toMatchObject({
     listen: listen.client,
     advertise: '203.0.113.7:30911',
-    autoCreateTopics: true,
     delayLevels: [1_000, 60_000],
   })
-  expect(load(`${CONF}autoCreateTopicEnable=false`).config.remoting?.autoCreateTopics).toBe(false)
+  const createsTopics = (text: string): boolean =>
+    new GroupSettings(load(text).config, new BrokerMachine()).isOn('remoting.autoCreateTopics')
+  expect([createsTopics(CONF), createsTopics(`${CONF}autoCreateTopicEnable=false`)]).toEqual([true, false])
   expect(load(`${CONF}remoting.enabled=false`).config.remoting).toBeUndefined()
 })
 

@@ -19,7 +19,6 @@ test.each(['remoting:', 'remoting: {}', 'remoting: {enabled: yes}'])('"%s" selec
     listen: 'a:10911',
     advertise: 'a:10911',
     vip: true,
-    autoCreateTopics: false,
   })
   expect(remoting?.delayLevels).toHaveLength(18)
   expect(remoting?.delayLevels.at(-1)).toBe(7_200_000)

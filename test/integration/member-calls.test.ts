@@ -23,7 +23,7 @@ const ADDRESSES = {
   'cluster leader peer': '33',
   'cluster member peer': '32 34',
   'link leader peer': '40 41 44 48 49 56 57',
-  'link leader administrative': '64 65',
+  'link leader administrative': '64 65 80 81 82',
   'link member administrative': '72 73',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets planRedrive redrive access/change transactions/list
@@ -32,7 +32,7 @@ const ADDRESSES = {
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place
-    exportUsers importUsers deleteUsers exportConsumerGroups importConsumerGroups addTopic deleteTopic forwards
+    exportUsers importUsers deleteUsers exportConsumerGroups importConsumerGroups importSettings addTopic deleteTopic forwards
     startForward stopForward`,
 }
 

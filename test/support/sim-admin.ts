@@ -22,6 +22,7 @@ import { adminMethods } from '../../src/admin/grpc/admin-service.ts'
 import { clientsMethods } from '../../src/admin/grpc/clients-service.ts'
 import { membersMethods } from '../../src/admin/grpc/members-service.ts'
 import { queryMethods } from '../../src/admin/grpc/query-service.ts'
+import { settingsMethods } from '../../src/admin/grpc/settings-service.ts'
 import { transactionsMethods } from '../../src/admin/grpc/transactions-service.ts'
 import { Administration } from '../../src/admin/administration.ts'
 import { localClients } from '../../src/proxy/session/local-clients.ts'
@@ -54,7 +55,6 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
       throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
     },
     routesPublished: async () => undefined,
-    autoCreateGroups: true,
     clock,
     logger,
   })
@@ -113,6 +113,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
       ...adminMethods(administration.broker, () => ({})),
       ...clientsMethods(administration.clients),
       ...transactionsMethods(administration.transactions),
+      ...settingsMethods(administration.settings),
       ...membersMethods(administration.members),
       ...ledgers.grpc.methods,
     ],

@@ -80,9 +80,9 @@ export class SimBroker {
   onLedgers: (ids: ReadonlySet<number>) => void = () => undefined
   readonly admin: CatalogAdmin
 
-  private constructor(broker: (self: SimBroker) => Broker, retention: RetentionConfig) {
+  private constructor(broker: (self: SimBroker) => Broker) {
     this.broker = broker(this)
-    this.admin = new CatalogAdmin(this.broker.machine, this.broker.log, retention)
+    this.admin = new CatalogAdmin(this.broker.machine, this.broker.log, this.broker.settings.retention)
   }
 
   static async start({
@@ -160,15 +160,13 @@ export class SimBroker {
         clock,
         logger,
         tickMs,
-        autoCreateGroups: true,
+        configured: { ...CONFIG_DEFAULTS, retention, transactions },
         foundedAt,
         diskReserveBytes,
         labelSetsMax,
         peerClocks,
         peerLevels,
         peerSpaces: { peers: () => [], ask: () => Promise.reject(new Error('there are no others')) },
-        retention,
-        transactions,
         relay,
         firstUser,
         states: {
@@ -189,7 +187,7 @@ export class SimBroker {
       },
     )
     broker.retention.moveLedgersBy(new EntryMover({ view: ledgers, log: broker.log, clock }))
-    self = new SimBroker(() => broker, retention)
+    self = new SimBroker(() => broker)
     Object.assign(self, { clock, disk, kv, ledgers, log, logger })
     await broker.start()
     await self.run(500)

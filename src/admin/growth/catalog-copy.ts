@@ -68,6 +68,6 @@ export function namesToCopy(
     .map(({ name }) => name)
 }
 
-function* batches<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
+export function* batches<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
   for (let start = 0; start < items.length; start += size) yield items.slice(start, start + size)
 }

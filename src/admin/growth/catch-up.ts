@@ -9,6 +9,7 @@ import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { mergeReaders } from './backlog.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
+import { copySettings } from './settings-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -16,6 +17,7 @@ import {
   isOutdated,
   knownGroup,
   lists,
+  namesOfTopics,
   onEach,
   ownersOf,
   ownOf,
@@ -24,7 +26,7 @@ import {
   type Survey,
   topicsOf,
 } from './survey.ts'
-import { forwardsIn, hasForward, namesOfTopics, templateOf } from './topic-copy.ts'
+import { forwardsIn, hasForward, templateOf } from './topic-copy.ts'
 
 /** Rule: the own group is current, and all groups have answered. Missing forwards are left to the caller. */
 export async function catchUp(
@@ -43,6 +45,7 @@ export async function catchUp(
   const readers = mergeReaders(await readersOf(access, { inventories: current }))
   for (const [name, topic] of topicsOf(survey)) await run.updateTopic(topic, [...(readers.get(name) ?? [])])
   for (const group of outdated.values()) await run.stopForwards(group)
+  for (const group of outdated.values()) await run.replaceSettings(group)
   const groups = [...survey.records.values()].map(knownGroup)
   for (const name of outdated.keys())
     await run.step(name, `let ${name} take sends again`, () => access.at(name).replaceGroups({ groups }))
@@ -83,6 +86,17 @@ class CatchUp {
     await this.step(name, `delete ${namesText('user', names)} in ${name}`, () =>
       this.#access.at(name).deleteUsers({ names }),
     )
+  }
+
+  /** The quotas of topics that the catch-up creates are left to the caller. */
+  async replaceSettings(group: GroupInventory): Promise<void> {
+    const sources = [this.#survey.own, ...this.#current.values()]
+    const copied = await copySettings(this.#access, [...new Set(sources)], group, {
+      mode: 'exact',
+      dryRun: this.#dryRun,
+    })
+    this.changes.push(...copied.changes)
+    this.warnings.push(...copied.warnings)
   }
 
   /** The current groups' copies decide the type, the settings and the placement; without any, the newest copy does. */

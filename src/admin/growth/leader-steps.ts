@@ -1,6 +1,7 @@
 /** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
 import { createHash, randomBytes } from 'node:crypto'
 import { changes as changedSettings, withDefaults } from '../../base/attributes/attribute.ts'
+import { deletesData, settingName } from '../../base/attributes/setting-values.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
@@ -22,8 +23,10 @@ import {
   isDeadLetterTopic,
   PERMISSION_READ,
 } from '../../broker/machine/index.ts'
+import { missingOwner } from '../../broker/machine/settings/change-settings.ts'
 import type { MachineView, TopicView } from '../../broker/machine/view.ts'
 import { readBarrier, type ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { SettingsOperations } from '../../broker/settings/settings-operations.ts'
 import type {
   ForwardInventory,
   GroupBacklog,
@@ -47,6 +50,7 @@ export interface LeaderStepsOptions {
   readonly catalog: CatalogAdmin
   readonly changes: ClusterChanges
   readonly progress: PlacementProgress
+  readonly settings: SettingsOperations
   readonly facts: () => GroupFacts
   /** As `GroupInventory.restoredStateMs`. */
   readonly restoredStateMs: () => Promise<number>
@@ -87,6 +91,7 @@ export class LeaderSteps implements GroupSteps {
       forwards: this.#listForwards(),
       deadLetterTopics: Array.from(view.topics(), ({ name }) => name).filter(isDeadLetterTopic),
       restoredStateMs,
+      settings: view.settings(),
     }
   }
 
@@ -208,6 +213,21 @@ export class LeaderSteps implements GroupSteps {
         view.group(group.name) === undefined ? catalog.createGroup(group) : catalog.updateGroup(group),
       ),
     )
+  }
+
+  async importSettings(
+    request: Parameters<GroupSteps['importSettings']>[0],
+  ): ReturnType<GroupSteps['importSettings']> {
+    const view = await this.#read()
+    const { settings } = this.#options
+    const possible = request.changes.filter(
+      (one) => missingOwner(one, (name) => view.topic(name), view.users) === undefined,
+    )
+    const deletes = possible.length > 0 && deletesData(await settings.preview(possible))
+    const withheld = possible.filter(({ key }) => deletes && key.startsWith('retention.'))
+    const changes = possible.filter((one) => !withheld.includes(one))
+    if (changes.length > 0) await settings.change(randomBytes(REQUEST_KEY_BYTES), changes, false)
+    return { withheld: withheld.map(settingName) }
   }
 
   async addTopic(request: NewTopic): Promise<void> {

@@ -1,5 +1,6 @@
 /** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results survive JSON. */
 import type { User } from '../../base/access/access.ts'
+import type { SettingChange } from '../../base/attributes/settings.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
 import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import type { Call } from '../../routing/calls/call.ts'
@@ -52,6 +53,10 @@ export interface GroupSteps {
   deleteUsers(request: { readonly names: readonly string[] }): Promise<void>
   exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupRequest[]>
   importConsumerGroups(request: { readonly groups: readonly GroupRequest[] }): Promise<void>
+  /** Skips the topics and users that the group lacks. Returns the names of the changes that would have deleted data. */
+  importSettings(request: {
+    readonly changes: readonly SettingChange[]
+  }): Promise<{ readonly withheld: readonly string[] }>
   /** Creates a topic, which takes no message before its readers have subscribed, or updates its settings. */
   addTopic(request: NewTopic): Promise<void>
   deleteTopic(request: { readonly name: string }): Promise<void>
@@ -86,6 +91,7 @@ const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>
   deleteUsers: step('deleteUsers', json(), EMPTY_JSON),
   exportConsumerGroups: step('exportConsumerGroups', json(), json()),
   importConsumerGroups: step('importConsumerGroups', json(), EMPTY_JSON),
+  importSettings: step('importSettings', json(), json()),
   addTopic: step('addTopic', json(), EMPTY_JSON),
   deleteTopic: step('deleteTopic', json(), EMPTY_JSON),
   forwards: step('forwards', EMPTY_JSON, json()),
@@ -122,6 +128,7 @@ export function stepsAt(calls: Calls, group: string): GroupSteps {
     deleteUsers: at('deleteUsers'),
     exportConsumerGroups: at('exportConsumerGroups'),
     importConsumerGroups: at('importConsumerGroups'),
+    importSettings: at('importSettings'),
     addTopic: at('addTopic'),
     deleteTopic: at('deleteTopic'),
     forwards: at('forwards'),
@@ -153,7 +160,11 @@ function isStep(name: string): name is Step {
 }
 
 /** Adds the fields that a leader of an earlier version omits. */
-function withDefaults(inventory: GroupInventory): GroupInventory {
+function withDefaults({
+  settings = [],
+  ...rest
+}: Omit<GroupInventory, 'settings'> & Partial<GroupInventory>): GroupInventory {
+  const inventory = { ...rest, settings }
   if (inventory.reportsForwards) return inventory
   const topics = inventory.topics.map((topic) => ({ ...topic, nextPlacement: [] }))
   return {

@@ -155,6 +155,11 @@ export function isActive({ inventories }: Survey, name: string): boolean {
   return inventories.get(name)?.own?.state === 'active'
 }
 
+/** All topics of a group that can be the source of a forward. */
+export function namesOfTopics({ topics, deadLetterTopics }: GroupInventory): string[] {
+  return [...topics.map(({ name }) => name), ...deadLetterTopics]
+}
+
 export function topicsOf({ inventories }: Pick<Survey, 'inventories'>): Map<string, ClusterTopic> {
   const topics = new Map<string, { newest: TopicInventory; copies: Map<string, TopicInventory> }>()
   for (const [group, inventory] of inventories) {

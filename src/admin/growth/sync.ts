@@ -3,6 +3,7 @@ import type { ClusterChanges, GroupInventory, SyncGroupsRequest } from '../../rp
 import { syncPlacement } from '../placement/change-placement.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
 import { catchUp } from './catch-up.ts'
+import { copySettings, extraSettings } from './settings-copy.ts'
 import {
   type ClusterAccess,
   isOrdered,
@@ -43,16 +44,23 @@ export async function syncGroups(
     const source = survey.inventories.get(recordOf(survey, name).name)
     if (source === undefined) throw partialResult('synchronizing', [], survey.failures)
     const imported = await copyCatalog(access, source, survey.own, { onlyMissing: true, dryRun })
+    const settings = await copySettings(access, [source], survey.own, { mode: 'missing', dryRun })
+    imported.push(...settings.changes)
     changes.push(...imported)
+    warnings.push(...settings.warnings)
     if (imported.length > 0 && !dryRun) survey = await takeSurvey(access)
   }
   const { own, inventories } = survey
   const { results, failures } = await settle([...inventories.keys()], async (name) => {
     const target = inventories.get(name) ?? own
-    return [
+    const copied = [
       ...(await copyDirectory(access, survey, target, dryRun)),
       ...(await copyCatalog(access, own, target, { onlyMissing: false, dryRun })),
     ]
+    const sources = [...new Set([own, ...inventories.values()])]
+    const settings = await copySettings(access, sources, target, { mode: 'differing', dryRun })
+    warnings.push(...settings.warnings)
+    return [...copied, ...settings.changes]
   })
   const failed = new Map([...survey.failures, ...failures])
   if (failed.size > 0) throw partialResult('synchronizing', [...results.keys()], failed)
@@ -61,7 +69,7 @@ export async function syncGroups(
   const forwarded = await copier.copyForwards(forwardsIn(inventories.values()), [...inventories.keys()])
   return {
     changes: [...changes, ...forwarded.changes],
-    warnings: [...warnings, ...forwarded.warnings, ...remainingDifferences(survey)],
+    warnings: [...new Set(warnings), ...forwarded.warnings, ...remainingDifferences(survey)],
   }
 }
 
@@ -113,6 +121,11 @@ function remainingDifferences(survey: Survey): string[] {
     }
     extra('user', namesToCopy(inventory.users, own.users, true))
     extra('consumer group', namesToCopy(inventory.consumerGroups, own.consumerGroups, true))
+    const settings = extraSettings(inventory, own)
+    if (settings.length > 0)
+      warnings.push(
+        `${group} has ${namesText('setting', settings)}, which ${from} lacks: set or unset it in all groups`,
+      )
     const unknown = inventory.groups.map(({ name }) => name).filter((name) => !survey.records.has(name))
     if (unknown.length > 0) {
       warnings.push(

@@ -8,10 +8,12 @@ import type {
 import { PERMISSION_READ } from '../../broker/machine/index.ts'
 import { syncPlacement } from '../placement/change-placement.ts'
 import { mergeReaders } from './backlog.ts'
+import { applySettings, settingsOfTopic } from './settings-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
   isOrdered,
+  namesOfTopics,
   onEach,
   placementsIn,
   readersOf,
@@ -48,11 +50,14 @@ export class TopicCopier {
       const [access, survey] = [this.#access, this.#survey]
       this.#readers ??= mergeReaders(await readersOf(access, survey))
       const readers = [...(this.#readers.get(name) ?? [])]
+      const quotas = settingsOfTopic(survey.inventories.values(), name)
       const port = placementsIn(access, survey.records.keys())
       const placement = isOrdered(topic) ? await syncPlacement(port, name) : undefined
-      await onEach(groups, `creating topic "${name}"`, (group) =>
-        access.at(group).addTopic({ topic, placement, readers }),
-      )
+      await onEach(groups, `creating topic "${name}"`, async (group) => {
+        await access.at(group).addTopic({ topic, placement, readers })
+        const target = survey.inventories.get(group)
+        if (target !== undefined) await applySettings(access, target, quotas, false)
+      })
     }
     return [`create topic ${name} in ${groups.join(', ')}`]
   }
@@ -117,11 +122,6 @@ export function forwardsFrom(
 /** Whether the group forwards between these two topics. */
 export function hasForward({ forwards }: GroupInventory, { from, to }: ForwardInventory): boolean {
   return forwards.some((forward) => forward.from === from && forward.to === to)
-}
-
-/** All topics of a group that can be the source of a forward. */
-export function namesOfTopics({ topics, deadLetterTopics }: GroupInventory): string[] {
-  return [...topics.map(({ name }) => name), ...deadLetterTopics]
 }
 
 /** The copy whose settings new copies get. */

@@ -23,8 +23,9 @@ import type { TransactionsCalls } from '../../rpc/generated/transactions-types.t
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { visibleCoverage } from '../cluster/merge.ts'
 import { monitorRules, statusFor } from './monitor-service.ts'
+import { settingsRules } from './settings-service.ts'
 
-/** The rules of Admin, Members, Monitor, Clients, Query, Storage, Transactions, Snapshots and Access. */
+/** The rules of Admin, Members, Monitor, Clients, Query, Storage, Transactions, Snapshots, Access and Settings. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   return new Map([
     ...adminRules(),
@@ -35,6 +36,7 @@ export function administrationRules(view: Pick<MachineView, 'topicById'>): Acces
     ...storageRules(),
     ...transactionsRules(view),
     ...accessRules(),
+    ...settingsRules(),
     // A backup contains every message and every secret.
     ['/dledger.v1.Snapshots/Save', { requires: 'superUser', change: () => 'backup' }],
   ])

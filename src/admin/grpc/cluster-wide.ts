@@ -5,6 +5,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
+import type { SettingsCalls } from '../../rpc/generated/settings-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import * as clients from '../cluster/clients.ts'
@@ -13,6 +14,7 @@ import * as delayed from '../cluster/delayed-messages.ts'
 import * as forwards from '../cluster/forwards.ts'
 import { transferLeadership } from '../cluster/leadership.ts'
 import * as messages from '../cluster/messages.ts'
+import * as settings from '../cluster/settings.ts'
 import * as storage from '../cluster/storage.ts'
 import { createTopic } from '../cluster/topic-creation.ts'
 import * as topics from '../cluster/topics.ts'
@@ -47,6 +49,11 @@ export function administrationOperations(): ClusterOperations {
       GetUser: users.getUser,
       ListUsers: users.listUsers,
       ListPolicies: users.listPolicies,
+    }),
+    ...clusterOperations<SettingsCalls>('dledger.v1.Settings', {
+      List: settings.listSettings,
+      Preview: settings.previewSettings,
+      Change: settings.changeSettings,
     }),
     ...clusterOperations<QueryCalls>('dledger.v1.Query', {
       GetMessage: messages.getMessage,

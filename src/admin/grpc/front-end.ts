@@ -14,6 +14,7 @@ import { openGrowth } from './growth.ts'
 import { membersMethods } from './members-service.ts'
 import { MemberMonitor } from './monitor.ts'
 import { queryMethods } from './query-service.ts'
+import { settingsMethods, withSettings } from './settings-service.ts'
 import { snapshotMethods } from './snapshot-service.ts'
 import { storageMethods } from './storage-service.ts'
 import { transactionsMethods } from './transactions-service.ts'
@@ -27,6 +28,7 @@ const SERVICES = [
   'Storage',
   'Transactions',
   'Access',
+  'Settings',
   'Cluster',
   'Monitor',
 ]
@@ -36,11 +38,16 @@ export function adminFrontEnd(core: Core): FrontEnd {
   const growth = openGrowth(core)
   const monitor = new MemberMonitor(core)
   const ownGroup = [
-    ...adminMethods(admin.broker, () => describeMember(core.facts()), core.process.effectiveConfig),
+    ...adminMethods(
+      admin.broker,
+      () => describeMember(core.facts()),
+      () => withSettings(core.process.effectiveConfig(), broker.machine),
+    ),
     ...clientsMethods(admin.clients),
     ...storageMethods(admin.storage),
     ...transactionsMethods(admin.transactions),
     ...accessMethods(admin.access),
+    ...settingsMethods(admin.settings),
     ...queryMethods(core.queries.admin),
     ...membersMethods(admin.members),
   ]

@@ -9,6 +9,7 @@ import { readRestoredStateTime } from '../../dledger/membership/restore-record.t
 import type { LedgersView } from '../../broker/machine/ledger/view.ts'
 import type { Core } from '../../core/core.ts'
 import type { Method } from '../../rpc/service.ts'
+import { SettingsOperations } from '../../broker/settings/settings-operations.ts'
 
 export interface MemberGrowth {
   /** The methods of `dledger.v1.Cluster`. */
@@ -27,6 +28,7 @@ export function openGrowth(core: Core): MemberGrowth {
     catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,
     progress: broker.placementProgress,
+    settings: new SettingsOperations(broker, logger),
     facts: () => groupFacts(facts(), ledgers),
     restoredStateMs: () => readRestoredStateTime(core.storage.disk),
   })

@@ -32,6 +32,7 @@ export class MemberMonitor {
         forwards: () => [],
         groups: () => [],
         users: broker.machine.users,
+        settings: () => broker.machine.settings(),
       })
     this.#monitor = new Monitor({
       members: () => this.#members(),

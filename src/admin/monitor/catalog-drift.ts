@@ -34,6 +34,7 @@ function isSame(a: TopicPlacementSummary, b: TopicPlacementSummary): boolean {
   return (
     a.messageType === b.messageType &&
     a.forwards?.topics.join() === b.forwards?.topics.join() &&
+    a.settingsDigest === b.settingsDigest &&
     a.placementEpoch === b.placementEpoch &&
     a.placement.length === b.placement.length &&
     a.placement.every((group, at) => group === b.placement[at])

@@ -217,7 +217,7 @@ function placementText({ placement, placementEpoch }: TopicPlacementSummary): st
     : `the placement ${placement.join(', ')} (epoch ${placementEpoch})`
 }
 
-/** These are warnings, because an operator may give named groups their own consumer groups and users. */
+/** These are warnings, because an operator may give named groups their own consumer groups, users and settings. */
 function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], cli: string): Finding[] {
   const advice = (noun: string): string =>
     `unless that is intended, repeat the "${cli} ${noun}" command for all groups (${runbook('drift-between-groups')})`
@@ -236,7 +236,22 @@ function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], c
       reason: `users or policies differ from those of group ${name}`,
       advice: advice(`user" or "${cli} acl`),
     }))
-  return [...limited(consumers), ...limited(users)]
+  const settings = others
+    .filter(({ catalog }) => catalog.settingsDigest !== own.settingsDigest)
+    .map(({ name }) => ({
+      reason: `settings or quotas differ from those of group ${name}`,
+      advice: advice(`config" or "${cli} quota`),
+    }))
+  const topicDigests = new Map(own.topics.map(({ name, settingsDigest }) => [name, settingsDigest]))
+  const quotas = others.flatMap(({ name: other, catalog }) =>
+    catalog.topics
+      .filter(({ name, settingsDigest }) => (topicDigests.get(name) ?? settingsDigest) !== settingsDigest)
+      .map(({ name }) => ({
+        reason: `topic "${name}" has different quotas in group ${other}`,
+        advice: advice('quota'),
+      })),
+  )
+  return [consumers, users, settings, quotas].flatMap(limited)
 }
 
 function limited(findings: readonly Finding[]): readonly Finding[] {

@@ -1,5 +1,6 @@
 /** What a member of a joined group reports about the cluster: its directory, its links and its part of the catalog. */
 import { createHash } from 'node:crypto'
+import type { Setting } from '../../base/attributes/settings.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
@@ -24,7 +25,7 @@ export function recordedGroups(links: LinkState): RecordedGroup[] {
 
 /** What must agree between groups. Secrets are left out, because a digest would allow offline guessing. */
 export function catalogSummary(
-  view: Pick<MachineView, 'topics' | 'topicById' | 'forwards' | 'groups' | 'users'>,
+  view: Pick<MachineView, 'topics' | 'topicById' | 'forwards' | 'groups' | 'users' | 'settings'>,
 ): CatalogSummary {
   const targets = new Map<number, string[]>()
   for (const { from, to } of view.forwards())
@@ -33,6 +34,14 @@ export function catalogSummary(
     .list()
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, type, isEnabled, entries }) => [name, type, isEnabled, entries.map(digestOf).sort()])
+  const settings = new Map<string, Setting[]>()
+  for (const setting of view.settings()) {
+    const topic = setting.scope === 'topic' ? setting.name : ''
+    const known = settings.get(topic) ?? []
+    known.push(setting)
+    settings.set(topic, known)
+  }
+  const settingsDigest = (topic: string): string => (settings.has(topic) ? digestOf(settings.get(topic)) : '')
   return {
     topics: [...view.topics()].map(({ id, name, messageType, placement }) => ({
       name,
@@ -41,9 +50,11 @@ export function catalogSummary(
       placement: placement?.groups ?? [],
       nextPlacement: placement?.next ?? [],
       forwards: { topics: targets.get(id) ?? [] },
+      settingsDigest: settingsDigest(name),
     })),
     consumerGroups: [...view.groups()].map(({ name, policy }) => ({ name, digest: digestOf(policy) })),
     usersDigest: digestOf(users),
+    settingsDigest: settingsDigest(''),
   }
 }
 

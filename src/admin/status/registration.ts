@@ -55,8 +55,8 @@ function classicRegistration({
     aliasAddress: classic.aliasAddress,
     leaving: classic.isLeaving,
     unreachableIds: members.members.map(({ id }) => id).filter((id) => id !== config.id && !connected(id)),
-    autoCreateTopics: config.remoting.autoCreateTopics,
-    autoCreateGroups: config.groups.autoCreate,
+    autoCreateTopics: broker.settings.isOn('remoting.autoCreateTopics'),
+    autoCreateGroups: broker.settings.isOn('groups.autoCreate'),
     draining: broker.machine.brokerGroups.own?.state === 'draining',
     consumerGroups: leads ? Array.from(broker.machine.groups(), ({ name }) => name) : [],
   }

@@ -184,6 +184,8 @@ export const QUOTA_SETTINGS = {
 export type GroupSettingKey = keyof typeof GROUP_SETTINGS
 export type QuotaKey = keyof typeof QUOTA_SETTINGS
 
+export const GROUP_SETTING_KEYS = Object.keys(GROUP_SETTINGS) as readonly GroupSettingKey[]
+
 /** Every key that this version knows. */
 export const SETTINGS: ReadonlyMap<string, SettingDefinition> = new Map(
   Object.entries({ ...GROUP_SETTINGS, ...QUOTA_SETTINGS }),

@@ -1,5 +1,5 @@
 /**
- * Parsers of durations, sizes and lists as people write them in configuration files and on command lines. A parser
+ * Parsers of durations, sizes, flags and lists as people write them in configuration files and on command lines. A parser
  * returns `undefined` for malformed text; the caller knows the key or option and reports the error. Pure.
  */
 
@@ -32,6 +32,11 @@ const SIZE_UNITS = unitTable([
   [2 ** 40, 'ti tib'],
 ])
 
+const FLAGS = new Map([
+  ...['true', 'yes', 'on', '1'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off', '0'].map((word) => [word, false] as const),
+])
+
 /** A decimal number, in which `_` may group digits, and the letters that follow it. */
 const TERM = /(\d+(?:_\d+)*(?:\.\d+)?) *([a-z]*) */giy
 
@@ -60,6 +65,16 @@ export function parseSizeBytes(text: string): number | undefined {
   if (term === undefined || extra !== undefined) return undefined
   const unitBytes = term.unit === '' ? 1 : SIZE_UNITS.get(term.unit.toLowerCase())
   return unitBytes === undefined ? undefined : rounded(term.amount * unitBytes)
+}
+
+/** Parses a whole number, in which `_` may group digits. */
+export function parseCount(text: string): number | undefined {
+  return /^\d+(?:_\d+)*$/.test(text) ? Number(text.replaceAll('_', '')) : undefined
+}
+
+/** Parses true or false, also written as yes, no, on, off, 1 or 0. Case is ignored. */
+export function parseFlag(text: string): boolean | undefined {
+  return FLAGS.get(text.toLowerCase())
 }
 
 /** Splits a list at `;`, `,` and white space. Empty items are dropped, so a trailing separator is accepted. */

@@ -93,14 +93,14 @@ export interface GroupDescription {
 export class CatalogAdmin {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
-  readonly #logHours: number
+  readonly #retention: RetentionConfig
   readonly #times: CreationTimes | undefined
 
   constructor(view: MachineView, log: ReplicatedLog, retention: RetentionConfig, times?: CreationTimes) {
     this.#times = times
     this.#view = view
     this.#log = log
-    this.#logHours = retention.hours
+    this.#retention = retention
   }
 
   /** Returns the index of the entry that a member must apply before it serves the topic. */
@@ -132,8 +132,8 @@ export class CatalogAdmin {
    */
   async updateTopic(update: TopicUpdate): Promise<LogIndex> {
     const { name, queueCount = 0, permission = 0, retentionMs, liteExpirationMs } = update
-    if (retentionMs !== undefined && retentionMs > this.#logHours * HOUR_MS) {
-      const text = `the log keeps messages for ${this.#logHours} hours (retention.hours), and no topic keeps them longer`
+    if (retentionMs !== undefined && retentionMs > this.#retention.hours * HOUR_MS) {
+      const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
     }
     const command = {

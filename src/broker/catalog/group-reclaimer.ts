@@ -7,6 +7,7 @@ import { encodeCommand } from '../machine/index.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
 
 const CHECK_MS = 1_000
 /** Deleting a topic visits every group, so a command names only a few. */
@@ -16,7 +17,7 @@ export interface GroupReclaimerOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   /** Without it a consumer that returns could not create its group again, so nothing is reclaimed. */
-  readonly autoCreateGroups: boolean
+  readonly settings: Pick<GroupSettings, 'isOn'>
   readonly canWrite: () => boolean
   /** The current log time, counting only periods with a leader. */
   readonly ledNow: () => number
@@ -48,7 +49,7 @@ export class GroupReclaimer {
 
   /** Called when this member becomes the leader. */
   start(): void {
-    if (this.#options.autoCreateGroups) this.#job.start()
+    this.#job.start()
   }
 
   stop(): void {
@@ -56,9 +57,9 @@ export class GroupReclaimer {
   }
 
   async #round(): Promise<void> {
-    const { view, log, canWrite, ledNow, logger } = this.#options
+    const { view, log, settings, canWrite, ledNow, logger } = this.#options
     const names: string[] = []
-    while (log.leading && canWrite() && view.level >= INTEGRITY_LEVEL) {
+    while (log.leading && settings.isOn('groups.autoCreate') && canWrite() && view.level >= INTEGRITY_LEVEL) {
       const idleMs = this.#idleMs()
       const groups = view.abandonedGroups(ledNow() - idleMs, GROUPS_PER_COMMAND)
       if (groups.length === 0) break

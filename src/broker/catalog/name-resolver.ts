@@ -11,13 +11,14 @@ import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
 
 export interface NameResolverOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
   /** Creates an unknown group at its first contact. */
-  readonly autoCreateGroups: boolean
+  readonly settings: Pick<GroupSettings, 'isOn'>
   /** The current log time. */
   readonly now: () => Millis
 }
@@ -65,7 +66,7 @@ export class NameResolver {
     const { view } = this.#options
     const known = view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
-    if (known === undefined && !this.#options.autoCreateGroups) await this.group(name)
+    if (known === undefined && !this.#options.settings.isOn('groups.autoCreate')) await this.group(name)
     const start = this.peers?.isJoined
       ? await this.#startInCluster(this.peers, name, topic)
       : { timeOffsets: await this.#timeOffsets(topic, startTimeOf(known)) }

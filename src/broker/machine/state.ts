@@ -170,7 +170,7 @@ export class MachineState {
     return this.#arrived
   }
 
-  /** Records that topics or groups were created, changed or deleted. */
+  /** Records that topics, groups or settings were created, changed or deleted. */
   markCatalogChanged(): void {
     this.#catalogChanged = true
   }

@@ -398,7 +398,7 @@ export interface LiteTaken {
 export interface Effects {
   /** Topics that got messages or whose messages became visible again. */
   readonly arrived: ReadonlySet<TopicId>
-  /** Topics or groups were created, changed or deleted. */
+  /** Topics, groups or settings were created, changed or deleted. */
   readonly catalogChanged: boolean
   /** Timers that were added, or whose messages were moved up. */
   readonly timersAdded: readonly Timer[]

@@ -50,6 +50,13 @@ export class QueueTrimmer {
    * Returns the expired messages that they keep.
    */
   async trim(floor: FloorMark, deadSince: Millis): Promise<ExpiredRange[]> {
+    const { queues, kept } = await this.plan(floor, deadSince)
+    await this.trimTo(queues)
+    return kept
+  }
+
+  /** What `trim` does, without doing it. */
+  async plan(floor: FloorMark, deadSince: Millis): Promise<{ queues: Trim['queues']; kept: ExpiredRange[] }> {
     const queues: Trim['queues'][number][] = []
     const kept: ExpiredRange[] = []
     for (const [topic, queue] of this.#queues()) {
@@ -64,8 +71,7 @@ export class QueueTrimmer {
       }
       if (start > queue.minOffset) queues.push({ queue: queue.queue, minOffset: start })
     }
-    await this.trimTo(queues)
-    return kept
+    return { queues, kept }
   }
 
   /**
@@ -113,6 +119,11 @@ export class QueueTrimmer {
    * segments are gone, so no rise of the floor marks the end of their retention time.
    */
   async trimCompacted(floor: FloorMark, since: Millis): Promise<void> {
+    await this.trimTo(await this.planCompacted(floor, since))
+  }
+
+  /** What `trimCompacted` does, without doing it. */
+  async planCompacted(floor: FloorMark, since: Millis): Promise<Trim['queues']> {
     const queues: Trim['queues'][number][] = []
     for (const [, queue] of this.#queues()) {
       if (this.#view.movedPointer(queue.queue, queue.minOffset) === undefined) continue
@@ -121,7 +132,7 @@ export class QueueTrimmer {
       const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))
       if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
     }
-    await this.trimTo(queues)
+    return queues
   }
 
   /** Raises the minimum offsets of the given queues. */

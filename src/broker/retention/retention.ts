@@ -21,7 +21,7 @@ import { Compaction, type PartMover } from './compaction.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { GroupId } from '../machine/commands.ts'
+import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -48,6 +48,13 @@ export interface RetentionOptions {
   /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
   readonly room: () => Promise<DiskRoom>
+}
+
+/** What retention deletes under some configuration, once no member lags. */
+export interface Forecast {
+  readonly bytes: number
+  /** The new minimum offsets of the queues that lose messages. */
+  readonly minOffsets: ReadonlyMap<QueueNumber, number>
 }
 
 export class Retention {
@@ -131,6 +138,22 @@ export class Retention {
   stop(): void {
     this.#isHeldByLedgers = false
     this.#rounds.stop()
+  }
+
+  /** What rounds would delete under `config` at log time `now`. It changes nothing. */
+  async forecast(config: RetentionConfig, now: Millis): Promise<Forecast> {
+    const { view, log, retained, reader, logger } = this.#options
+    const other = new Retention({ ...this.#options, config, expiryTime: () => now })
+    other.#ledgers = this.#ledgers
+    const floor = view.floors.position
+    const position = (await other.#ownTarget(floor)) as LogPosition
+    const bytes = position - Math.max(floor, retained.span.start)
+    const since = millis(Math.max(0, now - other.#retentionMs))
+    const trimmer = new QueueTrimmer(view, log, reader, logger)
+    let trims: Trim['queues'] = []
+    if (bytes > 0) trims = (await trimmer.plan(await this.#markAt(position), since)).queues
+    else if (this.#hasCompacted) trims = await trimmer.planCompacted(await this.#markAt(floor), since)
+    return { bytes, minOffsets: new Map(trims.map(({ queue, minOffset }) => [queue, minOffset])) }
   }
 
   /**

@@ -5,7 +5,6 @@
  * group, so if that is unreachable, only that transaction is deferred.
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { TransactionConfig } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
@@ -16,6 +15,7 @@ import { LeaderJob } from '../leader-job.ts'
 import type { MachineView, TransactionView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
 
 const CHECK_INTERVAL_MS = 500
 /** Checks per topic and round, and concurrent checks. */
@@ -51,7 +51,7 @@ export interface CheckRelay {
 }
 
 export interface TransactionCheckerOptions {
-  readonly config: TransactionConfig
+  readonly settings: Pick<GroupSettings, 'value'>
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
@@ -116,20 +116,21 @@ export class TransactionChecker {
 
   /** False when a producer was needed and none could be reached. */
   async #checkTopic(topicId: TopicId, time: Millis, items: TransactionCheck[]): Promise<boolean> {
-    const { view, config, logger } = this.#options
+    const { view, settings, logger } = this.#options
+    const checksMax = settings.value('transactions.checksMax')
     const topic = view.topicById(topicId)
     if (topic === undefined) return true
     const { name } = topic
     const due = view.dueTransactions(topicId, time, CHECKS_PER_ROUND_MAX)
-    const unparked = due.filter(({ checks }) => checks < config.checksMax)
+    const unparked = due.filter(({ checks }) => checks < checksMax)
     const toAsk = unparked.filter(({ queueId }) => queueId === undefined)
     for (const { transaction, checks } of due) {
-      if (checks < config.checksMax) continue
+      if (checks < checksMax) continue
       items.push({ transaction, checks, nextAt: null })
       const id = encodeTransactionId({ topicId, transaction })
       logger.warn({ topic: name, transactionId: id, checks }, 'transaction parked after its last check')
     }
-    const nextAt = millis(time + config.checkIntervalMs)
+    const nextAt = millis(time + settings.value('transactions.checkIntervalMs'))
     const classic = unparked.filter(({ queueId }) => queueId !== undefined)
     if (classic.length > 0) await this.#checkClassic(name, classic, nextAt, items)
     for (let start = 0; start < toAsk.length; ) {
@@ -151,7 +152,7 @@ export class TransactionChecker {
     nextAt: Millis,
     items: TransactionCheck[],
   ): Promise<void> {
-    const { log, now, config } = this.#options
+    const { log, now, settings } = this.#options
     const transactions: TransactionNumber[] = []
     for (let start = 0; start < due.length; start += CHECKS_AT_ONCE_MAX) {
       const some = due.slice(start, start + CHECKS_AT_ONCE_MAX)
@@ -162,7 +163,7 @@ export class TransactionChecker {
       }
     }
     if (transactions.length === 0) return
-    const deferredTo = millis(now() + Math.min(DEFERRED_MS, config.checkIntervalMs))
+    const deferredTo = millis(now() + Math.min(DEFERRED_MS, settings.value('transactions.checkIntervalMs')))
     await log.propose(encodeCommand({ type: 'deferChecks', nextAt: deferredTo, transactions }))
   }
 

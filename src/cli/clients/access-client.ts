@@ -36,11 +36,15 @@ export async function changeAccess<Name extends Change>(
   request: Draft<AccessCalls[Name]['request']>,
 ): Promise<AccessCalls[Change]['response']> {
   const { serving, unreachable } = await callAccess(options, name, { ...request, requestId: randomUUID() })
-  if (unreachable.length > 0) {
-    const members = `${unreachable.length === 1 ? 'member' : 'members'} ${listText(unreachable.map(String))}`
-    note(`warning: the change is committed, but takes effect on ${members} only after catching up.`)
-  }
+  warnAboutUnreachable(unreachable)
   return { serving, unreachable }
+}
+
+/** Names the members that have not applied a change. */
+export function warnAboutUnreachable(unreachable: readonly number[]): void {
+  if (unreachable.length === 0) return
+  const members = `${unreachable.length === 1 ? 'member' : 'members'} ${listText(unreachable.map(String))}`
+  note(`warning: the change is committed, but takes effect on ${members} only after catching up.`)
 }
 
 /** A user name, also in RocketMQ's spelling `User:ann`. */

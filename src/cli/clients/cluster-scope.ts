@@ -12,6 +12,7 @@ const COMMANDS = [
   'group',
   'offset',
   'dlq',
+  'config',
   'user',
   'acl',
   'message',

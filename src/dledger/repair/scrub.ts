@@ -44,7 +44,7 @@ export interface ScrubState {
 export interface ScrubOptions {
   readonly log: ScrubbedLog
   readonly file: ScrubFile
-  /** The target duration of one pass. */
+  /** The target duration of one pass. It may change. */
   readonly periodMs: number
   readonly clock: Clock
   readonly logger: Logger

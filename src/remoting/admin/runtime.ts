@@ -98,7 +98,10 @@ async function earliestStoreTime({ broker: { machine, reader } }: AdminContext):
 }
 
 /** Only settings that have a RocketMQ name, and no path or secret. */
-function configuration({ facts }: AdminContext): Record<string, string | number | boolean> {
+function configuration({
+  facts,
+  broker: { settings },
+}: AdminContext): Record<string, string | number | boolean> {
   const { config, securityModes } = facts()
   return {
     brokerClusterName: config.cluster,
@@ -107,9 +110,9 @@ function configuration({ facts }: AdminContext): Record<string, string | number 
     enableDLegerCommitLog: true,
     dLegerGroup: config.group,
     flushDiskType: 'SYNC_FLUSH',
-    fileReservedTime: config.retention.hours,
-    autoCreateTopicEnable: config.remoting?.autoCreateTopics ?? false,
-    autoCreateSubscriptionGroup: config.groups.autoCreate,
+    fileReservedTime: settings.value('retention.hours'),
+    autoCreateTopicEnable: settings.isOn('remoting.autoCreateTopics'),
+    autoCreateSubscriptionGroup: settings.isOn('groups.autoCreate'),
     messageDelayLevel: (config.remoting?.delayLevels ?? []).map((ms) => `${ms / 1_000}s`).join(' '),
     authenticationEnabled: securityModes.authMode === 'enforce',
     authorizationEnabled: securityModes.authMode === 'enforce',

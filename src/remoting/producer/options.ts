@@ -8,6 +8,7 @@ import type { ReplicatedLog } from '../../broker/replicated-log.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import type { ClassicClients } from '../session/classic-clients.ts'
 
+/** Its settings change online, so it must not be copied. */
 export interface ProducerOptions {
   /** A `Broker` has all of these. */
   readonly broker: {

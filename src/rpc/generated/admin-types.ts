@@ -61,6 +61,8 @@ export interface ConfigEntry {
   readonly isReloadable: boolean
   /** The last reload read another value, which takes effect only after a restart. */
   readonly needsRestart: boolean
+  /** The value was set through the log (dledger.v1.Settings), and overrides the file. */
+  readonly isSetOnline: boolean
 }
 
 export type DescribeMemberRequest = Readonly<Record<string, never>>
@@ -186,6 +188,8 @@ export interface CatalogSummary {
   readonly consumerGroups: readonly ConsumerGroupSummary[]
   /** Of the users and their policies, without secrets. */
   readonly usersDigest: string
+  /** Of the settings and quotas, except those of topics. Empty if none is set. */
+  readonly settingsDigest: string
 }
 
 export interface TopicPlacementSummary {
@@ -197,6 +201,8 @@ export interface TopicPlacementSummary {
   readonly nextPlacement: readonly string[]
   /** The topics to which this one is forwarded. Absent from a version that does not report them. */
   readonly forwards?: ForwardTargets
+  /** Of the topic's quotas. Empty if none is set. */
+  readonly settingsDigest: string
 }
 
 export interface ForwardTargets {

@@ -114,6 +114,16 @@ export interface GroupInventory {
   readonly deadLetterTopics: readonly string[]
   /** The log time of the backup from which the leader's data directory was restored; 0 if it was not. */
   readonly restoredStateMs: number
+  /** The settings and quotas that are set. */
+  readonly settings: readonly SettingInventory[]
+}
+
+/** As SettingEntry of dledger.v1.Settings. */
+export interface SettingInventory {
+  readonly scope: string
+  readonly name: string
+  readonly key: string
+  readonly value: number
 }
 
 export interface ProbeGroupsRequest {

@@ -13,6 +13,7 @@ import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-
 import { transferLeadership } from '../../../src/admin/cluster/leadership.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'
+import { changeSettings, listSettings, previewSettings } from '../../../src/admin/cluster/settings.ts'
 import { compact, planCompaction, purgeTopic } from '../../../src/admin/cluster/storage.ts'
 import { createTopic } from '../../../src/admin/cluster/topic-creation.ts'
 import { deleteTopic, listTopics } from '../../../src/admin/cluster/topics.ts'
@@ -374,4 +375,37 @@ test('each group has its own compaction plan, and a step goes to exactly one gro
   })
   await compact(cluster, asked('Compact', { target: 8, brokerGroups: ['b'] }))
   expect(calls.slice(2)).toMatchObject([{ to: 'b Compact', request: { target: 8 } }])
+})
+
+test('a change of settings that would delete data in one group is made in none until it is confirmed', async () => {
+  const unread = (messages: number): object => ({ unread: [{ topic: 't', consumerGroup: 'g', messages }] })
+  const { cluster, calls } = world(
+    { Preview: unread(1), Change: {} },
+    { Preview: { deletedBytes: 9, ...unread(2) }, Change: {} },
+  )
+  const changes = [{ scope: 'group', key: 'retention.hours', value: 1 }]
+  const changed = (): string[] => calls.map(({ to }) => to).filter((to) => to.endsWith('Change'))
+  expect(await previewSettings(cluster, asked('PreviewSettings', { changes }))).toMatchObject({
+    deletedBytes: 9,
+    ...unread(3),
+  })
+  await expect(changeSettings(cluster, asked('ChangeSettings', { changes }))).rejects.toThrow(
+    'would delete 9 bytes',
+  )
+  expect(changed()).toEqual([])
+  await changeSettings(cluster, asked('ChangeSettings', { changes, acceptDataLoss: true }))
+  expect(changed()).toEqual(['a Change', 'b Change'])
+})
+
+test('a setting that differs between groups is listed for each of them', async () => {
+  const same = { scope: 'group', key: 'groups.autoCreate', value: 1, source: 'default' }
+  const hours = { scope: 'group', key: 'retention.hours', source: 'set' }
+  const { cluster } = world(
+    { List: { settings: [same, { ...hours, value: 1 }] } },
+    { List: { settings: [same, { ...hours, value: 2 }] } },
+  )
+  expect(await listSettings(cluster, asked('ListSettings'))).toMatchObject({
+    settings: [same, { value: 1, brokerGroup: 'a' }, { value: 2, brokerGroup: 'b' }],
+    coverage: { warnings: ['retention.hours differs between broker groups a, b'] },
+  })
 })

@@ -41,6 +41,7 @@ function group(name: string, more: Partial<GroupInventory> = {}): GroupInventory
     users: [],
     ledgers: [],
     reportsForwards: true,
+    settings: [],
     forwards: [],
     deadLetterTopics: [],
     restoredStateMs: 0,

@@ -16,6 +16,7 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
 import { serveSteps } from '../../../src/admin/growth/steps.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 
 export const SALT = 'sixteen-characters'
 export const NEVER = new AbortController().signal
@@ -44,12 +45,19 @@ export class World {
   readonly down = new Set<string>()
   /** Every call fails once this many more have been made. */
   callsLeft = Infinity
+  #segmentBytes: number | undefined
   readonly #groups = new Map<string, SimGroup>()
   readonly #calls = new Map<string, Calls>()
 
   /** Each group has the first user `root` with a secret of its own. */
   static async start(...names: readonly string[]): Promise<World> {
+    return World.withSegments(undefined, ...names)
+  }
+
+  /** As `start`, with segments small enough for retention to delete some. */
+  static async withSegments(segmentBytes: number | undefined, ...names: readonly string[]): Promise<World> {
     const world = new World()
+    world.#segmentBytes = segmentBytes
     for (const name of names) await world.#add(name, { clusterId: `${name}-1`, host: name })
     return world
   }
@@ -131,6 +139,7 @@ export class World {
     now.advance(Math.max(0, ...Array.from(this.#groups.values(), ({ sim }) => sim.clock.mono() - now.mono())))
     const sim = await SimBroker.start({
       clusterId,
+      segmentBytes: this.#segmentBytes,
       ...(backup && { after: { clock: now, disk: backup.disk.copy(), kv: backup.kv.durable() } }),
       firstUser: () => ({ accessKey: 'root', secretKey: `secret-of-${name}` }),
     })
@@ -143,6 +152,7 @@ export class World {
       catalog: sim.admin,
       changes: broker.clusterChanges,
       progress: broker.placementProgress,
+      settings: new SettingsOperations(broker, sim.logger),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
       facts: () => ({
         own,

@@ -233,6 +233,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Drain', 'superUser', { group: 'none' }, 'ILLEGAL_OPERATION'],
       ['Remove', 'superUser', { group: 'none' }, 'ILLEGAL_OPERATION'],
     ),
+    ...service(
+      'dledger.v1.Settings',
+      ['List', 'superUser', {}],
+      ['Preview', 'superUser', { changes: [{ scope: 'group', key: 'retention.awayBytes', value: 0 }] }],
+      ['Change', 'superUser', { changes: [{ scope: 'group', key: 'retention.awayBytes' }] }],
+    ),
     ...service('dledger.v1.Snapshots', ['Save', 'superUser', {}]),
     ...service(
       'dledger.v1.Access',

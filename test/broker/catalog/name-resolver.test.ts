@@ -42,7 +42,12 @@ class DoubtfulLog implements ReplicatedLog {
 
 function names(log: ReplicatedLog): NameResolver {
   const view = BrokerMachine.withWindows({ dedupeIdsMax: 128, requestsMax: 128 })
-  return new NameResolver({ view, log, reader: new MessageReader(view, log), autoCreateGroups: false })
+  return new NameResolver({
+    view,
+    log,
+    reader: new MessageReader(view, log),
+    settings: { isOn: () => false },
+  })
 }
 
 test('a name is denied by a leader that has made sure that it leads, with everything applied', async () => {

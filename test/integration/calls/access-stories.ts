@@ -3,6 +3,7 @@ import { expect, vi } from 'vitest'
 import { ADMIN, type Story } from './story.ts'
 
 const ACCESS = 'dledger.v1.Access'
+const SETTINGS = 'dledger.v1.Settings'
 const SECRET = 'a secret that no response contains'
 
 const users: Story = {
@@ -48,4 +49,20 @@ const configuration: Story = {
   },
 }
 
-export const ACCESS_STORIES: readonly Story[] = [users, configuration]
+const settings: Story = {
+  claim: 'a setting that was changed through a follower survives the leader',
+  covers: ['List', 'Preview', 'Change'].map((name) => `${SETTINGS}/${name}`),
+  act: async (calls) => {
+    const level = async (): Promise<number> => (await calls.ask(`${ADMIN}/DescribeMember`, {})).formatLevel
+    await vi.waitUntil(async () => (await level()) >= 10, { timeout: 20_000 })
+    const changes = [{ scope: 'group', key: 'retention.hours', value: 1_000 }]
+    expect(await calls.ask(`${SETTINGS}/Preview`, { changes })).toMatchObject({ deletedBytes: 0 })
+    await calls.ask(`${SETTINGS}/Change`, { changes })
+    return async (after) => {
+      const list = await after.ask(`${SETTINGS}/List`, { scope: 'group' })
+      expect(list.settings).toContainEqual(expect.objectContaining({ ...changes[0], source: 'set' }))
+    }
+  },
+}
+
+export const ACCESS_STORIES: readonly Story[] = [users, configuration, settings]

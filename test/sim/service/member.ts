@@ -248,7 +248,7 @@ export class ServiceMember {
     process.serve = (first, bytesMax) => opened.log.integrity.serve(first, bytesMax)
     process.service = {
       broker,
-      admin: new CatalogAdmin(broker.machine, broker.log, settings.retention),
+      admin: new CatalogAdmin(broker.machine, broker.log, broker.settings.retention),
       ledgers: opened.ledgers,
       ledgerLeader: new LedgerLeader({
         ...shared,
@@ -290,15 +290,17 @@ export class ServiceMember {
         clock: process.clock,
         logger: this.#logger,
         tickMs: RAFT_TIMES.tickMs,
-        autoCreateGroups: true,
+        configured: {
+          ...CONFIG_DEFAULTS,
+          retention: settings.retention,
+          transactions: { ...CONFIG_DEFAULTS.transactions, checkIntervalMs: 8000, checksMax: 1000 },
+        },
         groupIdleMs: GROUP_IDLE_MS,
         diskReserveBytes: 0,
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
         peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : NEWEST_LEVEL - 1) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskGuard.space) },
-        retention: settings.retention,
         states,
-        transactions: { ...CONFIG_DEFAULTS.transactions, checkIntervalMs: 8000, checksMax: 1000 },
         relay: {
           check: (topic, id, stored) => Promise.resolve(this.#world.checkTransaction(topic, id, stored)),
         },

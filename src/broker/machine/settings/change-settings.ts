@@ -2,6 +2,7 @@
  * Applies `changeSettings`. It checks only shapes, counts and that a named topic or user exists. The leader checks keys
  * and bounds before it proposes, so that those can change without a format level.
  */
+import type { UserDirectory } from '../../../base/access/access.ts'
 import type { SettingChange, SettingId } from '../../../base/attributes/settings.ts'
 import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base/limits.ts'
 import type { Refused, Reply } from '../commands.ts'
@@ -20,6 +21,7 @@ export function changeSettings(state: MachineState, { request, changes }: Change
     if (value === undefined) state.settings.unset(id)
     else state.settings.set({ ...id, value })
   }
+  state.markCatalogChanged()
   state.requests.rememberDone(request, kind, state.ledNow)
   return DONE
 }
@@ -45,7 +47,7 @@ export function settingChangesFault(changes: readonly SettingId[]): string | und
 
 /** Violated invariants, as sentences. */
 export function settingFaults(state: MachineState): string[] {
-  const isDangling = state.settings.list().some((setting) => missingOwner(state, setting) !== undefined)
+  const isDangling = state.settings.list().some((setting) => missingIn(state, setting) !== undefined)
   return isDangling ? ['a setting belongs to a topic or user that exists'] : []
 }
 
@@ -54,7 +56,7 @@ function refusalOf(state: MachineState, changes: readonly SettingChange[]): Refu
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   let count = state.settings.count
   for (const change of changes) {
-    const missing = missingOwner(state, change)
+    const missing = missingIn(state, change)
     if (missing !== undefined) return missing
     const before = state.settings.get(change.scope, change.name, change.key)
     count += Number(change.value !== undefined) - Number(before !== undefined)
@@ -63,8 +65,17 @@ function refusalOf(state: MachineState, changes: readonly SettingChange[]): Refu
   return refused('LIMIT_REACHED', `there can be at most ${SETTINGS_MAX} settings and quotas`)
 }
 
-function missingOwner({ topics, users }: MachineState, { scope, name }: SettingId): Refused | undefined {
-  if (scope === 'topic' && topics.named(name) === undefined) {
+function missingIn({ topics, users }: MachineState, id: SettingId): Refused | undefined {
+  return missingOwner(id, (name) => topics.named(name), users)
+}
+
+/** The refusal of a setting whose topic or user does not exist. */
+export function missingOwner(
+  { scope, name }: SettingId,
+  topic: (name: string) => unknown,
+  users: UserDirectory,
+): Refused | undefined {
+  if (scope === 'topic' && topic(name) === undefined) {
     return refused('TOPIC_NOT_FOUND', `topic "${name}" does not exist`)
   }
   if (scope === 'user' && users.user(name) === undefined) {

@@ -1,0 +1,107 @@
+/** Copies settings and quotas between groups. A copy never makes retention delete messages. */
+import { checkScope, settingName } from '../../base/attributes/setting-values.ts'
+import type { SettingChange } from '../../base/attributes/settings.ts'
+import { SETTING_CHANGES_MAX } from '../../base/limits.ts'
+import { OPERATIONS_LEVEL } from '../../broker/machine/index.ts'
+import type { ClusterChanges, GroupInventory, SettingInventory } from '../../rpc/generated/cluster-types.ts'
+import { batches, namesText } from './catalog-copy.ts'
+import { type ClusterAccess, namesOfTopics, ownOf } from './survey.ts'
+
+export interface SettingsCopy {
+  /**
+   * `missing` adds the quotas that the target lacks, but no key that would override its configuration. `differing` sets
+   * everything that differs, and `exact` also unsets what only the target has.
+   */
+  readonly mode: 'missing' | 'differing' | 'exact'
+  readonly dryRun: boolean
+}
+
+/** Copies the settings of `sources`, of which the first decides; a further one only for topics that earlier ones lack. */
+export async function copySettings(
+  access: ClusterAccess,
+  sources: readonly GroupInventory[],
+  target: GroupInventory,
+  { mode, dryRun }: SettingsCopy,
+): Promise<ClusterChanges> {
+  const held = new Set(namesOfTopics(target))
+  const deciders = decidersOf(sources)
+  const wanted = sources.flatMap((source, at) =>
+    source.settings.filter(({ scope, name }) =>
+      scope === 'topic' ? held.has(name) && deciders.get(name) === source : at === 0,
+    ),
+  )
+  const present = valuesOf(target.settings)
+  const isDue = (one: SettingInventory): boolean =>
+    mode === 'missing'
+      ? one.scope !== 'group' && !present.has(settingName(one))
+      : present.get(settingName(one)) !== one.value
+  const extra = missingIn(wanted, target.settings).filter(
+    ({ scope, name }) => scope !== 'topic' || deciders.has(name),
+  )
+  const unset = mode === 'exact' ? extra.map((one) => ({ ...changeOf(one), value: undefined })) : []
+  return applySettings(access, target, [...wanted.filter(isDue).map(changeOf), ...unset], dryRun)
+}
+
+/** Makes the changes in `target`, and reports them. A dry run does not find those that would be withheld. */
+export async function applySettings(
+  { at }: ClusterAccess,
+  target: GroupInventory,
+  changes: readonly SettingChange[],
+  dryRun: boolean,
+): Promise<ClusterChanges> {
+  if (changes.length === 0) return { changes: [], warnings: [] }
+  const to = ownOf(target).name
+  const text = (some: readonly SettingChange[]): string => namesText('setting', some.map(settingName))
+  if (target.formatLevel < OPERATIONS_LEVEL) {
+    const warning = `${to} cannot store ${text(changes)} below format level ${OPERATIONS_LEVEL}: run "cluster sync" after its upgrade`
+    return { changes: [], warnings: [warning] }
+  }
+  const withheld: string[] = []
+  for (const batch of dryRun ? [] : batches(changes, SETTING_CHANGES_MAX))
+    withheld.push(...(await at(to).importSettings({ changes: batch })).withheld)
+  const made = changes.filter((one) => !withheld.includes(settingName(one)))
+  const warning = `${to} keeps its ${namesText('setting', withheld)}, because a change would delete messages there: use "config set" or "config unset"`
+  return {
+    changes: made.length === 0 ? [] : [`update ${text(made)} in ${to}`],
+    warnings: withheld.length === 0 ? [] : [warning],
+  }
+}
+
+/** The names of the settings that `group` has and `own` lacks, apart from those of topics that `own` does not hold. */
+export function extraSettings(group: GroupInventory, own: GroupInventory): string[] {
+  const held = new Set(namesOfTopics(own))
+  return missingIn(own.settings, group.settings)
+    .filter(({ scope, name }) => scope !== 'topic' || held.has(name))
+    .map(settingName)
+}
+
+/** The quotas for a new copy of a topic: those of the first group that has any. */
+export function settingsOfTopic(groups: Iterable<GroupInventory>, topic: string): SettingChange[] {
+  const copies = Array.from(groups, ({ settings }) =>
+    settings.filter(({ scope, name }) => scope === 'topic' && name === topic),
+  )
+  return (copies.find((settings) => settings.length > 0) ?? []).map(changeOf)
+}
+
+/** By topic, the first of `sources` that holds it. */
+function decidersOf(sources: readonly GroupInventory[]): Map<string, GroupInventory> {
+  return new Map(
+    sources.toReversed().flatMap((source) => namesOfTopics(source).map((name) => [name, source] as const)),
+  )
+}
+
+function missingIn(
+  settings: readonly SettingInventory[],
+  others: readonly SettingInventory[],
+): SettingInventory[] {
+  const values = valuesOf(settings)
+  return others.filter((one) => !values.has(settingName(one)))
+}
+
+function valuesOf(settings: readonly SettingInventory[]): Map<string, number> {
+  return new Map(settings.map((one) => [settingName(one), one.value]))
+}
+
+function changeOf({ scope, name, key, value }: SettingInventory): SettingChange {
+  return { scope: checkScope(scope), name, key, value }
+}

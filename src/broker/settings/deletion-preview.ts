@@ -1,0 +1,77 @@
+/** Computes, on the leader, what retention would delete after a change of settings. It runs retention's own rules. */
+import { millis, type Millis } from '../../base/brand.ts'
+import type { Broker } from '../broker.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+import type { GroupSettings } from './group-settings.ts'
+
+const HOUR_MS = 3_600_000
+
+export interface Deletion {
+  readonly deletedBytes: number
+  readonly deletedMessages: number
+  /** Messages that were never delivered. `consumerGroup` is empty for a topic that no group reads. */
+  readonly unread: readonly { topic: string; consumerGroup: string; messages: number }[]
+  readonly rolledBackTransactions: number
+}
+
+const NOTHING: Deletion = { deletedBytes: 0, deletedMessages: 0, unread: [], rolledBackTransactions: 0 }
+
+/**
+ * Nothing, unless `next` deletes more than the settings in effect do. During a grace period, the result is what is
+ * deleted when that ends.
+ */
+export async function previewDeletion(
+  broker: Pick<Broker, 'machine' | 'settings' | 'retention' | 'grace' | 'now'>,
+  next: GroupSettings,
+): Promise<Deletion> {
+  const { machine: view, settings, retention, grace } = broker
+  const isGraceCut = next.value('retention.graceHours') * HOUR_MS < grace.remainingMs
+  const isShorter = next.retention.hours < settings.retention.hours
+  const isSmaller = (next.retention.bytes ?? Infinity) < (settings.retention.bytes ?? Infinity)
+  if (!isGraceCut && !isShorter && !isSmaller) return NOTHING
+  const now = broker.now()
+  const baseline = isGraceCut ? millis(0) : now
+  const since = (of: GroupSettings, time: Millis): number => time - of.retention.hours * HOUR_MS
+  const rolledBackTransactions = [...view.transactions()].filter(
+    ({ parked, dueAt }) => parked && dueAt >= since(settings, baseline) && dueAt < since(next, now),
+  ).length
+  const before = await retention.forecast(settings.retention, baseline)
+  const after = await retention.forecast(next.retention, now)
+  const trimsMore = [...after.minOffsets].some(([queue, end]) => end > (before.minOffsets.get(queue) ?? 0))
+  if (after.bytes <= before.bytes && !trimsMore) return { ...NOTHING, rolledBackTransactions }
+  return { deletedBytes: after.bytes, ...countMessages(view, after.minOffsets), rolledBackTransactions }
+}
+
+/** `ends` has the new minimum offset of each queue that loses messages. */
+function countMessages(
+  view: MachineView,
+  ends: ReadonlyMap<QueueNumber, number>,
+): Pick<Deletion, 'deletedMessages' | 'unread'> {
+  const countFrom = (topic: TopicView, startOf: (queue: QueueNumber) => number | undefined): number => {
+    let count = 0
+    for (const queue of allQueuesOf(view, topic)) {
+      const end = ends.get(queue)
+      if (end !== undefined) count += Math.max(0, end - (startOf(queue) ?? end))
+    }
+    return count
+  }
+  const unread: Deletion['unread'][number][] = []
+  const read = new Set<TopicView>()
+  for (const group of view.groups()) {
+    for (const topic of topicsReadBy(view, group)) {
+      read.add(topic)
+      const messages = countFrom(topic, (queue) => queueBacklog(view, group.id, queue)?.next)
+      if (messages > 0) unread.push({ topic: topic.name, consumerGroup: group.name, messages })
+    }
+  }
+  let deletedMessages = 0
+  for (const topic of view.topics()) {
+    const messages = countFrom(topic, (queue) => view.queue(queue)?.minOffset)
+    deletedMessages += messages
+    if (messages > 0 && !read.has(topic)) unread.push({ topic: topic.name, consumerGroup: '', messages })
+  }
+  return { deletedMessages, unread }
+}

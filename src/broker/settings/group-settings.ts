@@ -1,0 +1,115 @@
+/** The values in effect of the keys that apply to a whole broker group: what the log sets, or else the configuration. */
+import type { GroupSettingKey, SettingChange } from '../../base/attributes/settings.ts'
+import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
+import { type BrokerConfig, CONFIG_DEFAULTS, type RetentionConfig } from '../../config/config.ts'
+import type { MachineView } from '../machine/view.ts'
+
+/** The part of a member's configuration that the log can override. */
+export interface GroupConfig
+  extends Pick<BrokerConfig, 'retention' | 'transactions' | 'messages' | 'topics' | 'groups'> {
+  readonly remoting?: { readonly autoCreateTopics?: boolean | undefined } | undefined
+}
+
+/** A flag is 0 or 1. Only the retention size can be unlimited. */
+type Values = {
+  readonly [Key in GroupSettingKey]: Key extends 'retention.bytes' ? number | undefined : number
+}
+
+type SettingsView = Pick<MachineView, 'setting' | 'settingsVersion'>
+
+/** Values change as entries are applied, so a caller reads one where it uses it. */
+export class GroupSettings {
+  /** Its properties follow the settings. */
+  readonly retention: RetentionConfig = retentionOf(this)
+  readonly #configured: GroupConfig
+  readonly #view: SettingsView
+  #values: Values
+  #version: number
+
+  constructor(configured: GroupConfig, view: SettingsView) {
+    this.#configured = configured
+    this.#view = view
+    this.#values = valuesOf(configured, (key) => this.#stored(key))
+    this.#version = view.settingsVersion
+  }
+
+  value<Key extends GroupSettingKey>(key: Key): Values[Key] {
+    if (this.#version !== this.#view.settingsVersion) {
+      this.#values = valuesOf(this.#configured, (one) => this.#stored(one))
+      this.#version = this.#view.settingsVersion
+    }
+    return this.#values[key]
+  }
+
+  isOn(key: 'topics.autoCreate' | 'groups.autoCreate' | 'remoting.autoCreateTopics'): boolean {
+    return this.value(key) !== 0
+  }
+
+  /** A configured value that equals the default counts as the default. */
+  source(key: GroupSettingKey): 'set' | 'file' | 'default' {
+    if (this.#stored(key) !== undefined) return 'set'
+    const remoting = this.#configured.remoting && {}
+    const defaults = valuesOf({ ...CONFIG_DEFAULTS, remoting }, (one) =>
+      one === key ? undefined : this.value(one),
+    )
+    return this.value(key) === defaults[key] ? 'default' : 'file'
+  }
+
+  /** The settings as they would be after these changes. */
+  after(changes: readonly SettingChange[]): GroupSettings {
+    const view = this.#view
+    return new GroupSettings(this.#configured, {
+      settingsVersion: 0,
+      setting: (scope, name, key) => {
+        const change = changes.find((one) => one.scope === scope && one.name === name && one.key === key)
+        return change === undefined ? view.setting(scope, name, key) : change.value
+      },
+    })
+  }
+
+  #stored(key: GroupSettingKey): number | undefined {
+    return this.#view.setting('group', '', key)
+  }
+}
+
+/** A default that follows another key follows that key's value in effect. */
+function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number | undefined): Values {
+  const { retention, transactions, remoting } = config
+  const hours = stored('retention.hours') ?? retention.hours
+  const createsTopics = stored('topics.autoCreate') ?? Number(config.topics.autoCreate)
+  return {
+    'retention.hours': hours,
+    'retention.bytes': stored('retention.bytes') ?? retention.bytes,
+    'retention.awayBytes': stored('retention.awayBytes') ?? retention.awayBytes,
+    'retention.graceHours':
+      stored('retention.graceHours') ??
+      retention.graceHours ??
+      Math.min(hours, RETENTION_GRACE_HOURS_DEFAULT),
+    'topics.autoCreate': createsTopics,
+    'remoting.autoCreateTopics':
+      stored('remoting.autoCreateTopics') ??
+      (remoting === undefined ? 0 : Number(remoting.autoCreateTopics ?? createsTopics)),
+    'groups.autoCreate': stored('groups.autoCreate') ?? Number(config.groups.autoCreate),
+    'messages.delayMsMax': stored('messages.delayMsMax') ?? config.messages.delayMsMax,
+    'transactions.checkAfterMs': stored('transactions.checkAfterMs') ?? transactions.checkAfterMs,
+    'transactions.checkIntervalMs': stored('transactions.checkIntervalMs') ?? transactions.checkIntervalMs,
+    'transactions.checksMax': stored('transactions.checksMax') ?? transactions.checksMax,
+  }
+}
+
+function retentionOf(settings: GroupSettings): RetentionConfig {
+  return {
+    get hours() {
+      return settings.value('retention.hours')
+    },
+    get bytes() {
+      return settings.value('retention.bytes')
+    },
+    get awayBytes() {
+      return settings.value('retention.awayBytes')
+    },
+    get graceHours() {
+      return settings.value('retention.graceHours')
+    },
+  }
+}

@@ -1,0 +1,124 @@
+/** Lists, previews and changes settings on the leader. */
+import { deletesData, settingName, settingText } from '../../base/attributes/setting-values.ts'
+import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
+import type { LogIndex } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import type { Broker } from '../broker.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { encodeCommand } from '../machine/index.ts'
+import type { RequestKey } from '../machine/primitives.ts'
+import { missingOwner } from '../machine/settings/change-settings.ts'
+import { readBarrier } from '../replicated-log.ts'
+import { type Deletion, previewDeletion } from './deletion-preview.ts'
+import type { GroupSettings } from './group-settings.ts'
+
+const HOUR_MS = 3_600_000
+const TOPICS_SHOWN_MAX = 5
+
+/** A setting with its value in effect, which is `undefined` if there is no limit. */
+export interface SettingInEffect extends SettingId {
+  readonly value: number | undefined
+  readonly source: ReturnType<GroupSettings['source']>
+}
+
+/** The refusal of a change that deletes data and was not confirmed. */
+export function unconfirmed({
+  deletedBytes,
+  deletedMessages,
+  rolledBackTransactions,
+}: Deletion): BrokerError {
+  const what = `${deletedBytes} bytes of the log with ${deletedMessages} messages, and ${rolledBackTransactions} parked transactions`
+  return new BrokerError('ILLEGAL_OPERATION', `the change would delete ${what}: preview and confirm it`)
+}
+
+/** Every operation throws NOT_LEADER on a follower. The caller has checked keys and bounds (`checkChange`). */
+export class SettingsOperations {
+  readonly #broker: Broker
+  readonly #logger: Logger
+
+  constructor(broker: Broker, logger: Logger) {
+    this.#broker = broker
+    this.#logger = logger
+  }
+
+  /** Every key of the broker group, and the other settings that are set. */
+  async list(): Promise<SettingInEffect[]> {
+    const { machine, settings } = await this.#read()
+    return [
+      ...GROUP_SETTING_KEYS.toSorted().map((key) => {
+        return {
+          scope: 'group',
+          name: '',
+          key,
+          value: settings.value(key),
+          source: settings.source(key),
+        } as const
+      }),
+      ...machine
+        .settings()
+        .filter(({ scope }) => scope !== 'group')
+        .map((setting) => ({ ...setting, source: 'set' }) as const),
+    ]
+  }
+
+  /** Throws NOT_IMPLEMENTED, TOPIC_NOT_FOUND and USER_NOT_FOUND as the change would. */
+  async preview(changes: readonly SettingChange[]): Promise<Deletion & { readonly warnings: string[] }> {
+    const broker = await this.#read()
+    const { machine, activation } = broker
+    const tooEarly = activation.refusalOf(
+      encodeCommand({ type: 'changeSettings', request: new Uint8Array(16), changes }),
+    )
+    if (tooEarly !== null) throw tooEarly
+    for (const change of changes) {
+      const missing = missingOwner(change, (name) => machine.topic(name), machine.users)
+      if (missing !== undefined) throw new BrokerError(missing.code, missing.message)
+    }
+    const next = broker.settings.after(changes)
+    return { ...(await previewDeletion(broker, next)), warnings: this.#warnings(next) }
+  }
+
+  /** Returns the index of the entry. Throws ILLEGAL_OPERATION if it would delete data and that is not accepted. */
+  async change(
+    request: RequestKey,
+    changes: readonly SettingChange[],
+    acceptsDataLoss: boolean,
+  ): Promise<LogIndex> {
+    if (!acceptsDataLoss) {
+      const deletion = await this.preview(changes)
+      if (deletesData(deletion)) throw unconfirmed(deletion)
+    }
+    const command = encodeCommand({ type: 'changeSettings', request, changes })
+    const { index, reply } = await this.#broker.log.propose(command)
+    expectReply(reply, 'done')
+    const shown = changes.map((one) => `${settingName(one)}: ${one.value ?? 'unset'}`)
+    this.#logger.info({ changes: shown }, 'settings changed')
+    return index
+  }
+
+  #warnings({ retention: next }: GroupSettings): string[] {
+    const { machine, settings, log } = this.#broker
+    const { segmentBytes } = log.retained.span
+    const warnings: string[] = []
+    const longer = [...machine.topics()].filter(({ retentionMs }) => retentionMs > next.hours * HOUR_MS)
+    if (next.hours !== settings.retention.hours && longer.length > 0) {
+      const names = longer.slice(0, TOPICS_SHOWN_MAX).map(({ name }) => name)
+      const more = longer.length > names.length ? ` and ${longer.length - names.length} more` : ''
+      warnings.push(
+        `retention.hours also limits topics that have a longer retention: ${names.join(', ')}${more}`,
+      )
+    }
+    if (next.bytes !== settings.retention.bytes && (next.bytes ?? Infinity) < 2 * segmentBytes) {
+      const size = settingText('retention.bytes', segmentBytes)
+      warnings.push(`the log can grow beyond retention.bytes, because it is deleted in segments of ${size}`)
+    }
+    return warnings
+  }
+
+  async #read(): Promise<Broker> {
+    const { log } = this.#broker
+    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    await readBarrier(log)
+    return this.#broker
+  }
+}

@@ -1,0 +1,126 @@
+/** Settings that are changed through the log take effect without a restart, after a preview of what they delete. */
+import { expect, test } from 'vitest'
+import type { GroupSettingKey, SettingChange } from '../../../src/base/attributes/settings.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import { BrokerMachine } from '../../../src/broker/machine/index.ts'
+import { GroupSettings } from '../../../src/broker/settings/group-settings.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
+import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
+import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
+
+const SEGMENT_BYTES = 1 << 17
+const HOUR_MS = 3_600_000
+const RETENTION = { hours: 10, bytes: undefined, awayBytes: 0 }
+
+function group(key: GroupSettingKey, value?: number): SettingChange[] {
+  return [{ scope: 'group', name: '', key, value }]
+}
+
+function operationsOf(sim: SimBroker): SettingsOperations {
+  return new SettingsOperations(sim.broker, sim.logger)
+}
+
+function change(
+  sim: SimBroker,
+  changes: readonly SettingChange[],
+  acceptsDataLoss = false,
+): Promise<unknown> {
+  return sim.finish(operationsOf(sim).change(requestKey(), changes, acceptsDataLoss))
+}
+
+/** About four segments: topic `t`, of which group `g` has received one message, and topic `u`, which nobody reads. */
+async function filled(): Promise<SimBroker> {
+  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
+  for (const topic of ['t', 'u']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
+  await sim.send('u', ['unread'])
+  for (let batch = 0; batch < 25; batch++) {
+    await sim.send(
+      't',
+      Array.from({ length: 20 }, (_, at) => `${batch}-${at}`.padEnd(1_000, '.')),
+    )
+  }
+  await sim.finish(sim.receive({ messagesMax: 1, invisibleMs: 10 * HOUR_MS }))
+  return sim
+}
+
+test('a smaller retention size deletes exactly what its preview showed, and only once it is confirmed', async () => {
+  const sim = await filled()
+  const { machine } = sim.broker
+  const smaller = group('retention.bytes', 2.5 * SEGMENT_BYTES)
+  const preview = await sim.finish(operationsOf(sim).preview(smaller))
+  await expect(change(sim, smaller)).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
+  await sim.run(20_000, 1_000)
+  expect(machine.floor).toBe(0)
+
+  await change(sim, smaller, true)
+  await sim.run(20_000, 1_000)
+  expect(machine.floor).toBeGreaterThan(0)
+  expect(preview).toMatchObject({
+    deletedBytes: machine.floor,
+    deletedMessages: (machine.queue(1)?.minOffset ?? 0) + 1,
+    unread: [
+      { topic: 't', consumerGroup: 'g', messages: machine.missedInAll },
+      { topic: 'u', consumerGroup: '', messages: 1 },
+    ],
+  })
+})
+
+test('a set retention time overrides the file, and unsetting it needs confirmation if that deletes', async () => {
+  const sim = await filled()
+  await change(sim, group('retention.hours', 100))
+  sim.clock.advance(11 * HOUR_MS)
+  await sim.run(20_000, 1_000)
+  expect(sim.broker.machine.floor).toBe(0)
+  await sim.finish(sim.admin.updateTopic({ name: 't', retentionMs: 50 * HOUR_MS }))
+
+  const { deletedBytes, warnings } = await sim.finish(operationsOf(sim).preview(group('retention.hours')))
+  expect(warnings).toEqual([expect.stringMatching(/a longer retention: t$/)])
+  await expect(change(sim, group('retention.hours'))).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
+  await change(sim, group('retention.hours'), true)
+  await sim.run(20_000, 1_000)
+  expect(deletedBytes).toBeGreaterThan(0)
+  expect(sim.broker.machine.floor).toBe(deletedBytes)
+})
+
+test('groups.autoCreate takes effect at once', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  const receive = (): Promise<unknown> => sim.finish(sim.receive({ pollUntilMono: sim.clock.mono() }))
+  await change(sim, group('groups.autoCreate', 0))
+  await expect(receive()).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
+  await change(sim, group('groups.autoCreate'))
+  await receive()
+  expect(sim.broker.machine.group('g')).toBeDefined()
+})
+
+test('below format level 10 the values can be listed, and a change names the upgrade', async () => {
+  const sim = await SimBroker.start({
+    retention: RETENTION,
+    peerLevels: { peers: () => [nodeId(2)], levelOf: () => 9 },
+  })
+  expect(await sim.finish(operationsOf(sim).list())).toContainEqual({
+    ...group('retention.hours', 10)[0],
+    source: 'file',
+  })
+  await expect(sim.finish(operationsOf(sim).preview(group('retention.hours', 20)))).rejects.toThrow(
+    'format level 10',
+  )
+  await expect(change(sim, group('retention.hours', 20), true)).rejects.toMatchObject({
+    code: 'NOT_IMPLEMENTED',
+  })
+})
+
+test('a default that follows another key follows its value in effect', () => {
+  const changes = [...group('retention.hours', 5), ...group('topics.autoCreate', 1)]
+  const after = (remoting: object): GroupSettings =>
+    new GroupSettings({ ...CONFIG_DEFAULTS, remoting }, new BrokerMachine()).after(changes)
+  const shown = (settings: GroupSettings, key: GroupSettingKey): unknown => [
+    settings.value(key),
+    settings.source(key),
+  ]
+  expect(shown(after({}), 'retention.hours')).toEqual([5, 'set'])
+  expect(shown(after({}), 'retention.graceHours')).toEqual([5, 'default'])
+  expect(shown(after({}), 'remoting.autoCreateTopics')).toEqual([1, 'default'])
+  expect(shown(after({ autoCreateTopics: false }), 'remoting.autoCreateTopics')).toEqual([0, 'file'])
+})
