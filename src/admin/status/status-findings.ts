@@ -4,7 +4,7 @@
  */
 import { isRejoinReason } from '../../broker/groups/directory-watch.ts'
 import { isSupersededReason } from '../../dledger/membership/cluster-lineage.ts'
-import type { PeerStatus } from '../../rpc/generated/admin-types.ts'
+import type { MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import { type Finding, type GroupFacts, type MemberFacts, memberName, runbook } from './status-facts.ts'
 import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
 import { denialFinding } from './status-security.ts'
@@ -231,9 +231,27 @@ function nameServerWarnings(members: readonly MemberFacts[]): Finding[] {
       reason: `${who} cannot register with name server ${address}: ${error}`,
       advice: /certificate|TLS|SSL/.test(error)
         ? `correct peerTls.mode or the certificates of name server ${address} and of the members (${runbook('peer-tls-fails')})`
-        : `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
+        : isNameServerRunning(address, members)
+          ? `restore the network from ${who} to name server ${address}, which the other members reach (${runbook('network-partition')})`
+          : `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
     }
   })
+}
+
+/**
+ * Whether a name server at which some members fail is running: another member reports no failure. That member may only
+ * not have tried yet, so a refused connection outweighs it, unless the refused member is cut off from a running peer too.
+ */
+function isNameServerRunning(address: string, members: readonly MemberFacts[]): boolean {
+  const states = members.flatMap(({ status }) => status ?? [])
+  const errorAt = ({ nameServerFailures }: MemberStatus): string | undefined =>
+    nameServerFailures.find((failure) => failure.address === address)?.error
+  const isCutOff = (state: MemberStatus): boolean =>
+    states.some(({ id }) => id !== state.id && !isConnected(state, id))
+  return (
+    states.some((state) => errorAt(state) === undefined) &&
+    states.every((state) => errorAt(state)?.startsWith('connection refused') !== true || isCutOff(state))
+  )
 }
 
 function upgradeWarnings(member: MemberFacts): Finding[] {

@@ -226,6 +226,33 @@ describe('peer links', () => {
 })
 
 describe('advice', () => {
+  const failing = (error: string, ...hosts: string[]) => ({
+    nameServerFailures: hosts.map((host) => ({ address: `${host}:9876`, error })),
+  })
+  const adviceOf = (...members: MemberFacts[]): string =>
+    judgeGroup({ group: 'broker-0', members }).advice.join('\n')
+
+  test.each(['no answer within 3 s', 'connection refused, nothing listens there'])(
+    'in a partition with "%s", no name server is to be started that a member reaches',
+    (error) => {
+      const advice = adviceOf(
+        up(1, { ...peersOf(1, [2]), ...failing(error, 'vm3') }),
+        up(2, { ...peersOf(2, [1]), ...failing(error, 'vm3') }),
+        up(3, { ...peersOf(3, []), leaderId: 0, ...failing(error, 'vm1', 'vm2') }),
+      )
+      expect(advice).not.toContain('start name server')
+      expect(advice).toContain('restore the network from members 1, 2 to name server vm3:9876')
+      expect(advice).toContain('restore the network from member 3 to name server vm1:9876')
+    },
+  )
+
+  test('a name server is to be started if it refuses a connected member, or if no member reaches it', () => {
+    const refused = failing('connection refused, nothing listens there', 'vm3')
+    expect(adviceOf(up(1, refused), up(2), up(3))).toContain('start name server vm3:9876')
+    const silent = failing('no answer within 3 s', 'vm3')
+    expect(adviceOf(up(1, silent), up(2, silent), down(3))).toContain('start name server vm3:9876')
+  })
+
   test.each([
     [4, /^if member 4 .* member replace 3/],
     [2, /^stop the process at 127.0.0.1:8083/],
