@@ -1,11 +1,11 @@
 /** Reads what a further group shares with its cluster from the output of an earlier `dledger init`. */
-import { existsSync, readdirSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { join } from 'node:path'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
 import { resolveSecurity } from '../options/security-options.ts'
-import { MEMBER_CONFIG_PATH, SECRET_FILES } from './deployment.ts'
+import { SECRET_FILES } from './deployment.ts'
+import { memberConfigIn } from './member-config-file.ts'
 
 export interface ExistingCluster {
   readonly cluster: string
@@ -22,9 +22,7 @@ export interface ExistingCluster {
 
 /** Throws `UsageError`, or `BrokerError` CONFIG_INVALID for a file that cannot be used. */
 export function readExistingCluster(directory: string): ExistingCluster {
-  const file = entriesOf(directory)
-    .map((name) => join(directory, name, posix.basename(MEMBER_CONFIG_PATH)))
-    .find((path) => existsSync(path))
+  const file = memberConfigIn(directory)
   if (file === undefined) {
     throw new UsageError(
       `--join needs the output directory of an earlier init, but "${directory}" has no HOST/member.yaml`,
@@ -39,15 +37,6 @@ export function readExistingCluster(directory: string): ExistingCluster {
     addresses: members.flatMap(({ client, peer }) => [client, peer]),
     administrator: tls === undefined ? undefined : administratorIn(join(directory, SECRET_FILES.profile)),
     isOfflineCa: tls !== undefined && tls.caKey === undefined,
-  }
-}
-
-function entriesOf(directory: string): string[] {
-  try {
-    return readdirSync(directory).sort()
-  } catch {
-    // The caller reports a directory that cannot be read like one without the files.
-    return []
   }
 }
 

@@ -2,9 +2,11 @@
  * The credentials and TLS settings of `dledger-cli`. In order of precedence, they come from flags, `--profile`,
  * environment variables and DLEDGER_PROFILE. A secret is never a flag, because other users can read a command line.
  */
-import { dirname, resolve } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
+import { parseBrokerConfig } from '../../config/config-file.ts'
 import { PROFILE_KEYS, readSecretFile } from '../../config/credentials-file.ts'
 import type { Environment } from '../../config/environment.ts'
 import {
@@ -14,6 +16,8 @@ import {
   secureContextOf,
 } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
+import { SECRET_FILES } from '../init/deployment.ts'
+import { memberConfigIn } from '../init/member-config-file.ts'
 
 export interface SecurityFlags {
   readonly profile?: string
@@ -35,6 +39,7 @@ export interface SecuritySettings extends ClientSecurity {
 /** The settings of one source. */
 interface Layer {
   readonly origin: string
+  readonly file?: string
   readonly credentials?: Credentials | undefined
   readonly endpoints?: string | undefined
   readonly tls?: boolean | undefined
@@ -48,7 +53,7 @@ export function securityOptions(): Option[] {
   return [
     new Option(
       '--profile <FILE>',
-      'file with credentials, endpoints and TLS settings (default: DLEDGER_PROFILE)',
+      'file with credentials, endpoints and TLS settings, or the directory of init (default: DLEDGER_PROFILE)',
     ),
     new Option('--tls', 'connect with TLS'),
     new Option('--ca <FILE>', 'CA certificate to trust; implies --tls (default: DLEDGER_CA)'),
@@ -68,7 +73,7 @@ export function resolveSecurity(flags: SecurityFlags, environment: Environment):
     if (value === '') throw new UsageError(`--${flag} is empty: give a file`)
   }
   const file = flags.profile ?? (environment['DLEDGER_PROFILE'] || undefined)
-  const profile = file === undefined ? undefined : readProfile(file)
+  const profile = file === undefined ? undefined : readProfileOrDirectory(file)
   const isProfileFirst = flags.profile !== undefined
   const variables: Layer = {
     origin: 'DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY',
@@ -84,7 +89,7 @@ export function resolveSecurity(flags: SecurityFlags, environment: Environment):
   return {
     credentials: signer?.credentials,
     credentialsOrigin: signer?.origin,
-    secretFile: profile?.credentials && file,
+    secretFile: profile?.credentials && profile.file,
     endpoints:
       layers.find(({ endpoints }) => endpoints !== undefined) === profile ? profile?.endpoints : undefined,
     tls: tlsOf(layers),
@@ -116,6 +121,15 @@ function credentialsOf(
   return { accessKey, secretKey }
 }
 
+/** The output directory of `init` stands for the profile in it. That of an open group has none, only addresses. */
+function readProfileOrDirectory(path: string): Layer {
+  const config = memberConfigIn(path)
+  if (config === undefined) return readProfile(path)
+  const { members, tls } = parseBrokerConfig(readFileSync(config, 'utf8'), config)
+  if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))
+  return { origin: path, endpoints: members.map(({ client }) => client).join(','), tls: false }
+}
+
 function readProfile(file: string): Layer {
   const values = readSecretFile(file, PROFILE_KEYS, ['endpoints'])
   const invalid = (reason: string): BrokerError =>
@@ -128,6 +142,7 @@ function readProfile(file: string): Layer {
   const beside = (path: string | undefined): string | undefined => path && resolve(dirname(file), path)
   return {
     origin: `the profile ${file}`,
+    file,
     credentials: credentialsOf(values.accessKey, values.secretKey, ['"accessKey"', '"secretKey"'], invalid),
     endpoints: values.endpoints,
     tls: tls === undefined ? undefined : tls === 'true',

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
@@ -59,4 +59,16 @@ test.each([
 ])('bad settings are named without their values (%#)', (flags, environment, message) => {
   expect(() => resolveSecurity(flags, environment)).toThrow(message)
   expect(() => resolveSecurity(flags, environment)).not.toThrow('hunter2')
+})
+
+test('the directory of init stands for its profile, or for the members of an open group', () => {
+  const member = 'id: 1\ndata: /data\nmembers: [{ id: 1, client: "vm1:8081", peer: "vm1:40911" }]\n'
+  mkdirSync(join(root, 'conf', 'vm1'), { recursive: true })
+  const directory = join(root, 'conf')
+  file('conf/vm1/member.yaml', member)
+  expect(resolveSecurity({ profile: directory }, { DLEDGER_CA: ca })).toEqual({ endpoints: 'vm1:8081' })
+
+  file('conf/vm1/member.yaml', `${member}tls: { cert: /member.crt, key: /member.key }\n`)
+  const admin = file('conf/admin.yaml', 'accessKey: admin\nsecretKey: s\nendpoints: [a:1]\nca: ../ca.crt\n')
+  expect(resolveSecurity({}, { DLEDGER_PROFILE: directory })).toEqual(resolveSecurity({ profile: admin }, {}))
 })
