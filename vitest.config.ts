@@ -63,6 +63,7 @@ const CONCURRENT = integration([
   'derived-data',
   'dev-groups',
   'doctor',
+  'drill',
   'every-call',
   'fifo',
   'folders',
@@ -103,6 +104,9 @@ const BROWSER = ['test/browser/**/*.test.ts']
 /** Tests of deploy/monitoring that run `prometheus` or `promtool`. */
 const PROMETHEUS = ['test/monitoring/prometheus/**/*.test.ts']
 
+/** Scenarios on hosts that run systemd. Only `.ci/run --full` runs them. */
+const LAB = ['test/lab/**/*.test.ts']
+
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
 
@@ -114,7 +118,7 @@ export default defineConfig({
       project('unit', 0, '100%', {
         ...SHORT,
         include: ['test/**/*.test.ts'],
-        exclude: [...ISOLATED, ...SLOW, ...FUZZ, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS],
+        exclude: [...ISOLATED, ...SLOW, ...FUZZ, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS, ...LAB],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
@@ -126,6 +130,7 @@ export default defineConfig({
       project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
       project('browser', 4, 2, { ...LONG, hookTimeout: 120_000, include: BROWSER }),
       project('prometheus', 5, 1, { ...LONG, hookTimeout: 120_000, include: PROMETHEUS }),
+      project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
     ],
   },
 })

@@ -3,11 +3,12 @@
  * up. If this process is killed, the reaper cleans up; if that is killed too, the next invocation does.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { apacheJars } from '../harness/java.ts'
 import { projectFolder } from '../harness/processes.ts'
+import { messageOf } from '../src/base/errors.ts'
 import { breakAll } from './broken/broken.ts'
 import { withOlder } from './builds/build.ts'
 import { campaign } from './campaign/campaign.ts'
@@ -20,6 +21,7 @@ import { FAULTS } from './nemesis/faults.ts'
 import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } from './options.ts'
 import { endRuns } from './many/child-run.ts'
 import type { RunPlace } from './place.ts'
+import { readNodes } from './remote.ts'
 import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
 import { WORKLOADS } from './workloads/all.ts'
@@ -79,6 +81,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   // The clients' namespace cannot reach a Maven repository.
   if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
   const isElsewhere = options.nodes !== ''
+  const remote = isElsewhere ? await readNodes(options.nodes).catch(refuse) : undefined
   const why = isElsewhere ? 'the group runs elsewhere' : noNamespaces()
   if (why !== '' && !isElsewhere)
     console.error(`${why}: the members are on loopback, faults of network and disks are left out`)
@@ -101,7 +104,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
   const spaces =
     why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : MEMBERS) : undefined
-  const nodesText = isElsewhere ? readFileSync(options.nodes, 'utf8') : spaces?.nodesText
+  const nodesText = remote?.text ?? spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
   // Heal any faults left by a run whose machine lost power.
   if (isElsewhere) healNow(nodesFile)
@@ -118,8 +121,13 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   }
   const file = fileURLToPath(new URL(`./${program}.js`, import.meta.url))
   const line = [...(spaces?.clientPrefix ?? []), process.execPath, file, JSON.stringify(place)]
-  child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit', env: security?.environment })
+  child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit', env: (security ?? remote)?.environment })
   child.once('exit', (code) => (process.exitCode = code ?? 1))
+}
+
+function refuse(error: unknown): never {
+  console.error(`--nodes: ${messageOf(error)}`)
+  return process.exit(WRONG_USAGE)
 }
 
 /** Installs the termination handler. The process keeps running until its children exit, and then cleans up. */

@@ -18,7 +18,8 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --secure           authentication, TLS on every port and namespace isolation; also for all runs of a campaign
   --folder PATH      where the folder of the run is made (jepsen-runs)
   --build PATH       the members run the build of the broker in this folder
-  --nodes FILE       a group that runs on other hosts, as the fault scripts read them: only its network is broken
+  --nodes PATH       a group that runs on other hosts: the directory of init, a profile, or the fault scripts' file
+                     of hosts. Only its network is broken
   --upgrade-from REF the members begin with what this commit, branch or tag holds, or the build in this folder, for
                      rolling-upgrade; without it with the last tag, and without a tag that fault is left out
   --ci               for shared machines, whose disks pause by themselves: a pause of writes beyond its
@@ -59,7 +60,7 @@ export interface RunOptions {
   readonly secure: boolean
   /** The build directory, or empty for this project's build. */
   readonly build: string
-  /** The file that lists the hosts of an existing group, or empty if the run starts its own. */
+  /** The directory, profile or file of hosts of an existing group, or empty if the run starts its own. */
   readonly nodes: string
   /** Empty when nothing is upgraded. */
   readonly upgradeFrom: string

@@ -1,17 +1,22 @@
 /** An externally managed group on the hosts of the fault scripts' nodes file. Only network faults apply to it. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { adminOf } from '../harness/clients/admin.ts'
+import { runCli } from '../harness/clients/cli.ts'
+import { environmentWith, setSecurity } from '../harness/clients/security.ts'
 import { Group, GroupTimeout } from '../harness/group.ts'
 import { Member } from '../harness/member.ts'
 import { sleep } from '../harness/wait.ts'
+import { resolveSecurity } from '../src/cli/options/security-options.ts'
 import { splitEndpoint } from '../src/config/config.ts'
 
 const ANSWER_MS_MAX = 60_000
 const POLL_MS = 200
+const PROFILE = /^[{ ]*"?(?:endpoints|secretKey)"?:(?!\d)/m
 const TRY_NETEM = 'exec unshare -n tc qdisc add dev lo root netem delay 1ms'
 
-/** A line of the file that names a member: `ADDRESS:PORT COMMAND...`. */
+/** A line of the file that names a member: `HOST:PORT[,PORT...] COMMAND...`. */
 interface Host {
   readonly endpoint: string
   readonly command: string
@@ -29,9 +34,34 @@ class RemoteMember extends Member {
   }
 }
 
+/**
+ * Reads `--nodes`, which is a file of hosts, a profile or the directory of `init`. Returns the text of a file of hosts,
+ * and the environment with which the run reaches the members.
+ */
+export async function readNodes(
+  path: string,
+): Promise<{ readonly text: string; readonly environment: NodeJS.ProcessEnv }> {
+  const isProfile = statSync(path).isDirectory() || PROFILE.test(readFileSync(path, 'utf8'))
+  const profile = isProfile ? path : process.env['DLEDGER_PROFILE']
+  const security = resolveSecurity(isProfile ? { profile: path } : {}, process.env)
+  return {
+    text: isProfile
+      ? await runCli(['drill', '--print-hosts', '--profile', path])
+      : readFileSync(path, 'utf8'),
+    environment: {
+      ...environmentWith(security),
+      DLEDGER_PROFILE: profile && resolve(profile),
+      // The official client has no option for a CA.
+      ...(security.tls?.caPath !== undefined && { GRPC_DEFAULT_SSL_ROOTS_FILE_PATH: security.tls.caPath }),
+    },
+  }
+}
+
 /** Queries each listed member's id and waits until the group is healthy. The run cannot start or stop the members. */
 export async function remoteCluster(nodesFile: string): Promise<Group> {
   const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
+  const { credentials, tls } = resolveSecurity({}, process.env)
+  for (const { endpoint } of hosts) setSecurity(endpoint, { credentials, tls })
   const members = await Promise.all(
     hosts.map(async (host) => new RemoteMember(await idAt(host.endpoint), host)),
   )
@@ -62,14 +92,16 @@ function succeedsAt(command: string, line: string): Promise<boolean> {
   const child = spawn('sh', ['-c', `exec ${command} sh -s`], { stdio: ['pipe', 'ignore', 'ignore'] })
   child.stdin.on('error', () => undefined)
   child.stdin.end(`${line}\n`)
-  return new Promise((resolve) => child.once('exit', (code) => resolve(code === 0)))
+  return new Promise((done) => child.once('exit', (code) => done(code === 0)))
 }
 
 /** The members that the file lists. Lines without a port are client hosts. */
 export function hostsIn(text: string): readonly Host[] {
   return text.split('\n').flatMap((line) => {
-    const [endpoint = '', ...command] = line.trim().split(/\s+/)
-    return /^[\d.]+:\d+$/.test(endpoint) ? [{ endpoint, command: command.join(' ') }] : []
+    const [addresses = '', ...command] = line.trim().split(/\s+/)
+    const [endpoint = ''] = addresses.split(',')
+    const isMember = !endpoint.startsWith('#') && splitEndpoint(endpoint) !== undefined
+    return isMember ? [{ endpoint, command: command.join(' ') }] : []
   })
 }
 

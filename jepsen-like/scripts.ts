@@ -32,7 +32,9 @@ export function healNow(nodesFile: string): void {
     const options = { env: environment(nodesFile), timeout: SCRIPT_MS_MAX, stdio: 'inherit' } as const
     if (spawnSync(pathOf('heal'), [], options).status === 0) return
   }
-  console.error(`the faults may still be there: DLEDGER_NODES=${nodesFile} jepsen-like/scripts/heal`)
+  console.error(
+    `the faults may remain until the hosts' timers expire: DLEDGER_NODES=${nodesFile} jepsen-like/scripts/heal`,
+  )
 }
 
 function pathOf(name: string): string {

@@ -1,36 +1,33 @@
-# What the fault scripts share. Read by them, not run.
+# The code that the fault scripts share. It is sourced, not run. See docs/operating/drills.md.
 #
-# The hosts stand in a file, one a line: ADDRESS:PORT COMMAND for a member, with the port for its clients, and
-# ADDRESS COMMAND for a host of clients, which is optional. ADDRESS is an IPv4 address, COMMAND runs what follows it as
-# root on that host.
-#   10.0.0.1:8081 ssh root@10.0.0.1
-#   198.18.0.2:8081 ip netns exec my-namespace
-#   10.0.0.9 ssh root@10.0.0.9
+# DLEDGER_NODES names the hosts. It is the output directory of `dledger init`, a profile, or a file with a line
+# `ADDRESS COMMAND` for each host, where COMMAND runs its arguments as root on that host:
+#   vm1:8081,40911 ssh vm1 sudo     a member with its client port and further ports; only these ports are cut
+#   10.0.0.2:8081 ssh root@vm2      a member with its client port alone; all traffic is cut
+#   [fd00::9] ssh root@fd00::9      a host of clients, which is optional
 #
-# Which member is where, and who leads, is asked with `dledger-cli status --json`: ids change when a member is
-# replaced. Who is named by the address is found without asking.
+# Member ids and the leader come from `dledger-cli status --json`. A member that is named by its host needs no answer.
 #
-# How packets are dropped: a routing rule on the host where they arrive, `ip rule add from SENDER blackhole`. It
-# needs iproute2 and root, no packet filter and no kernel module; it is silent (no reset, no ICMP), holds for
-# open connections too, and is one-way by nature. Since the rule that finds local addresses comes first in a
-# Linux host, it is moved behind ours while there are any; `heal` puts it back.
-#
-# Faults stack: each script adds to those in force, and `heal` removes them all.
+# Faults add up. `heal` removes them all, and so does a timer on each host (host.sh), DLEDGER_HEAL_AFTER seconds after
+# the last fault there.
 
 set -eu
 
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
-nodes_file=${DLEDGER_NODES:-nodes}
 cli=${DLEDGER_CLI:-$here/../../bin/dledger-cli.cjs}
-DROP=77  # The preference of our rules,
-LOCAL=78 # and where the rule for local addresses waits meanwhile.
-
-# A function for the hosts: `ensure COMMAND...` adds a rule, and accepts that it exists already.
-ENSURE='ensure() { said=$(LC_ALL=C "$@" 2>&1) || case $said in *"File exists"*) ;; *) echo "$said" >&2; return 1 ;; esac; }'
+heal_after=${DLEDGER_HEAL_AFTER:-600}
+HEAL_AFTER_MAX=86400
+UNREACHABLE=3 # An exit code of `dledger-cli status`.
 
 usage() {
   [ "${1:-0}" -eq 0 ] || exec >&2
   sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
+  echo
+  echo 'DLEDGER_NODES       the output directory of `dledger init`, a profile, or a file of hosts'
+  echo '                    (default: the file "nodes", or else DLEDGER_PROFILE)'
+  echo 'DLEDGER_SSH         with a directory or profile, how to run a command as root on {host}'
+  echo '                    (default: ssh and sudo without a password)'
+  echo 'DLEDGER_HEAL_AFTER  seconds after which each host heals itself (default: 600)'
   exit "${1:-0}"
 }
 
@@ -39,55 +36,98 @@ die() {
   exit 64
 }
 
+is_profile() { [ -d "$1" ] || grep -Eqs '^[{ ]*"?endpoints"?:([^0-9]|$)' "$1"; }
+
 case "${1:-}" in -h | --help | help) usage ;; esac
-[ -r "$nodes_file" ] || die "the file '$nodes_file' cannot be read: name the members in it, or set DLEDGER_NODES"
+if [ -n "${DLEDGER_NODES:-}" ] || [ -e nodes ]; then nodes=${DLEDGER_NODES:-nodes}; else nodes=${DLEDGER_PROFILE:-nodes}; fi
+[ -r "$nodes" ] || die "'$nodes' cannot be read: set DLEDGER_NODES to the directory of init, a profile or a file of hosts"
+shapes_file=${nodes%/}.shapes
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-lines() { grep -v -e '^[[:space:]]*#' -e '^[[:space:]]*$' "$nodes_file"; }
-all_hosts() { lines | awk '{ sub(/:.*/, "", $1); print $1 }'; }
-member_hosts() { lines | awk 'sub(/:.*/, "", $1) { print $1 }'; }
-client_hosts() { lines | awk '$1 !~ /:/ { print $1 }'; }
-endpoints() { lines | awk '$1 ~ /:/ { print $1 }' | paste -sd, -; }
-command_of() { lines | awk -v host="$1" '{ at = $1; sub(/:.*/, "", at) } at == host { $1 = ""; sub(/^ +/, ""); print }'; }
+if is_profile "$nodes"; then
+  node "$cli" drill --print-hosts --profile "$nodes" >"$work/.lines"
+else
+  ! grep -Eq '"?secretKey"?:' "$nodes" || die "the profile $nodes has no endpoints"
+  cat "$nodes" >"$work/.lines"
+fi
 
-strange=$(lines | awk '$1 !~ /^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(:[0-9]+)?$/ { print $1; exit }')
-[ -z "$strange" ] || die "'$strange' in $nodes_file is not an IPv4 address with the port of a member, or without one"
+# The table of hosts: HOST, client endpoint, all its names, the ports to cut, COMMAND. An empty column is `-`.
+awk '
+  function host_of(item) { sub(/:[0-9]+$/, "", item); gsub(/\[|\]/, "", item); return item }
+  function port_of(item) { sub(/.*:/, "", item); return item }
+  BEGIN {
+    HOST = "([A-Za-z0-9_][A-Za-z0-9_.-]*|\\[[0-9A-Fa-f:.]+\\])"
+    ADDRESS = "^" HOST "(:[0-9]+(,(" HOST ":)?[0-9]+)*)?$"
+  }
+  NF == 0 || $1 ~ /^#/ { next }
+  $1 !~ ADDRESS || host_of($1) ~ /^[0-9]+$/ { print $1; exit 1 }
+  {
+    count = split($1, item, ",")
+    names = host = host_of(item[1])
+    ports = count == 1 ? "-" : port_of(item[1])
+    for (at = 2; at <= count; at++) {
+      ports = ports "," port_of(item[at])
+      if (item[at] ~ /:/) names = names "," host_of(item[at])
+    }
+    $1 = host " " (item[1] ~ /:[0-9]+$/ ? item[1] : "-") " " names " " ports
+    print
+  }' "$work/.lines" >"$work/.hosts" ||
+  die "'$(tail -n 1 "$work/.hosts")' in $nodes is not HOST, HOST:PORT or HOST:PORT,PORT; an IPv6 address needs brackets"
 
-# on HOST: runs the script on standard input there, as root. Never here for want of a command.
+all_hosts() { awk '{ print $1 }' "$work/.hosts"; }
+member_hosts() { awk '$2 != "-" { print $1 }' "$work/.hosts"; }
+client_hosts() { awk '$2 == "-" { print $1 }' "$work/.hosts"; }
+endpoints() { awk '$2 != "-" { print $2 }' "$work/.hosts" | paste -sd, -; }
+command_of() { awk -v host="$1" '$1 == host { $1 = $2 = $3 = $4 = ""; sub(/^ +/, ""); print; exit }' "$work/.hosts"; }
+is_listed() { all_hosts | grep -qxF -e "$1"; }
+
+# on HOST: runs the script on standard input there, as root and with the functions of host.sh.
 on() {
   command=$(command_of "$1")
-  [ -n "$command" ] || die "$nodes_file does not say how to run a command on $1"
-  eval "$command sh -s"
+  [ -n "$command" ] || die "$nodes does not say how to run a command on $1"
+  {
+    printf "FUNCTIONS='%s'\n" "$(sed -e '/^#/d' -e "s/'/'\\\\''/g" "$here/host.sh")"
+    # The braces keep the host from running a script that a lost connection has truncated.
+    echo '{ set -e; eval "$FUNCTIONS"'
+    cat
+    echo '}'
+  } | eval "$command sh -s"
 }
 
 # status WORD...: `dledger-cli status` with these options, asked from a client's host if there is one.
 status() {
-  from=$(client_hosts | head -n 1)
-  if [ -n "$from" ]; then
-    echo "exec node '$cli' status $* --endpoints '$(endpoints)'" | on "$from"
-  else
-    node "$cli" status "$@" --endpoints "$(endpoints)"
+  if is_profile "$nodes"; then
+    node "$cli" status "$@" --profile "$nodes"
+    return
   fi
+  from=$(client_hosts | head -n 1)
+  code=0
+  if [ -n "$from" ]; then
+    echo "exec node '$cli' status $* --endpoints '$(endpoints)'" | on "$from" || code=$?
+  else
+    node "$cli" status "$@" --endpoints "$(endpoints)" || code=$?
+  fi >"$work/.status" 2>"$work/.notes"
+  # The certificates may name the members only as the profile does, and a client's host does not have the profile.
+  if [ $code = $UNREACHABLE ] && is_profile "${DLEDGER_PROFILE:-}"; then
+    node "$cli" status "$@" --profile "$DLEDGER_PROFILE"
+    return
+  fi
+  cat "$work/.status"
+  cat "$work/.notes" >&2
+  return $code
 }
 
-# A line `ID HOST` for each member that the group names, and `leader HOST`. A group may name its members by words.
+# A line `ID HOST` for each member that the group names, and `leader HOST`.
 told() {
-  [ -e "$work/.told" ] || { status --json || true; } | node -e '
-    const { lookup } = require("dns").promises
-    const { groups } = JSON.parse(require("fs").readFileSync(0, "utf8"))
-    for (const { leaderId, members } of groups) for (const { id, endpoint } of members) {
-      if (id === 0) continue // Nobody answered.
-      const host = lookup(endpoint.replace(/:\d+$/, ""), 4).then(({ address }) => address, () => endpoint)
-      host.then((at) => console.log(id === leaderId ? `${id} ${at}\nleader ${at}` : `${id} ${at}`))
-    }' >"$work/.told"
+  [ -e "$work/.told" ] || { status --json || true; } | node "$here/members.cjs" $(member_hosts) >"$work/.told"
   cat "$work/.told"
 }
 
-# known HOST: ends with an error when the file does not name it.
-known() { all_hosts | grep -qxF -e "$1" || die "there is no $1 in $nodes_file"; }
+# known HOST: ends with an error unless it is listed.
+known() { is_listed "$1" || die "there is no $1 in $nodes"; }
 
-# hosts_of WORD...: the hosts that words mean: `leader`, `followers`, `members`, `clients`, ids of members, or addresses.
+# hosts_of WORD...: the hosts that words mean: `leader`, `followers`, `members`, `clients`, ids of members, or hosts.
 hosts_of() {
   for word in "$@"; do
     case $word in
@@ -97,14 +137,13 @@ hosts_of() {
         leader=$(hosts_of leader)
         member_hosts | grep -vxF "$leader"
         ;;
-      *.*)
-        known "$word"
-        echo "$word"
-        ;;
       *)
-        host=$(told | awk -v word="$word" '$1 == word { print $2 }')
-        [ -n "$host" ] || [ "$word" != leader ] || die 'nobody leads at the moment'
-        [ -n "$host" ] || die "nobody tells of a member '$word'"
+        host=$(echo "$word" | tr -d '[]')
+        if [ "$word" = leader ] || [ -z "$(echo "$word" | tr -d 0-9)" ]; then
+          host=$(told | awk -v word="$word" '$1 == word { print $2 }')
+          [ -n "$host" ] || [ "$word" != leader ] || die 'nobody leads at the moment'
+          [ -n "$host" ] || die "nobody tells of a member '$word'"
+        fi
         known "$host"
         echo "$host"
         ;;
@@ -114,8 +153,20 @@ hosts_of() {
 
 # drop FROM TO: what FROM sends no longer arrives at TO. Takes effect with `apply`.
 drop() {
-  rule="ensure ip rule add pref $DROP from $1 blackhole"
-  [ "$1" = "$2" ] || grep -qx "$rule" "$work/$2" 2>/dev/null || echo "$rule" >>"$work/$2"
+  [ "$1" != "$2" ] || return 0
+  awk -v from="$1" -v to="$2" '
+    function each(name, side, ports,    port, at) {
+      if (ports != "-") for (at = split(ports, port, ","); at > 0; at--) print "drop", name, side, port[at]
+    }
+    $1 == from { count = split($3, names, ","); sports = $4 }
+    $1 == to { dports = $4 }
+    END {
+      for (n = 1; n <= count; n++) {
+        if (sports == "-" && dports == "-") print "drop", names[n]
+        each(names[n], "sport", sports)
+        each(names[n], "dport", dports)
+      }
+    }' "$work/.hosts" >>"$work/$2"
 }
 
 # sever ONE OTHER: the same both ways.
@@ -126,43 +177,43 @@ sever() {
 
 # The shapes in force, a line `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT` for each pair. The last one of a pair holds.
 shapes() {
-  [ ! -e "$nodes_file.shapes" ] || awk '{ last[$1 " " $2] = $0 } END { for (pair in last) print last[pair] }' "$nodes_file.shapes" | sort
+  [ ! -e "$shapes_file" ] || awk '{ last[$1 " " $2] = $0 } END { for (pair in last) print last[pair] }' "$shapes_file" | sort
 }
 
-# shape FROM TO DELAY_MS JITTER_MS LOSS_PERCENT: makes the way from FROM to TO slow or flaky, with `apply`.
+# Forgets the shapes of hosts whose timer has expired. `apply` records a line `HOST TIME` for each timer.
+if [ -e "$shapes_file" ] && [ -s "$shapes_file.timers" ]; then
+  awk -v now="$(date +%s)" 'NR == FNR { due[$1] = $2; next } due[$1] > now' "$shapes_file.timers" "$shapes_file" >"$shapes_file.new"
+  mv "$shapes_file.new" "$shapes_file"
+fi
+
+# shape FROM TO DELAY_MS JITTER_MS LOSS_PERCENT: makes the link from FROM to TO slow or lossy, with `apply`.
 # A value of `-` keeps what is in force, so that `slow` and `flaky` combine.
-# With netem it is the whole interface towards TO: everything that FROM sends there suffers alike. Where the kernel
-# has no netem, and the hosts have the tunnel vx0 to a switch of our own (cluster/user-switch.ts), only this way.
 shape() {
   [ "$1" != "$2" ] || return 0
+  for value in "$3" "$4" "$5"; do
+    case $value in -) ;; '' | *[!0-9.]*) die "'$value' is not a number" ;; esac
+  done
   set -- $(shapes | awk -v new="$*" '
     BEGIN { split(new, value, " ") }
     $1 == value[1] && $2 == value[2] { split($0, old, " ") }
     END { for (i = 1; i <= 5; i++) print (value[i] != "-" ? value[i] : old[i] + 0) }')
-  cat >>"$work/$1" <<END
-if ip link show vx0 >/dev/null 2>&1; then ip route replace $2/32 dev vx0 src $1
-else
-  dev=\$(ip -o route get $2 | sed 's/.* dev \([^ ]*\) .*/\1/')
-  tc qdisc replace dev "\$dev" root netem delay ${3}ms ${4}ms loss $5%
-fi
-END
-  echo "$*" >>"$nodes_file.shapes"
+  echo "shape $*" >>"$work/$1"
+  echo "$*" >>"$shapes_file"
 }
 
-# Runs on each host what `drop` gathered for it, on all hosts at the same time.
+# Sets the timer of each affected host and then injects its faults, on all hosts at the same time.
 apply() {
+  case $heal_after in 0* | *[!0-9]* | ??????*) false ;; *) [ "$heal_after" -le $HEAL_AFTER_MAX ] ;; esac ||
+    die "DLEDGER_HEAL_AFTER must be whole seconds from 1 to $HEAL_AFTER_MAX"
+  if is_profile "$nodes" && awk '$4 == "-"' "$work/.hosts" | grep -q .; then
+    die 'no member answers, so the ports of the group are unknown'
+  fi
   for file in "$work"/*; do
     [ -e "$file" ] || continue
-    {
-      echo 'set -e'
-      if grep -q "^ensure ip rule" "$file"; then
-        echo "$ENSURE"
-        echo "if [ -z \"\$(ip rule show pref $LOCAL)\" ]; then"
-        echo "  ip rule add pref $LOCAL lookup local; ip rule del pref 0; fi"
-      fi
-      cat "$file"
-    } | on "$(basename "$file")" &
+    [ ! -e "$shapes_file" ] || echo "${file##*/} $(($(date +%s) + heal_after))" >>"$shapes_file.timers"
+    { echo "lock; set_timer $heal_after" && sort -u "$file"; } | on "${file##*/}" &
     pids="${pids:-} $!"
   done
   for pid in ${pids:-}; do wait "$pid" || die 'a host did not take its rules: run heal'; done
+  echo "The hosts heal themselves in $heal_after s, unless you run heal before." >&2
 }

@@ -24,6 +24,7 @@ import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
 import { addUserCommand } from './commands/user-command.ts'
 import { addDoctorCommand } from './doctor/doctor-command.ts'
+import { addDrillCommand } from './drill/drill-command.ts'
 import { addVerifyCommand } from './verify/verify-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { cliCommand } from './program-path.ts'
@@ -50,6 +51,7 @@ export function cliProgram(): Command {
   addEventsCommand(program)
   addDoctorCommand(program)
   addVerifyCommand(program)
+  addDrillCommand(program)
   addBenchCommand(program)
   addTopicCommand(program)
   addGroupCommand(program)

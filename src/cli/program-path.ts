@@ -8,6 +8,9 @@ import { fileURLToPath } from 'node:url'
 /** The launcher of the `dledger` program. */
 export const PROGRAM_PATH = fileURLToPath(new URL('../../bin/dledger.cjs', import.meta.url))
 
+/** The directory of the partition scripts, which the package includes. */
+export const PARTITION_SCRIPTS_PATH = fileURLToPath(new URL('../../jepsen-like/scripts', import.meta.url))
+
 /** The npm scripts of a checkout start here. An installed package has no such directory. */
 const SCRIPTS_PATH = fileURLToPath(new URL('../../scripts', import.meta.url))
 

@@ -102,7 +102,7 @@ test.runIf(process.platform === 'linux')('other hosts are healed when the superv
   const [nodesFile, done] = [join(folder, 'nodes'), join(folder, 'done')]
   // A host on which a script is not run but written down.
   writeFileSync(nodesFile, `127.0.0.1:1 cat >>${done} #\n`)
-  const healings = (): number => textOf(done).split('while ip rule del').length - 1
+  const healings = (): number => textOf(done).split('lock; heal').length - 1
   try {
     await using run = new Run(['--nodes', nodesFile])
     // Once before the run.

@@ -1,5 +1,5 @@
 /** The fault scripts on namespaces of their own: what a person would run by hand, and that nothing stays behind. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -106,6 +106,48 @@ possible('scripts stack in any order, status shows the sum, and heal removes it'
   await runScript(nodes, 'heal')
   expect(rules()).toEqual(healthy)
 })
+
+possible(
+  'named hosts lose only the listed ports, in both families, until their timers heal them',
+  async () => {
+    const { spaces, nodes } = made()
+    const names = spaces.members.map(({ prefix }) => prefix.at(-1) ?? '')
+    const ip = (host: number, words: string) =>
+      spawnSync('ip', ['-n', names[host - 1] ?? '', ...words.split(' ')], { encoding: 'utf8' })
+    const hosts = join(folder, 'hosts')
+    writeFileSync(hosts, [1, 2, 3].map((n) => `198.18.0.${n} vm${n}\nfd00::${n} vm${n}\n`).join(''))
+    for (const n of [1, 2, 3]) ip(n, `address add fd00::${n}/64 dev eth0 nodad`)
+    // `ip netns exec` has its own mount namespace.
+    const withNames = `sh -c 'mount --bind ${hosts} /etc/hosts && exec "$@"' sh`
+    writeFileSync(
+      nodes,
+      names.map((name, at) => `vm${at + 1}:8081,40911 ip netns exec ${name} ${withNames}\n`).join(''),
+    )
+    const rules = (): string[] => [1, 2, 3].flatMap((n) => [ip(n, '-4 rule').stdout, ip(n, '-6 rule').stdout])
+    const arrives = (packet: string): boolean[] =>
+      ['198.18.0.', 'fd00::'].map(
+        (net) => ip(2, `route get ${net}2 from ${net}1 iif eth0 ${packet}`).status === 0,
+      )
+    const healthy = rules()
+
+    await runScript(nodes, 'isolate', 'vm1')
+    expect(arrives('ipproto 6 sport 50000 dport 40911')).toEqual([false, false])
+    expect(arrives('ipproto 6 sport 8081 dport 50000')).toEqual([false, false])
+    expect(arrives('ipproto 6 sport 50000 dport 22')).toEqual([true, true])
+    expect(arrives('ipproto 17 sport 50000 dport 8081')).toEqual([true, true])
+
+    vi.stubEnv('DLEDGER_HEAL_AFTER', '1')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    await runScript(nodes, 'ring')
+    const pids = (): string => names.map((name) => execFileSync('ip', ['netns', 'pids', name])).join('')
+    await expect.poll(() => [pids(), rules()], { timeout: 60_000, interval: 500 }).toEqual(['', healthy])
+
+    // The rule for local addresses must not move behind a rule of the host's owner.
+    ip(2, 'rule add pref 10 lookup main')
+    await expect(runScript(nodes, 'one-way', 'vm1', 'vm2')).rejects.toThrow('routing rules of its own')
+    expect(ip(2, 'rule').stdout).toMatch(/^0:\s+from all lookup local/)
+  },
+)
 
 possible('a script that names nobody says so and cuts nothing', async () => {
   const { nodes } = made()

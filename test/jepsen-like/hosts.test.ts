@@ -10,6 +10,13 @@ test('members are the lines with a port; hosts of clients, comments and empty li
   expect(hostsIn(text)).toEqual([{ endpoint: '10.0.0.1:8081', command: 'ssh root@10.0.0.1' }])
 })
 
+test('a member may have a name or an IPv6 address, and further ports', () => {
+  const hosts = hostsIn(
+    'vm1:8081,40911 ssh vm1\n#vm2:8081 ssh vm2\n[fd00::3]:8081 ssh vm3\n[fd00::9] ssh ws\n',
+  )
+  expect(hosts.map(({ endpoint }) => endpoint)).toEqual(['vm1:8081', '[fd00::3]:8081'])
+})
+
 test('what a run made on its host is known by its name, while the maker lives and when it is gone', () => {
   const own = `${prefixOf(process.pid)}n1`
   expect(isLeftBy(own, process.pid)).toBe(true)

@@ -36,7 +36,7 @@ function saidTo(host: number): string {
 
 /** Whose packets vanish on a host. */
 function unheardOn(host: number): string[] {
-  return saidTo(host).match(/(?<=from )[\d.]+(?= blackhole)/g) ?? []
+  return saidTo(host).match(/(?<=^drop )\S+$/gm) ?? []
 }
 
 test('an isolated leader hears nobody, and nobody hears it', async () => {
@@ -64,10 +64,10 @@ test('a member that is named by its address is found while nobody answers', asyn
 test('what a slow or flaky member sends to each other member is shaped, and nothing else', async () => {
   told(2, { 1: '10.0.0.1:8081', 2: '10.0.0.2:8081', 3: '10.0.0.3:8081' })
   await runScript(nodesFile, 'slow', 'leader', '60', '40')
-  expect(saidTo(2)).toContain('netem delay 60ms 40ms loss 0%')
+  expect(saidTo(2)).toContain('\nshape 10.0.0.2 10.0.0.1 60 40 0\n')
   expect([saidTo(1), saidTo(3)]).toEqual(['', ''])
   await runScript(nodesFile, 'flaky', 'followers', '10')
-  expect(saidTo(1)).toContain('netem delay 0ms 0ms loss 10%')
+  expect(saidTo(1)).toContain('\nshape 10.0.0.1 10.0.0.2 0 0 10\n')
   const ways = readFileSync(`${nodesFile}.shapes`, 'utf8').trim().split('\n')
   expect(ways).toEqual([
     '10.0.0.2 10.0.0.1 60 40 0',
@@ -83,13 +83,53 @@ test('slow and flaky combine on one member, and status shows each pair once', as
   told(1, { 1: '10.0.0.1:8081' })
   await runScript(nodesFile, 'slow', '10.0.0.1', '60', '40')
   await runScript(nodesFile, 'flaky', '10.0.0.1', '10')
-  expect(saidTo(1)).toContain('netem delay 60ms 40ms loss 10%')
+  expect(saidTo(1)).toContain('\nshape 10.0.0.1 10.0.0.2 60 40 10\n')
   await runScript(nodesFile, 'slow', '10.0.0.1', '20')
-  expect(saidTo(1)).toContain('netem delay 20ms 0ms loss 10%')
+  expect(saidTo(1)).toContain('\nshape 10.0.0.1 10.0.0.2 20 0 10\n')
   const shape = '20 ms later, give or take 0, 10 % lost'
   expect(await runScript(nodesFile, 'status')).toContain(
     `10.0.0.1: hears everybody; to 10.0.0.2 ${shape}; to 10.0.0.3 ${shape}\n`,
   )
+})
+
+test('a shape is forgotten when the timer of its host has expired', async () => {
+  await runScript(nodesFile, 'slow', '10.0.0.1', '60', '40')
+  writeFileSync(`${nodesFile}.shapes.timers`, '10.0.0.1 1\n')
+  await runScript(nodesFile, 'flaky', '10.0.0.1', '10')
+  expect(saidTo(1)).toContain('\nshape 10.0.0.1 10.0.0.2 0 0 10\n')
+})
+
+test('with further ports, only those are cut, from each name of the sender and after the timer is set', async () => {
+  const lines = ['vm1:8081,peer1:40911', '[fd00::2]:8082,40912'].map(
+    (addresses, at) => `${addresses} cat >${folder}/host-${at + 1} #\n`,
+  )
+  writeFileSync(nodesFile, lines.join(''))
+  told(2, { 1: 'vm1:8081', 2: '[fd00::2]:8082' })
+  vi.stubEnv('DLEDGER_HEAL_AFTER', '45')
+  await runScript(nodesFile, 'one-way', 'vm1', 'leader')
+  const ports = ['dport 40912', 'dport 8082', 'sport 40911', 'sport 8081']
+  const rules = ['peer1', 'vm1'].flatMap((name) => ports.map((port) => `drop ${name} ${port}`))
+  expect(saidTo(2).split('lock; set_timer 45\n')[1]).toBe(`${rules.join('\n')}\n}\n`)
+})
+
+test('a timer or a delay that is not a number is refused before anything is done', async () => {
+  await expect(runScript(nodesFile, 'slow', '10.0.0.1', '5ms')).rejects.toThrow("'5ms' is not a number")
+  for (const seconds of ['0', '5m', '86401']) {
+    vi.stubEnv('DLEDGER_HEAL_AFTER', seconds)
+    await expect(runScript(nodesFile, 'ring')).rejects.toThrow('whole seconds from 1 to 86400')
+  }
+  expect([1, 2, 3].map(saidTo)).toEqual(['', '', ''])
+})
+
+test('with a profile whose members do not answer, hosts are healed but not cut', async () => {
+  const cli = join(folder, 'cli.cjs')
+  writeFileSync(cli, `console.log('vm1:8081 cat >${folder}/host-1 #\\nvm2:8081 cat >${folder}/host-2 #')`)
+  vi.stubEnv('DLEDGER_CLI', cli)
+  writeFileSync(nodesFile, 'endpoints: [vm1:8081, vm2:8081]\n')
+  await expect(runScript(nodesFile, 'isolate', 'vm1')).rejects.toThrow('the ports of the group are unknown')
+  expect(saidTo(1)).toBe('')
+  await runScript(nodesFile, 'heal')
+  expect(saidTo(1)).toContain('\nlock; heal\n')
 })
 
 test('status does not call a host healthy that did not answer', async () => {

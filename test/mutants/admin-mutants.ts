@@ -119,6 +119,10 @@ export const ADMIN_MUTANTS = [
       'topic.forwards.topics',
     ],
   ]),
+  ...mutantsOf('cli/drill/drill-steps.ts', null, [
+    ['passes a drill whose partition had no effect', '>= cutPairs, REACTION_MS_MAX', '>= 0, REACTION_MS_MAX'],
+    ['passes a drill in which the majority accepts no send', '() > acknowledged,', '() >= acknowledged,'],
+  ]),
   ...mutantsOf('admin/monitor/catalog-drift.ts', null, [
     [
       'hides a missing forward from the console',

@@ -21,6 +21,10 @@ export function progressText({
 
 /** The figures, then the verdict. */
 export function reportText(report: VerifyReport): string {
+  return `${figuresText(report)}\n\n${verdictText(report)}`
+}
+
+export function figuresText(report: VerifyReport): string {
   const violation = (kind: Violation): readonly [string, string] => {
     const examples = report.examples[kind]
     const more = report[kind] > examples.length ? ', ...' : ''
@@ -39,10 +43,10 @@ export function reportText(report: VerifyReport): string {
       `${seconds(report.longestOutageMs)} for sends, ${seconds(report.longestDeliveryGapMs)} for deliveries`,
     ],
   ]
-  return [...rows.map(([name, value]) => `${name.padEnd(16)}${value}`), '', verdictText(report)].join('\n')
+  return rows.map(([name, value]) => `${name.padEnd(16)}${value}`).join('\n')
 }
 
-function verdictText({ verdict, drained, unverified, lastError }: VerifyReport): string {
+export function verdictText({ verdict, drained, unverified, lastError }: VerifyReport): string {
   if (verdict === 'pass') return 'PASS: every acknowledged message was delivered, in order.'
   const cause = lastError === '' ? '' : ` Last error: ${lastError}`
   const undrained = `The run could not drain, so loss cannot be ruled out; ${unverified} acknowledged messages were not received.${cause}`

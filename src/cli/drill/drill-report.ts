@@ -1,0 +1,59 @@
+/** The verdict of a drill, and its report as text. Pure. */
+import { countText } from '../output/format.ts'
+import type { VerifyResult } from '../verify/verify-run.ts'
+import { figuresText, verdictText } from '../verify/verify-text.ts'
+import type { Outcome, StepResult } from './drill-steps.ts'
+
+/** What `--json` prints. */
+export interface DrillReport extends Outcome {
+  readonly brokerGroup: string
+  /** Whether every host that was partitioned confirmed that it is healed. */
+  readonly healed: boolean
+  readonly steps: readonly StepResult[]
+  /** `null` if the drill did not start. */
+  readonly verify: VerifyResult | null
+}
+
+export function notStarted(brokerGroup: string, reason: string): DrillReport {
+  const outcome = { verdict: 'inconclusive', reason: `the drill did not start: ${reason}` } as const
+  return { ...outcome, brokerGroup, healed: true, steps: [], verify: null }
+}
+
+/** The worst outcome of the traffic and the steps decides. */
+export function drillReport(
+  brokerGroup: string,
+  steps: readonly StepResult[],
+  verify: VerifyResult,
+): DrillReport {
+  const outcomes: readonly Outcome[] = [
+    ...steps.map(({ fault, verdict, reason }) => ({ verdict, reason: `${fault}: ${reason}` })),
+    {
+      verdict: verify.verdict,
+      reason: `verify: ${'sent' in verify ? verdictText(verify) : verify.lastError}`,
+    },
+  ]
+  const problems = outcomes.filter(({ verdict }) => verdict !== 'pass')
+  const hasFailed = problems.some(({ verdict }) => verdict === 'fail')
+  return {
+    verdict: hasFailed ? 'fail' : problems.length > 0 ? 'inconclusive' : 'pass',
+    reason: problems.map(({ reason }) => reason).join('; '),
+    brokerGroup,
+    healed: steps.every(({ healed }) => healed),
+    steps,
+    verify,
+  }
+}
+
+export function stepText({ fault, script, verdict, recoveryMs }: StepResult): string {
+  const recovery = recoveryMs === null ? '' : `, healthy ${(recoveryMs / 1_000).toFixed(1)} s after the heal`
+  return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${recovery}`
+}
+
+/** What follows the lines of the steps: the figures of the traffic, then the verdict. */
+export function drillText({ verdict, reason, brokerGroup, steps, verify }: DrillReport): string {
+  const passed = `group ${brokerGroup} recovered from ${countText(steps.length, 'partition')}, and every acknowledged message was delivered, in order.`
+  return [
+    ...(verify !== null && 'sent' in verify ? ['', figuresText(verify), ''] : []),
+    `${verdict.toUpperCase()}: ${verdict === 'pass' ? passed : reason}`,
+  ].join('\n')
+}

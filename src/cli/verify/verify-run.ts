@@ -1,0 +1,102 @@
+/** One checked run of numbered traffic, for `verify` and `drill`: setup, traffic, report and cleanup. */
+import { randomBytes } from 'node:crypto'
+import { BrokerError } from '../../base/errors.ts'
+import { accessFailureOf } from '../../client/access-failure.ts'
+import { MessagingClient } from '../../client/messaging.ts'
+import { RealClock } from '../../store/real-clock.ts'
+import { AdminClient } from '../clients/admin-client.ts'
+import { openMessaging } from '../clients/connections.ts'
+import { EXIT } from '../exit-codes.ts'
+import { note } from '../output/terminal.ts'
+import { cliCommand } from '../program-path.ts'
+import { reportOf, type VerifyReport } from './report.ts'
+import { createResources, deleteResources } from './resources.ts'
+import { type Observations, Traffic, type TrafficPlan } from './traffic.ts'
+
+export const DRAIN_MS_DEFAULT = 60_000
+export const RATE_MAX = 1_000
+/** The history of a run stays in memory, so these two limit it. */
+export const MESSAGES_MAX = 120_000
+export const DURATION_MS_MAX = 6 * 3_600_000
+export const EXIT_CODES = { pass: EXIT.ok, fail: EXIT.failed, inconclusive: 2 } as const
+
+/** For each member that is tried. A member that drops packets adds this to the measured outage. */
+const CALL_MS = 2_000
+/** npm forwards the terminal's Ctrl-C, so one key press can arrive as two signals. */
+const SIGNAL_ECHO_MS = 1_000
+
+/** What `--json` prints. A run that could not start has no counts. */
+export type VerifyResult = (VerifyReport | Pick<VerifyReport, 'verdict' | 'drained' | 'lastError'>) & {
+  readonly topic: string
+  readonly group: string
+  readonly cleanedUp: boolean
+}
+
+/** Creates the topic and consumer group, has `drive` run the traffic, checks it, and deletes both. */
+export async function runVerify(
+  addresses: readonly string[],
+  plan: TrafficPlan,
+  drive: (traffic: Traffic) => Promise<Observations>,
+): Promise<VerifyResult> {
+  const { name } = plan
+  const admin = new AdminClient(addresses)
+  try {
+    const refusal = await setUp(admin, name)
+    if (refusal !== undefined) {
+      note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
+      // Without a login or a handshake, the first call has created nothing.
+      const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
+      const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them'))
+      const lastError = refusal.message
+      return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
+    }
+    const client = new MessagingClient(addresses, openMessaging, CALL_MS)
+    const observed = await drive(new Traffic(client, new RealClock(), plan)).finally(() => client.close(name))
+    const report = reportOf(observed)
+    const advice = 'The topic and consumer group could not be deleted. Delete them'
+    return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
+  } finally {
+    admin.close()
+  }
+}
+
+/** A name for the topic and the consumer group of a run. */
+export function newRunName(): string {
+  return `dledger-verify-${randomBytes(6).toString('hex')}`
+}
+
+/** The first SIGINT or SIGTERM prints `message` and aborts `stop`, and a later one aborts `abandon`. */
+export function watchSignals(message: string): { readonly stop: AbortSignal; readonly abandon: AbortSignal } {
+  const [stop, abandon] = [new AbortController(), new AbortController()]
+  let firstMs: number | undefined
+  const onSignal = (): void => {
+    if (firstMs === undefined) {
+      firstMs = performance.now()
+      note(message)
+      stop.abort()
+    } else if (performance.now() - firstMs > SIGNAL_ECHO_MS) {
+      abandon.abort()
+    }
+  }
+  process.on('SIGINT', onSignal).on('SIGTERM', onSignal)
+  return { stop: stop.signal, abandon: abandon.signal }
+}
+
+/** Returns why the setup failed, if it did. */
+async function setUp(admin: AdminClient, name: string): Promise<BrokerError | undefined> {
+  try {
+    await createResources(admin, name)
+    return undefined
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return error
+  }
+}
+
+async function cleanUp(admin: AdminClient, name: string, advice: string): Promise<boolean> {
+  if (await deleteResources(admin, name)) return true
+  note(
+    `${advice} when the cluster is available:\n  ${cliCommand()} topic delete ${name}\n  ${cliCommand()} group delete ${name}`,
+  )
+  return false
+}
