@@ -134,7 +134,7 @@ export class Machines {
   }
 }
 
-function jobOf(child: ChildProcess, title: string = 'boot'): Job {
+export function jobOf(child: ChildProcess, title: string = 'boot'): Job {
   let [stdout, output] = ['', '']
   child.stdout?.on('data', (chunk: Buffer) => {
     stdout += chunk.toString()

@@ -1,0 +1,150 @@
+/**
+ * A workstation and three servers, each with systemd as PID 1, sshd, sudo and an ext4 data disk at /var/lib/dledger.
+ * Needs root, cgroup v2 and debootstrap. DLEDGER_LAB_ROOT names a directory that keeps the Debian root between runs.
+ */
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { vi } from 'vitest'
+import { tailOf } from '../../harness/processes.ts'
+import { CHECKOUT, publicDirectory } from '../integration/installed-package.ts'
+import { type Job, jobOf } from '../integration/machines/machines.ts'
+
+export const SERVERS = ['vm1', 'vm2', 'vm3'] as const
+export const HOSTS = [...SERVERS, 'workstation'] as const
+export type Host = (typeof HOSTS)[number]
+
+/** Read-only on every host: `Lab.share`, and the checkout. */
+export const SHARE_PATH = '/opt/share'
+export const CHECKOUT_PATH = '/opt/checkout'
+
+const PACKAGES = 'systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps'
+const PATH = '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const WAIT = { timeout: 180_000, interval: 500 }
+const LOG_LINES = 30
+
+const execute = promisify(execFile)
+
+export class Lab {
+  readonly #directory = publicDirectory()
+  readonly #cgroup = join(cgroupRoot(), `lab-${basename(this.#directory)}`)
+  #process: ChildProcess | undefined
+
+  /** A directory whose files the hosts can read at `SHARE_PATH`. */
+  get share(): string {
+    return join(this.#directory, 'share')
+  }
+
+  /** Boots all hosts. The caller must call `close`, even if this rejects. */
+  async open(): Promise<void> {
+    const root = resolve(process.env['DLEDGER_LAB_ROOT'] || join(this.#directory, 'debian'))
+    if (!existsSync(root)) await createRoot(root)
+    mkdirSync(this.share)
+    for (const host of HOSTS) {
+      // Debian maps a machine's own name to 127.0.1.1.
+      const names = HOSTS.map((other) => `${other === host ? '127.0.1.1' : addressOf(other)} ${other}\n`)
+      mkdirSync(join(this.#directory, host))
+      writeFileSync(join(this.#directory, host, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`)
+    }
+    const args = ['run', this.#directory, this.#cgroup, root, CHECKOUT, ...HOSTS]
+    // Ctrl-C does not reach it, so it can clean up when the end of this process closes its input.
+    const child = spawn(join(import.meta.dirname, 'lab.sh'), args, { detached: true, env: { PATH } })
+    this.#process = child
+    await Promise.race([jobOf(child).done, once(child.stdout, 'data')])
+    await Promise.all(HOSTS.map((host) => this.boot(host)))
+  }
+
+  /** Kills every process of the lab and deletes its files. */
+  async close(): Promise<void> {
+    const child = this.#process
+    if (child?.exitCode === null) await Promise.all([once(child, 'exit'), child.stdin?.end()])
+    rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  /** Starts a host that is off, and waits for its sshd. An `offline` host has no address until `connect`. */
+  async boot(host: Host, state: 'online' | 'offline' = 'online'): Promise<void> {
+    this.#process?.stdin?.write(`${host} ${addressOf(host)} ${state}\n`)
+    await vi
+      .waitFor(() => this.asRoot(host, 'systemctl is-active ssh'), WAIT)
+      .catch((cause: unknown) => {
+        const output = tailOf(join(this.#directory, host, 'console'), LOG_LINES)
+        throw new Error(`${host} did not boot:\n${output}`, { cause })
+      })
+  }
+
+  async connect(host: Host): Promise<void> {
+    await this.asRoot(host, `ip address add ${addressOf(host)}/24 dev eth0`)
+  }
+
+  /** Kills all processes of a host at once. The page cache survives, so unsynced writes are not lost. */
+  async powerOff(host: Host): Promise<void> {
+    const cgroup = join(this.#cgroup, host)
+    writeFileSync(join(cgroup, 'cgroup.kill'), '1')
+    await vi.waitFor(() => execute('find', [cgroup, '-depth', '-type', 'd', '-delete']), WAIT)
+  }
+
+  /** Starts a script in the home directory of the user admin. It ends at the first command that fails. */
+  start(host: Host, script: string): Job {
+    const user = ['setpriv', '--reuid=admin', '--regid=admin', '--init-groups', '--reset-env']
+    return this.#enter(host, script, [...user, 'bash', '-ec', `cd; export NO_COLOR=1\n${script}`])
+  }
+
+  /** Runs a script as `start` does. Resolves with its standard output, or rejects with all output. */
+  run(host: Host, script: string): Promise<string> {
+    return this.start(host, script).done
+  }
+
+  /** For what happens to a host rather than what its operator does. */
+  asRoot(host: Host, script: string): Promise<string> {
+    return this.#enter(host, script, ['sh', '-ec', script]).done
+  }
+
+  /** The end of each server's journal for the dledger units. */
+  async logs(): Promise<string> {
+    const journal = `journalctl --unit 'dledger-*' --lines ${LOG_LINES} | cut -c 1-400`
+    const results = await Promise.allSettled(SERVERS.map(async (host) => this.asRoot(host, journal)))
+    return results.map((result) => (result.status === 'fulfilled' ? result.value : '')).join('\n')
+  }
+
+  /** Throws until systemd has created its scope, which it does after the host has its own root directory. */
+  #enter(host: Host, title: string, command: readonly string[]): Job {
+    const pids = readFileSync(join(this.#cgroup, host, 'init.scope', 'cgroup.procs'), 'utf8').split('\n')
+    const init = pids.find((pid) => /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')))
+    if (init === undefined) throw new Error(`${host} is not running`)
+    const namespaces = ['--target', init, '--mount', '--net', '--pid', '--uts', '--ipc']
+    const child = spawn('nsenter', [...namespaces, ...command], {
+      env: { PATH },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    })
+    return jobOf(child, `${host}: ${title}`)
+  }
+}
+
+function addressOf(host: Host): string {
+  return `198.18.1.${HOSTS.indexOf(host) + 1}`
+}
+
+function cgroupRoot(): string {
+  const mounts = execFileSync('findmnt', ['--noheadings', '--types', 'cgroup2', '--output', 'TARGET'])
+  return mounts.toString().split('\n')[0] ?? ''
+}
+
+/** `root` appears only when it is complete. The mounts of debootstrap end with their namespace. */
+async function createRoot(root: string): Promise<void> {
+  const partial = `${root}.${process.pid}`
+  try {
+    await execute('unshare', [
+      '--mount',
+      'debootstrap',
+      '--variant=minbase',
+      `--include=${PACKAGES}`,
+      'bookworm',
+      partial,
+    ])
+    renameSync(partial, root)
+  } finally {
+    rmSync(partial, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,98 @@
+/** Follows the manual on hosts that run systemd. The scenarios share one group, and each leaves it healthy. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { CHECKOUT, installPackage } from '../integration/installed-package.ts'
+import { blocksUnder } from '../integration/machines/manual.ts'
+import { CHECKOUT_PATH, HOSTS, Lab, SERVERS, SHARE_PATH } from './lab.ts'
+
+const GUIDE = 'docs/operating/vm-guide.md'
+const DRILLS = 'docs/operating/drills.md'
+const WAIT = { timeout: 180_000, interval: 1_000 }
+const HEALTHY = 'dledger-cli status --wait healthy --timeout 3m'
+const [PROFILE = ''] = blocksUnder(GUIDE, '3. Check the group')
+
+const execute = promisify(execFile)
+const lab = new Lab()
+
+/** Runs commands as the operator does, on the workstation. */
+function operate(script: string): Promise<string> {
+  return lab.run('workstation', PROFILE + script)
+}
+
+async function faultRules(): Promise<string[]> {
+  const rules = await Promise.all(SERVERS.map((host) => lab.asRoot(host, 'ip rule')))
+  return rules.flatMap((text) => text.match(/^7[789]:.*/gm) ?? [])
+}
+
+/** The hosts have no registry, so this is the manual's installation without registry access. The archive includes Node. */
+async function install(): Promise<void> {
+  const installed = await installPackage()
+  const archive = ['--owner=0', '--group=0', '-cf', join(lab.share, 'dledger.tar'), 'bin', 'lib']
+  await execute('tar', ['-C', join(installed.bin, '..'), ...archive]).finally(() => installed.remove())
+  for (const host of HOSTS)
+    await lab.run(host, `sudo tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`)
+}
+
+beforeAll(async () => {
+  await lab.open()
+  await install()
+  const printed = await lab.run(
+    'workstation',
+    blocksUnder(GUIDE, '2. Generate the files and start the group').join(''),
+  )
+  const steps = printed.split('\n').filter((line) => line.startsWith('    '))
+  await lab.run('workstation', steps.join('\n')).catch(async (error: unknown) => {
+    console.error(await lab.logs())
+    throw error
+  })
+})
+
+afterAll(() => lab.close())
+
+beforeEach(async () => void (await operate(HEALTHY)))
+
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lab.logs())
+})
+
+test('the drill passes over ssh, and leaves no rule behind', async () => {
+  const [drill = ''] = blocksUnder(DRILLS, 'The drill')
+  const report = JSON.parse(await lab.run('workstation', `${drill.trim()} --hold 3 --rate 10 --json`)) as {
+    readonly steps: readonly unknown[]
+  }
+  expect(report).toMatchObject({ verdict: 'pass', healed: true, verify: { lost: 0, cleanedUp: true } })
+  expect(report.steps).toHaveLength(6)
+  expect(await faultRules()).toEqual([])
+})
+
+test('the installed scripts find the leader, spare ssh, and heal by their timers after every session is killed', async () => {
+  const [setUp = '', example = ''] = blocksUnder(DRILLS, 'Partition scripts')
+  const withScripts = (script: string): Promise<string> => lab.run('workstation', setUp + script)
+  expect(await withScripts(example)).toMatch(/^vm\d: heals itself in \d+ s$/m)
+  expect(await faultRules()).toEqual([])
+
+  await withScripts('$scripts/isolate vm1')
+  await lab.run('vm1', 'ssh vm2 true')
+  const status = (): Promise<string> => operate('dledger-cli status || true')
+  await vi.waitFor(async () => expect(await status()).toContain('member 1 cannot reach'), WAIT)
+  await withScripts('DLEDGER_HEAL_AFTER=20 $scripts/isolate vm1')
+  // This is what logind does to a lost session with KillUserProcesses=yes.
+  for (const host of SERVERS)
+    await lab.asRoot(host, 'systemctl kill --signal=KILL ssh; systemctl restart ssh')
+  await vi.waitFor(async () => expect(await faultRules()).toEqual([]), WAIT)
+  await operate(HEALTHY)
+})
+
+test('the chaos tests take the directory of init', async () => {
+  await execute(process.execPath, [join(CHECKOUT, 'scripts', 'jepsen.mjs'), '--list'])
+  const options = '--nodes conf --once --time 5 --rate 20 --nemesis isolate-leader --ci --seed 1'
+  const output = await lab.run(
+    'workstation',
+    `node ${CHECKOUT_PATH}/dist-jepsen/jepsen-like/main.js ${options}`,
+  )
+  expect(output).toMatch(/isolate vm\d/)
+  expect(output).toMatch(/^[1-9]\d* passed, 0 failed/m)
+  expect(await faultRules()).toEqual([])
+})
