@@ -50,9 +50,7 @@ export async function runVerify(
       const lastError = refusal.message
       return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
     }
-    const client = new MessagingClient(addresses, openMessaging, CALL_MS)
-    const observed = await drive(new Traffic(client, new RealClock(), plan)).finally(() => client.close(name))
-    const report = reportOf(observed)
+    const report = reportOf(await runTraffic(addresses, plan, drive))
     const advice = 'The topic and consumer group could not be deleted. Delete them'
     return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
   } finally {
@@ -90,6 +88,19 @@ async function setUp(admin: AdminClient, name: string): Promise<BrokerError | un
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return error
+  }
+}
+
+async function runTraffic(
+  addresses: readonly string[],
+  plan: TrafficPlan,
+  drive: (traffic: Traffic) => Promise<Observations>,
+): Promise<Observations> {
+  const client = new MessagingClient(addresses, openMessaging, CALL_MS)
+  try {
+    return await drive(new Traffic(client, new RealClock(), plan))
+  } finally {
+    await client.close(plan.name)
   }
 }
 
