@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { basename, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
-import { tailOf } from '../../harness/processes.ts'
+import { isAlive, tailOf } from '../../harness/processes.ts'
 import { CHECKOUT, publicDirectory } from '../integration/installed-package.ts'
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
@@ -59,7 +59,8 @@ export class Lab {
   /** Kills every process of the lab and deletes its files. */
   async close(): Promise<void> {
     const child = this.#process
-    if (child?.exitCode === null) await Promise.all([once(child, 'exit'), child.stdin?.end()])
+    child?.stdin?.end()
+    if (child !== undefined && isAlive(child)) await once(child, 'exit')
     rmSync(this.#directory, { recursive: true, force: true })
   }
 

@@ -73,11 +73,11 @@ test('the installed scripts find the leader, spare ssh, and heal by their timers
   expect(await withScripts(example)).toMatch(/^vm\d: heals itself in \d+ s$/m)
   expect(await faultRules()).toEqual([])
 
-  await withScripts('$scripts/isolate vm1')
+  await withScripts('$faults/isolate vm1')
   await lab.run('vm1', 'ssh vm2 true')
   const status = (): Promise<string> => operate('dledger-cli status || true')
   await vi.waitFor(async () => expect(await status()).toContain('member 1 cannot reach'), WAIT)
-  await withScripts('DLEDGER_HEAL_AFTER=20 $scripts/isolate vm1')
+  await withScripts('DLEDGER_HEAL_AFTER=20 $faults/isolate vm1')
   // This is what logind does to a lost session with KillUserProcesses=yes.
   for (const host of SERVERS)
     await lab.asRoot(host, 'systemctl kill --signal=KILL ssh; systemctl restart ssh')
