@@ -38,7 +38,7 @@ create() {
   local files=$directory/$1 tree=$directory/$1/tree
   mkdir "$files"/{upper,scratch,tree}
   mount -t overlay overlay -o "lowerdir=$base,upperdir=$files/upper,workdir=$files/scratch" "$tree"
-  mkdir -p "$tree"/{var/lib/dledger,opt/share,opt/checkout,etc/skel/.ssh}
+  mkdir -p "$tree"/{var/lib/dledger,opt/share,opt/checkout}
   truncate -s $DISK_SIZE "$files/disk"
   mkfs.ext4 -q -m 0 "$files/disk"
   mount -o loop "$files/disk" "$tree/var/lib/dledger"
@@ -49,14 +49,14 @@ create() {
   touch "$tree"/etc/{machine-id,resolv.conf}
   if [ ! -e "$directory/key" ]; then
     chroot "$tree" ssh-keygen -q -t ed25519 -N '' -f /tmp/key
-    mv "$tree"/tmp/key{,.pub} "$directory"
+    mv "$tree"/tmp/key "$directory"
   fi
-  install -m 600 "$directory/key" "$tree/etc/skel/.ssh/id_ed25519"
-  install -m 600 "$directory/key.pub" "$tree/etc/skel/.ssh/authorized_keys"
   printf '%s\n' 'StrictHostKeyChecking accept-new' 'LogLevel ERROR' 'KexAlgorithms curve25519-sha256' \
     >"$tree/etc/ssh/ssh_config.d/lab.conf"
   echo 'admin ALL=(ALL) NOPASSWD: ALL' >"$tree/etc/sudoers.d/admin"
   chroot "$tree" useradd --create-home --no-log-init --shell /bin/bash --password '*' admin
+  chroot "$tree" sh -ec 'cd ~admin; umask 077; mkdir .ssh; cat >.ssh/id_ed25519
+    ssh-keygen -y -f .ssh/id_ed25519 >.ssh/authorized_keys; chown -R admin: .ssh' <"$directory/key"
   for unit in console-getty.service getty-static.service apt-daily.timer apt-daily-upgrade.timer e2scrub_reap.service; do
     ln -sf /dev/null "$tree/etc/systemd/system/$unit"
   done

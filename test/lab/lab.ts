@@ -123,7 +123,7 @@ export class Lab {
   }
 }
 
-function addressOf(host: Host): string {
+export function addressOf(host: Host): string {
   return `198.18.1.${HOSTS.indexOf(host) + 1}`
 }
 
