@@ -13,7 +13,7 @@ const SLOW = [
   'admin/{access/access-admin,member-changes}',
   'auth/policy',
   'broker/{background-jobs,broker,bulk-driver,large-log-index,resume-machine}',
-  'broker/{clock,query,retention}/*',
+  'broker/{clock,query,retention,usage}/*',
   'broker/{classic/classic-broker,filter/filtered-receive,lite/lite,queue/unreadable-messages}',
   'broker/{fifo/{order-model,order-planner},timer/timer-driver,transaction/transaction-checker}',
   'broker/consume/{arrivals,early-claims,in-flight-crowd,priority,receivers,reply-size}',

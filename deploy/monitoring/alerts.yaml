@@ -97,6 +97,14 @@ groups:
           summary: Member {{ $labels.peer_id }} of {{ $labels.group }} has less than 10% of its disk free.
           runbook_url: docs/operating/runbook.md#disk-full
 
+      - alert: DledgerDiskFillingUp
+        expr: rocketmq_dledger_disk_time_until_full_seconds < 6 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Member {{ $labels.peer_id }} of {{ $labels.group }} will fill its disk within 6 hours.
+          runbook_url: docs/operating/runbook.md#disk-filling-up
+
       # Twice the default of log.diskReserveBytes, below which sends are rejected.
       - alert: DledgerDiskFull
         expr: rocketmq_dledger_disk_free_bytes < 1024 * 1024 * 1024

@@ -10,19 +10,22 @@ import { BrokerError, type ErrorCode } from '../base/errors.ts'
 import type { NameSelector } from '../base/text/name-selector.ts'
 import { checkValues } from '../base/text/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
-import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
+import type { CatalogAdmin, GroupSummary, TopicSummary } from '../broker/catalog/catalog-admin.ts'
 import type { Broker } from '../broker/broker.ts'
 import { withBacklog } from '../broker/catalog/queue-backlog.ts'
+import type { SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
 import { ForwardAdmin, type ForwardingRequest } from '../broker/forward/forward-admin.ts'
 import type {
   CreateGroupRequest,
   CreateTopicRequest,
+  GroupUsage,
   RedriveDeadLettersRequest,
   RedriveDeadLettersResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
   StopForwardRequest,
   TopicDescription,
+  TopicUsage,
   UpdateGroupRequest,
   UpdateTopicRequest,
 } from '../rpc/generated/admin-types.ts'
@@ -38,6 +41,7 @@ import {
   PLAN_REDRIVE,
   READ_INDEX,
   REDRIVE,
+  REDRIVE_SELECTED,
   RESET_OFFSETS,
   START_FORWARD,
   STOP_FORWARD,
@@ -116,6 +120,20 @@ export class BrokerAdmin {
     })
   }
 
+  /** Adds the stored bytes and rates to a summary that was just read. */
+  withTopicUsage(summary: TopicSummary): TopicSummary & { readonly usage?: TopicUsage } {
+    const { machine, usage } = this.#options.broker
+    const topic = machine.topic(summary.name)
+    return topic === undefined ? summary : { ...summary, usage: usage.ofTopic(topic) }
+  }
+
+  /** Adds the rate and the dead letters to a summary that was just read. */
+  withGroupUsage(summary: GroupSummary): GroupSummary & { readonly usage?: GroupUsage } {
+    const { machine, usage } = this.#options.broker
+    const group = machine.group(summary.name)
+    return group === undefined ? summary : { ...summary, usage: usage.ofGroup(group) }
+  }
+
   async startForward(request: ForwardingRequest): Promise<void> {
     await this.#calls.toLeader(START_FORWARD, request)
   }
@@ -177,6 +195,10 @@ export class BrokerAdmin {
     return this.#calls.toLeader(REDRIVE, { group, to, until })
   }
 
+  redriveSelected(request: SelectionRequest): Promise<RedriveDeadLettersResponse> {
+    return this.#calls.toLeader(REDRIVE_SELECTED, request)
+  }
+
   /** Makes a topic with the defaults, on this member, which must lead; resolves when the members serve it. */
   async createDefaultTopic(name: string): Promise<void> {
     await this.serving(await this.catalog.createTopic(name, 0, 0))
@@ -230,6 +252,7 @@ export class BrokerAdmin {
     )
     serve(PLAN_REDRIVE, ({ group, max }) => broker.deadLetters.planRedrive(group, max))
     serve(REDRIVE, (request) => broker.deadLetters.redrive(request))
+    serve(REDRIVE_SELECTED, (request) => broker.deadLetters.redriveSelected(request))
   }
 
   /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */

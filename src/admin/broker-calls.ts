@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { type LogIndex, logIndex } from '../base/brand.ts'
 import { Reader, Writer } from '../base/bytes.ts'
-import type { RedriveRequest } from '../broker/consume/dead-letter-operations.ts'
+import type { RedriveRequest, SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
 import type { ForwardingRequest } from '../broker/forward/forward-admin.ts'
 import type { Call } from '../routing/calls/call.ts'
 import { BYTES, EMPTY, EMPTY_JSON, json } from '../routing/calls/codecs.ts'
@@ -51,6 +51,11 @@ export const PLAN_REDRIVE = leaderCall(
 )
 /** A plan may be carried out twice, and moves each message once. */
 export const REDRIVE = leaderCall('redrive', json<RedriveRequest>(), json<RedriveDeadLettersResponse>())
+export const REDRIVE_SELECTED = leaderCall(
+  'redriveSelected',
+  json<SelectionRequest>(),
+  json<RedriveDeadLettersResponse>(),
+)
 
 /** Request: u64 index. The member replies once it has applied that entry. */
 export const APPLIED: Call<LogIndex, void> = {

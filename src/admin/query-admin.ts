@@ -33,6 +33,7 @@ import { parseFilter } from '../broker/filter/parse-filter.ts'
 import { DecompressionBudget } from '../broker/message/compression.ts'
 import { plainMessage } from '../broker/message/plain-message.ts'
 import { type Shown, storedMessage } from './message-details.ts'
+import { TextSearch } from './text-search.ts'
 
 /** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
 const WAIT_MS_MAX = 10_000
@@ -121,15 +122,18 @@ export class QueryAdmin {
   }
 
   async #browse(request: BrowseMessagesRequest): Promise<Draft<MessagesResponse>> {
+    const search = request.contains ? new TextSearch(request.contains) : undefined
     const found = await this.#options.queries.browse({
       topic: request.topic,
       queueId: request.queueId ?? null,
       start: startOf(request),
       endMs: boundOf(request.endMs),
       filter: browseFilter(request),
+      search,
       messagesMax: countOf(request.messagesMax),
     })
-    return { ...(await answer(found.messages, request.withBody)), next: found.next }
+    const shown = await answer(found.messages, request.withBody)
+    return { ...shown, next: found.next, ...(search && { searched: search.count }) }
   }
 
   async #trace(request: TraceMessageRequest, signal: AbortSignal): Promise<Draft<TraceMessageResponse>> {

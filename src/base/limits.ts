@@ -79,6 +79,13 @@ export const WAITING_BYTES_MAX = 256 * MIB
 export const QUERY_MESSAGES_MAX = 64
 /** Message bodies in one response. */
 export const QUERY_BYTES_MAX = 4 * MIB
+/** The dead letters that one call redrives by offset, and how many of one queue can be redriven ahead of older ones. */
+export const REDRIVE_SELECTED_MAX = 64
+export const REDRIVEN_AHEAD_MAX = 4_096
+/** One response of a text search ends after it has examined this many bytes, or for this long. */
+export const SEARCH_BYTES_MAX = 32 * MIB
+export const SEARCH_MS_MAX = 2_000
+export const SEARCH_TEXT_BYTES_MAX = 256
 /** The log bytes that a trace reads, and the events that it reports. */
 export const TRACE_BYTES_MAX = 256 * MIB
 export const TRACE_EVENTS_MAX = 1_000

@@ -5,6 +5,7 @@ import { MemberQueries } from '../admin/member-queries.ts'
 import type { Journal } from '../admin/monitor/journal.ts'
 import { CountLimits } from '../admin/status/count-limits.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
+import { DiskForecaster } from '../admin/status/disk-forecast.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { Overload } from '../admin/status/overload.ts'
 import { registration } from '../admin/status/registration.ts'
@@ -75,6 +76,7 @@ export interface MemberParts extends Core {
   readonly connections: ConnectionMonitor
   readonly founding: FoundingGuard
   readonly countLimits: CountLimits
+  readonly forecaster: DiskForecaster
   readonly scrub: Scrub
   readonly nameServers: NameServerClients
   readonly nameServerFailures: NameServerFailures
@@ -277,6 +279,7 @@ export async function assemble(
     connections: new ConnectionMonitor(broker.log, clock),
     founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
     countLimits: new CountLimits({ view: machine, ledgers, clock, logger }),
+    forecaster: new DiskForecaster({ broker, retention: () => broker.settings.retention, clock, logger }),
     scrub: openScrub(
       { log: config.log, retention: broker.settings.retention },
       storage,

@@ -109,6 +109,7 @@ class Member implements RunningMember {
     })
     parts.admin.clients.start()
     parts.countLimits.start()
+    parts.forecaster.start()
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
       registrar.run(stop),
@@ -145,6 +146,7 @@ class Member implements RunningMember {
     parts.monitoring.detach('the member is stopping, or reopening to install or rebuild its state')
     this.#stop.abort()
     parts.countLimits.stop()
+    parts.forecaster.stop()
     link.stopRepairs()
     await this.#scrubbing
     await this.#handOver()

@@ -16,6 +16,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     startedMono: parts.startedMono,
     classic: frontEnds.classic,
     scrub: scrub.state,
+    diskForecast: parts.forecaster.forecast,
     indexBehind: () => queries.index.behind,
     jobs: [
       ...broker.jobs,
@@ -36,6 +37,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     clientWarnings: parts.admin.clients.warnings,
     warnings: [
       ...broker.unreadable.warnings,
+      ...parts.forecaster.warnings(),
       ...parts.monitoring.defects.warnings(),
       // The counts are replicated, so one member reports them.
       ...(broker.log.leading ? parts.countLimits.warnings() : []),
@@ -66,6 +68,7 @@ export function metricsPage(parts: MemberParts): MetricsPage {
       ...parts.memoryLimit.metrics(),
       ...parts.monitoring.defects.metrics(),
       ...parts.countLimits.metrics(),
+      ...parts.forecaster.metrics(),
       ...parts.tls.metrics(),
       ...parts.memberAccess.metrics(),
       ...parts.frontEnds.metrics(),

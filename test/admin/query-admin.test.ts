@@ -1,4 +1,7 @@
+import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { decodeCursor, encodeCursor } from '../../src/admin/browse-cursor.ts'
+import { searchPage } from '../../src/admin/search-page.ts'
 import { QUERIES_MAX } from '../../src/base/limits.ts'
 import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
@@ -150,4 +153,61 @@ test('delayed messages are counted by topic, and listed by due time in pages', a
   expect(second.next).toBeNull()
   await expect(list({ topic: 'none' })).rejects.toThrow('none')
   await expect(list({ start: { dueMs: 2 ** 60 } })).rejects.toThrow('2^53')
+})
+
+async function store(...all: readonly Uint8Array[]): Promise<void> {
+  for (const stored of all) {
+    const request = { ...message('orders', ''), messages: [stored], bytes: stored.byteLength }
+    await sim.finish(sim.broker.operations.send(request))
+  }
+}
+
+/** The ids that a search finds when it is continued to its end, and the messages that each response searched. */
+async function searchAll(
+  contains: string,
+  messagesMax: number,
+): Promise<{ ids: string[]; counts: number[] }> {
+  const found = { ids: [] as string[], counts: [] as number[] }
+  const browse = async (request: object): Promise<MessagesResponse> => {
+    const response = await sim.finish(query<MessagesResponse>('BrowseMessages', request))
+    found.counts.push(response.searched ?? 0)
+    return response
+  }
+  let next: MessagesResponse['next'] = []
+  do {
+    const page = await searchPage(browse, { contains, next, messagesMax })
+    found.ids.push(...page.messages.map(({ messageId }) => messageId))
+    next = decodeCursor(encodeCursor(page.next))
+  } while (next.length > 0)
+  return found
+}
+
+test('a search finds a text in bodies, also compressed ones, tags, keys and properties, and is continued', async () => {
+  await store(
+    storedFor({ messageId: 'body' }, {}, 'to 张三.*'),
+    storedFor({ messageId: 'none' }, {}, 'to 张三 and others'),
+    storedFor({ messageId: 'gzip', bodyEncoding: 2 }, {}, gzipSync('张三.*'.repeat(100))),
+    storedFor({ messageId: 'tag', tag: '张三.*' }),
+    storedFor({ messageId: 'key', keys: ['a', '张三.*'] }),
+    storedFor({ messageId: 'name' }, { '张三.*': 'v' }),
+    storedFor({ messageId: 'value' }, { n: 'x张三.*x' }),
+  )
+  expect((await searchAll('张三.*', 2)).ids).toEqual(['body', 'gzip', 'tag', 'key', 'name', 'value'])
+})
+
+test('a search ends a response when it has decompressed its limit, and the next one goes on', async () => {
+  const large = gzipSync(Buffer.alloc(4_000_000))
+  const padding = Array.from({ length: 4 }, (_, n) =>
+    storedFor({ messageId: `m${n}`, bodyEncoding: 2 }, {}, large),
+  )
+  await store(...padding, storedFor({ messageId: 'last' }, {}, 'needle'))
+  const { ids, counts } = await searchAll('needle', 32)
+  expect(ids).toEqual(['last'])
+  expect(Math.max(...counts)).toBeLessThanOrEqual(3)
+})
+
+test('a search fails if a member of an older version ignores its text', async () => {
+  await send(1, 'other')
+  const older = (): Promise<MessagesResponse> => sim.finish(query('BrowseMessages', {}))
+  await expect(searchPage(older, { contains: 'needle' })).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
 })

@@ -104,8 +104,8 @@ test('a binary body of 4 MiB is shown in parts and downloads unchanged', async (
   )
 })
 
-test('redriven dead letters reach their consumer again: first up to a row, then all', async () => {
-  await deadLetters('retried', [{ body: 'one' }, { body: 'two' }, { body: 'three' }])
+test('redriven dead letters reach their consumer again: a selected one, up to a row, then all', async () => {
+  await deadLetters('retried', [{ body: 'one' }, { body: 'picked' }, { body: 'two' }, { body: 'three' }])
   const consumer = client.consumer({ topic: 'retried', group: 'retried' })
   const consume = async (count: number): Promise<string[]> => {
     const bodies: string[] = []
@@ -118,6 +118,15 @@ test('redriven dead letters reach their consumer again: first up to a row, then 
   }
   const page = await open('#/dead-letters')
   await page.getByRole('link', { name: 'retried' }).click()
+  await page.getByRole('checkbox').nth(1).check()
+  await screenshot(page, 'dead-letters-selected')
+  await page.getByRole('button', { name: 'Redrive selected' }).click()
+  await page
+    .getByRole('dialog', { name: 'Redrive 1 dead letter?' })
+    .getByRole('button', { name: 'Redrive' })
+    .click()
+  expect(await consume(1)).toEqual(['picked'])
+  await expectRows(page, 3)
   await page.getByRole('button', { name: 'Redrive up to this one' }).nth(1).click()
   await screenshot(page, 'dead-letters-redrive')
   await page
@@ -158,6 +167,13 @@ test('markup and formulas stay text in the page and in the exports', async () =>
   await page.locator('.message-id').first().click()
   await page.getByRole('list', { name: 'Timeline' }).getByText('Dead-lettered').waitFor()
   expect(await page.getByText(MARKUP).count()).toBe(4)
+  expect(await page.locator('main img').count()).toBe(0)
+  await page.goto(`${app.cluster.url()}#/messages?topic=hostile&by=text`)
+  await page.getByLabel('Text', { exact: true }).fill(MARKUP)
+  await page.keyboard.press('Enter')
+  await page.getByText('Messages searched for this page: 2. The search is complete.').waitFor()
+  await expectRows(page, 1)
+  await screenshot(page, 'messages-text')
   expect(await page.locator('main img').count()).toBe(0)
 })
 

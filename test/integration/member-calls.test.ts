@@ -26,7 +26,7 @@ const ADDRESSES = {
   'link leader administrative': '64 65 80 81 82',
   'link member administrative': '72 73',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
-    leaveTopic startForward stopForward resetOffsets planRedrive redrive access/change transactions/list
+    leaveTopic startForward stopForward resetOffsets planRedrive redrive redriveSelected access/change transactions/list
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
     storage/previewPurge storage/purge storage/plan storage/compact`,
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken

@@ -174,6 +174,7 @@ function memberCases(): Case[] {
   for (const name of ['/ChangeInvisibleDuration', '/AckMessage', 'ToDeadLetterQueue'])
     after(name, /^(?!topic|group)/, held)
   after('/RedriveDeadLetters', /./, { group: 'holder' })
+  after('/RedriveSelectedDeadLetters', /./, { group: 'holder' })
   after('/RecallMessage', /./, () =>
     sent({ deliveryTimestamp: { seconds: Math.floor(Date.now() / 1000) + 600 } }),
   )

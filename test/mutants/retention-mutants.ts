@@ -37,6 +37,12 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       'Array.from(view.stranded()).slice(0, 0)',
     ],
   ]),
+  ...mutantsOf('broker/machine/consume/redrive.ts', null, [
+    ['redrives a selected dead letter again', 'state.redriven.of(queue.queue).has(next) || ', ''],
+  ]),
+  ...mutantsOf('admin/status/disk-forecast.ts', null, [
+    ['predicts a full disk for a log at its steady size', 'bytesPerMs - logBytes / ageMs', 'bytesPerMs'],
+  ]),
   ...mutantsOf('broker/retention/queue-trimmer.ts', null, [
     [
       'leaves expired messages behind a late one',

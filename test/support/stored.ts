@@ -11,7 +11,7 @@ const requests = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequ
 export function storedFor(
   system: Draft<SystemProperties>,
   userProperties: Readonly<Record<string, string>> = {},
-  body = 'body',
+  body: string | Uint8Array = 'body',
   storedAtMs = 1_790_000_000_000,
 ): Uint8Array {
   const request = requests.encode({

@@ -13,6 +13,7 @@ import type {
   ListGroupsResponse,
   RedriveDeadLettersRequest,
   RedriveDeadLettersResponse,
+  RedriveSelectedDeadLettersRequest,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
   UpdateGroupRequest,
@@ -31,7 +32,7 @@ import {
   selectGroups,
 } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
-import { type Copies, copiesBy, differences, maxOf, minOf, sumOf, tagged } from './merge.ts'
+import { type Copies, copiesBy, differences, maxOf, minOf, sumOf, tagged, totalUsage } from './merge.ts'
 import { findTopic, onlyHolder } from './topics.ts'
 
 const ABSENT = ['GROUP_NOT_FOUND'] as const
@@ -87,8 +88,8 @@ export async function listGroups(
   cluster: GroupClients,
   request: ListGroupsRequest,
 ): Promise<ListGroupsResponse> {
-  const { names } = request
-  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', { names }))
+  const { names, withUsage } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', { names, withUsage }))
   const groups = copiesBy(
     answers.parts,
     // A broker group of an older version ignores the selector.
@@ -165,7 +166,28 @@ export async function redriveDeadLetters(
     moved = sumOf(results.parts, (value) => value.moved)
     if (moved >= max) return { moved, reason: '' }
   }
+  return redriveOutcome(results)
+}
+
+/** Each dead letter in its own broker group. */
+export async function redriveSelected(
+  cluster: GroupClients,
+  request: RedriveSelectedDeadLettersRequest,
+): Promise<RedriveDeadLettersResponse> {
+  const groupOf = ({ brokerGroup }: { readonly brokerGroup?: string }): string =>
+    brokerGroup || cluster.ownGroup
+  const groups = selectGroups(cluster, [...new Set(request.letters.map(groupOf))])
+  const results = await gather(groups, (group) => {
+    const letters = request.letters.filter((letter) => groupOf(letter) === group)
+    return cluster.on(group).admin('RedriveSelectedDeadLetters', { ...request, letters })
+  })
+  return redriveOutcome(results)
+}
+
+/** Throws if no broker group answered. */
+function redriveOutcome(results: Results<RedriveDeadLettersResponse>): RedriveDeadLettersResponse {
   if (results.parts.length === 0) completed(results)
+  const moved = sumOf(results.parts, (value) => value.moved)
   const stopped = results.parts
     .filter(({ value }) => value.reason !== '')
     .map(({ group, value }) => ({ group, error: new BrokerError('BAD_REQUEST', value.reason) }))
@@ -176,8 +198,10 @@ export async function redriveDeadLetters(
 }
 
 function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
+  const { usage: _, ...first } = copies[0].value
   return {
-    ...copies[0].value,
+    ...first,
+    ...totalUsage(copies),
     createdMs: minOf(copies, (value) => value.createdMs),
     lag: sumOf(copies, (value) => value.lag),
     inFlight: sumOf(copies, (value) => value.inFlight),

@@ -121,3 +121,14 @@ export function mergePages<Item>(
   }
   return { items, taken }
 }
+
+/** The copies' `usage`, summed field by field. It is unknown if one copy lacks it. */
+export function totalUsage<Key extends string>(
+  copies: Copies<{ readonly usage?: Readonly<Record<Key, number>> }>,
+): { readonly usage?: Readonly<Record<Key, number>> } {
+  const [first, ...rest] = copies.flatMap(({ value }) => value.usage ?? [])
+  if (first === undefined || rest.length < copies.length - 1) return {}
+  const usage: Record<Key, number> = { ...first }
+  for (const other of rest) for (const key in usage) usage[key] += other[key]
+  return { usage }
+}

@@ -92,6 +92,9 @@ export async function browseMessages(
     ...NOTHING,
     messages: tagged(items, (message) => [message]),
     next: [...next, ...answers.failed.flatMap(({ group }) => placesIn(group))],
+    ...(answers.parts.every(({ value }) => value.searched !== undefined) && {
+      searched: sumOf(answers.parts, (value) => value.searched ?? 0),
+    }),
     coverage: coverageOf(answers),
   }
 }

@@ -29,7 +29,17 @@ import {
   selectGroups,
 } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
-import { type Copies, copiesBy, differences, maxOf, mergeServing, minOf, sumOf, tagged } from './merge.ts'
+import {
+  type Copies,
+  copiesBy,
+  differences,
+  maxOf,
+  mergeServing,
+  minOf,
+  sumOf,
+  tagged,
+  totalUsage,
+} from './merge.ts'
 
 const ABSENT = ['TOPIC_NOT_FOUND'] as const
 /** As in the description of one group. */
@@ -59,8 +69,8 @@ export async function listTopics(
   cluster: GroupClients,
   request: ListTopicsRequest,
 ): Promise<ListTopicsResponse> {
-  const { names } = request
-  const answers = await readGroups(cluster, request, (on) => on.admin('ListTopics', { names }))
+  const { names, withUsage } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListTopics', { names, withUsage }))
   const topics = copiesBy(
     answers.parts,
     // A broker group of an older version ignores the selector.
@@ -77,9 +87,9 @@ export async function describeTopic(
   cluster: GroupClients,
   request: DescribeTopicRequest,
 ): Promise<TopicDescription> {
-  const { name } = request
+  const { name, withUsage } = request
   return mergeDescriptions(
-    await readGroups(cluster, request, (on) => on.admin('DescribeTopic', { name }), ABSENT),
+    await readGroups(cluster, request, (on) => on.admin('DescribeTopic', { name, withUsage }), ABSENT),
   )
 }
 
@@ -151,8 +161,10 @@ function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription
 }
 
 function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
+  const { usage: _, ...first } = copies[0].value
   return {
-    ...copies[0].value,
+    ...first,
+    ...totalUsage(copies),
     queueCount: maxOf(copies, (value) => value.queueCount),
     messageCount: sumOf(copies, (value) => value.messageCount),
     createdMs: minOf(copies, (value) => value.createdMs),

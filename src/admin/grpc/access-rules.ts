@@ -47,6 +47,14 @@ function adminRules(): AccessRules {
   const group = ({ name }: { readonly name: string }): string => `Group:${name}`
   const forward = ({ from, to }: { readonly from: string; readonly to: string }): string =>
     `Topic:${from} to Topic:${to}`
+  const redrive = {
+    // Redriven messages reach only the group itself, so they need no Pub.
+    requires: (request: { readonly group: string; readonly to: string }): Permission[] => [
+      onGroup(request.group, 'Update'),
+      ...(request.to === '' ? [] : [reads(request.to)]),
+    ],
+    change: (request: { readonly group: string }): string => `Group:${request.group}`,
+  }
   return typedRules<AdminCalls>('dledger.v1.Admin', {
     DescribeMember: {
       requires: () => [onCluster('Get')],
@@ -98,14 +106,8 @@ function adminRules(): AccessRules {
       requires: (request) => [onGroup(request.group, 'Update'), reads(request.topic)],
       change: (request) => `Group:${request.group} on Topic:${request.topic}`,
     },
-    RedriveDeadLetters: {
-      // Redriven messages reach only the group itself, so they need no Pub.
-      requires: (request) => [
-        onGroup(request.group, 'Update'),
-        ...(request.to === '' ? [] : [reads(request.to)]),
-      ],
-      change: (request) => `Group:${request.group}`,
-    },
+    RedriveDeadLetters: redrive,
+    RedriveSelectedDeadLetters: redrive,
   })
 }
 

@@ -20,8 +20,14 @@ export function adminMethods(
       await admin.deleteTopic(name)
       return {}
     },
-    ListTopics: async (_context, { names }) => ({ topics: await admin.listTopics(names) }),
-    DescribeTopic: (_context, { name }) => admin.describeTopic(name),
+    ListTopics: async (_context, { names, withUsage }) => {
+      const topics = await admin.listTopics(names)
+      return { topics: withUsage ? topics.map((topic) => admin.withTopicUsage(topic)) : topics }
+    },
+    DescribeTopic: async (_context, { name, withUsage }) => {
+      const topic = await admin.describeTopic(name)
+      return withUsage ? { ...topic, summary: admin.withTopicUsage(topic.summary) } : topic
+    },
     StartForward: async (_context, request) => {
       await admin.startForward(request)
       return {}
@@ -40,10 +46,14 @@ export function adminMethods(
       return {}
     },
     DeleteGroup: async (_context, { name }) => ({ warnings: await admin.deleteGroup(name) }),
-    ListGroups: async (_context, { names }) => ({ groups: await admin.listGroups(names) }),
+    ListGroups: async (_context, { names, withUsage }) => {
+      const groups = await admin.listGroups(names)
+      return { groups: withUsage ? groups.map((group) => admin.withGroupUsage(group)) : groups }
+    },
     DescribeGroup: (_context, { name, withBacklog }) =>
       withBacklog ? admin.describeBacklog(name) : admin.describeGroup(name),
     ResetOffsets: (_context, request) => admin.resetOffsets(request),
     RedriveDeadLetters: (_context, request) => admin.redriveDeadLetters(request),
+    RedriveSelectedDeadLetters: (_context, request) => admin.redriveSelected(request),
   })
 }

@@ -39,6 +39,7 @@ export function administrationOperations(): ClusterOperations {
       DescribeGroup: consumers.describeGroup,
       ResetOffsets: consumers.resetOffsets,
       RedriveDeadLetters: consumers.redriveDeadLetters,
+      RedriveSelectedDeadLetters: consumers.redriveSelected,
     }),
     ...clusterOperations<AccessCalls>('dledger.v1.Access', {
       CreateUser: users.createUser,

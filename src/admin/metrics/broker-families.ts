@@ -1,4 +1,4 @@
-/** RocketMQ's metrics of the catalog, of the member's role, and of pending transactions and timers. */
+/** RocketMQ's metrics of the catalog, of the member's role, and of what its topics hold. */
 import type { Broker } from '../../broker/broker.ts'
 import type { TopicId } from '../../broker/machine/commands.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
@@ -14,6 +14,7 @@ export function brokerFamilies(broker: Broker): Family[] {
   const { machine, log, creationTimes, traffic } = broker
   const onLeader = (counts: ReadonlyMap<TopicId, number>): Sample<number>[] =>
     log.leading ? largest(machine, counts, traffic.labelSetsMax) : []
+  const stored = new Map(Array.from(machine.topics(), ({ id }) => [id, broker.usage.storedBytes(id)]))
   return [
     gauge('rocketmq_topic_number', 'Topics of the broker group.', [{ value: [...machine.topics()].length }]),
     gauge('rocketmq_consumer_group_number', 'Consumer groups of the broker group.', [
@@ -31,6 +32,7 @@ export function brokerFamilies(broker: Broker): Family[] {
       'a consumer group',
       creationTimes.group,
     ),
+    gauge('rocketmq_dledger_topic_stored_bytes', 'Log bytes of the messages of a topic.', onLeader(stored)),
     gauge('rocketmq_half_messages', 'Open transactions.', onLeader(machine.transactionsByTopic)),
     gauge('rocketmq_timing_messages', 'Pending delayed messages.', onLeader(machine.timersByTopic)),
     gauge(

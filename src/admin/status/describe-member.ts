@@ -12,6 +12,7 @@ import type { PeerTransport } from '../../dledger/peers/index.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
+  DiskForecast,
   LogCondition,
   MemberStatus,
   NameServerFailure,
@@ -53,6 +54,7 @@ export interface MemberFacts {
   readonly clock: Clock
   readonly startedMono: number
   readonly scrub: ScrubState
+  readonly diskForecast?: DiskForecast | undefined
   /** Messages that the message index lacks yet. A function, because it visits every queue and only a scrape needs it. */
   readonly indexBehind: () => number
   readonly jobs: readonly JobHealth[]
@@ -119,6 +121,7 @@ export function describeMember(
     uptimeMs: Math.round(clock.mono() - facts.startedMono),
     diskFreeBytes: freeBytes,
     diskTotalBytes: totalBytes,
+    ...(facts.diskForecast && { diskForecast: facts.diskForecast }),
     logBytes: storage.log.end,
     version: PROGRAM_VERSION,
     processId: process.pid,

@@ -19,7 +19,7 @@ import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { expectReply, topicMissing } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
-import { allQueuesOf } from './topic-queues.ts'
+import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const HOUR_MS = 3_600_000
@@ -47,6 +47,7 @@ export interface TopicDescription {
     readonly queueId: number
     readonly minOffset: number
     readonly nextOffset: number
+    readonly redriven?: { readonly offsets: readonly number[] }
   }[]
   readonly groups: readonly string[]
   readonly liteTopics: readonly LiteTopicStatus[]
@@ -188,7 +189,9 @@ export class CatalogAdmin {
       summary: this.#topicSummary(topic),
       queues: topic.queues.map((number, queueId) => {
         const queue = this.#view.queue(number)
-        return { queueId, minOffset: queue?.minOffset ?? 0, nextOffset: queue?.nextOffset ?? 0 }
+        const offsets = [...this.#view.redriven(number)].sort((one, other) => one - other)
+        const redriven = offsets.length > 0 && { redriven: { offsets } }
+        return { queueId, minOffset: queue?.minOffset ?? 0, nextOffset: queue?.nextOffset ?? 0, ...redriven }
       }),
       groups: groups.map((group) => group.name),
       liteTopics: liteTopicStatuses(this.#view, topic),
@@ -227,11 +230,7 @@ export class CatalogAdmin {
   }
 
   #topicSummary(topic: TopicView): TopicSummary {
-    let messageCount = 0
-    for (const number of allQueuesOf(this.#view, topic)) {
-      const queue = this.#view.queue(number)
-      if (queue !== undefined) messageCount += queue.nextOffset - queue.minOffset
-    }
+    const messageCount = messageCountOf(this.#view, topic)
     const { name, createdAt: createdMs } = topic
     return { name, messageCount, createdMs, ...withDefaults(TOPIC_ATTRIBUTES, topic) }
   }

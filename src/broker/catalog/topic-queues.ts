@@ -15,3 +15,13 @@ export function queueOf(view: MachineView, topic: TopicView, queueId: number): Q
   const lite = view.liteTopicOf(liteQueueNumber(queueId))
   return lite?.topicId === topic.id ? lite.queue : undefined
 }
+
+/** The messages in the queues and lite topics of a topic. */
+export function messageCountOf(view: MachineView, topic: TopicView): number {
+  let count = 0
+  for (const number of allQueuesOf(view, topic)) {
+    const queue = view.queue(number)
+    if (queue !== undefined) count += queue.nextOffset - queue.minOffset - view.redriven(number).size
+  }
+  return count
+}

@@ -1,10 +1,12 @@
 /** Dead letters on the leader: dead-lettering at a consumer's request, and redrive. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { REDRIVE_SELECTED_MAX, REDRIVEN_AHEAD_MAX } from '../../base/limits.ts'
 import { clientHash } from './client-liveness.ts'
 import { NO_POINTER, trimUnreadable } from './skip-unreadable.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { QueueNumber, Receipt, RedriveItem } from '../machine/commands.ts'
+import type { RedriveSelected } from '../machine/consume/consume-commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { GroupView, MachineView } from '../machine/view.ts'
@@ -17,6 +19,7 @@ const SEARCHED_MAX = 2_048
 const RECENT_DEAD_MAX = 256
 /** Dead letters of one command. */
 const REDRIVEN_PER_COMMAND = 64
+const BEING_CLEANED = 'the log is being cleaned, try again in a minute'
 
 export interface ForwardRequest {
   readonly requestKey: Uint8Array
@@ -34,6 +37,11 @@ export interface RedriveRequest {
   /** The topic through which the group receives them; empty for each message's original topic. */
   readonly to: string
   readonly until: readonly { readonly queueId: number; readonly offset: number }[]
+}
+
+/** A request to redrive only the dead letters at these offsets. */
+export interface SelectionRequest extends Pick<RedriveRequest, 'group' | 'to'> {
+  readonly letters: RedriveRequest['until']
 }
 
 export interface Redriven {
@@ -105,6 +113,60 @@ export class DeadLetters {
     return { moved, reason: '' }
   }
 
+  /** Idempotent: an offset that is no dead letter any more is skipped. Throws BAD_REQUEST for one that never was. */
+  async redriveSelected({ group: groupName, to, letters }: SelectionRequest): Promise<Redriven> {
+    const { view, log, names } = this.#options
+    if (letters.length === 0 || letters.length > REDRIVE_SELECTED_MAX) {
+      throw new BrokerError('BAD_REQUEST', `select 1 to ${REDRIVE_SELECTED_MAX} dead letters`)
+    }
+    await readBarrier(log)
+    const group = await names.group(groupName)
+    const queues = this.#deadQueues(group)
+    for (const { queueId, offset } of letters) {
+      if (offset < (view.queue(queues[queueId] ?? 0)?.nextOffset ?? 0)) continue
+      throw new BrokerError('BAD_REQUEST', `dead letter queue ${queueId} has no offset ${offset}`)
+    }
+    let moved = 0
+    for (const [queueId, queue] of queues.entries()) {
+      const offsets = letters.filter((one) => one.queueId === queueId).map(({ offset }) => offset)
+      const step = await this.#redriveAt(
+        group,
+        queue,
+        offsets.sort((one, other) => one - other),
+        to,
+      )
+      moved += step.moved
+      if (step.reason !== '') return { moved, reason: step.reason }
+    }
+    return { moved, reason: '' }
+  }
+
+  async #redriveAt(
+    group: GroupView,
+    queue: QueueNumber,
+    offsets: readonly number[],
+    to: string,
+  ): Promise<Redriven> {
+    const { view, log } = this.#options
+    const isDead = (offset: number): boolean =>
+      offset >= (view.queue(queue)?.minOffset ?? Infinity) && !view.redriven(queue).has(offset)
+    const items: RedriveSelected['items'][number][] = []
+    for (const offset of offsets.filter(isDead)) {
+      const item = await this.#item(queue, offset, to)
+      if (typeof item === 'object') items.push({ ...item, offset: queueOffset(offset) })
+      else if (isDead(offset)) return { moved: 0, reason: item ?? `dead letter ${offset} cannot be read` }
+    }
+    if (items.length === 0) return { moved: 0, reason: '' }
+    const { reply } = await log.propose(
+      encodeCommand({ type: 'redriveSelected', groupId: group.id, queue, items }),
+    )
+    const { count: moved } = expectReply(reply, 'redriven')
+    if (!offsets.some(isDead)) return { moved, reason: '' }
+    if (view.redriven(queue).size < REDRIVEN_AHEAD_MAX) return { moved, reason: BEING_CLEANED }
+    const reason = `at most ${REDRIVEN_AHEAD_MAX} dead letters can be redriven ahead of older ones; redrive the oldest first`
+    return { moved, reason }
+  }
+
   async #redriveSome(
     group: GroupView,
     queue: QueueNumber,
@@ -117,6 +179,7 @@ export class DeadLetters {
     const items: RedriveItem[] = []
     let reason = ''
     for (let at: number = start; at < end && items.length < REDRIVEN_PER_COMMAND; at++) {
+      if (view.redriven(queue).has(at)) break
       const item = await this.#item(queue, at, to)
       if (typeof item === 'string') reason = item
       if (typeof item !== 'object') break
@@ -130,7 +193,7 @@ export class DeadLetters {
       encodeCommand({ type: 'redrive', groupId: group.id, queue, start, items }),
     )
     const { count, next } = expectReply(reply, 'redriven')
-    if (count === 0 && next === start) reason = 'the log is being cleaned, try again in a minute'
+    if (count === 0 && next === start) reason = BEING_CLEANED
     return { moved: count, reason: count === items.length ? '' : reason, isDone: false }
   }
 

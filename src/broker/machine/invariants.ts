@@ -16,6 +16,13 @@ export function stateFaults(state: MachineState): string[] {
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
   faults.push(...danglingFaults(state), ...settingFaults(state))
   rule(faults, state.compaction.position <= state.rising, 'no compaction is ahead of the rising floor')
+  for (const number of state.redriven.queues()) {
+    const { minOffset = 0, nextOffset = 0 } = state.topics.queues.get(number) ?? {}
+    const isInside = [...state.redriven.of(number)].every(
+      (offset) => offset > minOffset && offset < nextOffset,
+    )
+    rule(faults, isInside, 'a redriven offset is in its queue, after the first')
+  }
   let parked = 0
   for (const group of state.groups.byId.values())
     for (const laneSet of group.laneSets()) parked += laneSet.parked

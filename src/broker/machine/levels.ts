@@ -95,6 +95,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   29: [1, CLASSIC_LEVEL],
   30: [1, CLASSIC_LEVEL],
   [CONSUME_KINDS.expire]: [2],
+  [CONSUME_KINDS.redriveSelected]: [OPERATIONS_LEVEL],
   [FORWARD_KINDS.startForward]: [2],
   [FORWARD_KINDS.forward]: [2],
   [FORWARD_KINDS.stopForward]: [2],

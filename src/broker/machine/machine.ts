@@ -41,7 +41,7 @@ import {
   renew,
 } from './consume/pop.ts'
 import { updateOffset } from './consume/pull-offset-commands.ts'
-import { redrive } from './consume/redrive.ts'
+import { redrive, redriveSelected } from './consume/redrive.ts'
 import { resetOffsets } from './consume/reset-offsets.ts'
 import { SET_BACK_LEVEL } from './levels.ts'
 import { setTimeBack } from './timer/time-set-back.ts'
@@ -354,6 +354,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return resetOffsets(state, command)
     case 'redrive':
       return redrive(state, command)
+    case 'redriveSelected':
+      return redriveSelected(state, command)
     case 'updateGroup':
       return updateGroup(state, command)
     case 'leaveTopic':

@@ -213,6 +213,10 @@ export class StateView implements MachineView {
     return this.state.timers.topicCounts
   }
 
+  redriven(queue: QueueNumber): ReadonlySet<number> {
+    return this.state.redriven.of(queue)
+  }
+
   storedBytes(topicId: TopicId): number {
     const { topics, timers, transactions } = this.state
     const queued = topics.byId.get(topicId)?.queued.bytes

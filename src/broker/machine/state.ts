@@ -13,6 +13,7 @@ import type { ErrorCode } from '../../base/errors.ts'
 import type { Claim, ClaimBatch, ClientClaims } from './consume/consumer.ts'
 import { CompactionRow } from './retention/compaction.ts'
 import { Deadlines } from './consume/deadlines.ts'
+import { RedrivenOffsets } from './consume/redriven-offsets.ts'
 import { Dedupe } from './dedupe/dedupe.ts'
 import { DeletedTopics } from './catalog/deleted-topics.ts'
 import { EndedTransactions } from './transaction/ended-transactions.ts'
@@ -64,6 +65,7 @@ export class MachineState {
   readonly lite = new LiteTopics()
   readonly forwards = new Forwards()
   readonly deletedTopics = new DeletedTopics(this.rows)
+  readonly redriven = new RedrivenOffsets(this.rows)
   readonly leases = new LeaseTable(this.rows)
   readonly users = new Users(this.rows)
   readonly settings = new SettingsTable(this.rows)

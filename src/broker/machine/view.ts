@@ -277,6 +277,8 @@ export interface MachineView {
   /** The group's retry topic for redriven dead letters of a topic; `undefined` before the first redrive. */
   retryTopic(groupId: GroupId, topicId: TopicId): TopicView | undefined
   queue(queue: QueueNumber): QueueView | undefined
+  /** The offsets in a dead letter queue that were redriven ahead of older ones, and are no dead letters any more. */
+  redriven(queue: QueueNumber): ReadonlySet<number>
   /** Every queue that `queue` finds, including those of lite topics. */
   queues(): Iterable<QueueView>
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined

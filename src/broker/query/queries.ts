@@ -48,7 +48,15 @@ export interface BrowseQuery {
   /** The latest arrival time to include. */
   readonly endMs: number
   readonly filter: MessageFilter
+  readonly search?: MessageSearch | undefined
   readonly messagesMax: number
+}
+
+/** A costly test of the messages that pass the filter, with a budget of its own. */
+export interface MessageSearch {
+  matches(message: FoundMessage): Promise<boolean>
+  /** The browse ends here. Rule: false before the first message, so that every response makes progress. */
+  readonly isSpent: boolean
 }
 
 export type BrowseStart =
@@ -155,12 +163,14 @@ export class Queries {
     const messages: FoundMessage[] = []
     const max = countOf(query.messagesMax)
     for (const lane of lanes) await this.#advance(lane, query, budget)
-    while (messages.length < max && budget.reads > 0) {
+    while (messages.length < max && budget.reads > 0 && query.search?.isSpent !== true) {
       const lane = earliest(lanes)
       if (lane?.head === undefined) break
-      budget.bytes -= lane.head.stored.byteLength
-      if (messages.length > 0 && budget.bytes < 0) break
-      messages.push(lane.head)
+      if (query.search === undefined || (await query.search.matches(lane.head))) {
+        budget.bytes -= lane.head.stored.byteLength
+        if (messages.length > 0 && budget.bytes < 0) break
+        messages.push(lane.head)
+      }
       lane.offset = lane.head.offset + 1
       await this.#advance(lane, query, budget)
     }
@@ -223,6 +233,7 @@ export class Queries {
     const queue = view.queue(location.queue)
     const topic = queue === undefined ? undefined : view.topicById(queue.topicId)
     if (queue === undefined || topic === undefined || location.offset < queue.minOffset) return undefined
+    if (view.redriven(location.queue).has(location.offset)) return undefined
     const stored = await reader.read(location.queue, location.offset)
     const header = stored && readStoredHeader(stored)
     if (stored === undefined || header === undefined) return undefined

@@ -1,14 +1,17 @@
-/** How much each topic stores. Every member derives it from its own state, and all arrive at the same figures. */
+/** How much each topic stores and receives. Every member derives the same figures from its own state. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import type { Rate } from '../machine/catalog/recent-rate.ts'
+import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
+import { messageCountOf } from '../catalog/topic-queues.ts'
 import type { TopicId } from '../machine/commands.ts'
 import type { BrokerMachine } from '../machine/index.ts'
 import { pageOf } from '../machine/queue/consume-queue.ts'
 import type { UnmeasuredHead } from '../machine/queue/head-sizes.ts'
-import type { QueueView } from '../machine/view.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const RETRY_MS = 1_000
@@ -50,6 +53,25 @@ export class Usage {
    */
   storedBytes(topicId: TopicId): number {
     return this.#options.machine.storedBytes(topicId)
+  }
+
+  ofTopic({ id, sent }: TopicView): Rate & { readonly storedBytes: number } {
+    return { storedBytes: this.storedBytes(id), ...sent.at(this.#now) }
+  }
+
+  ofGroup({ name, consumed }: GroupView): {
+    readonly messagesPerSecond: number
+    readonly deadLetters: number
+  } {
+    const { machine } = this.#options
+    const dead = machine.topic(DEAD_LETTER_PREFIX + name)
+    const { messagesPerSecond } = consumed.at(this.#now)
+    return { messagesPerSecond, deadLetters: dead === undefined ? 0 : messageCountOf(machine, dead) }
+  }
+
+  /** Log time stands still while the group is idle. */
+  get #now(): number {
+    return Math.max(this.#options.machine.now, this.#options.clock.wall())
   }
 
   /** Whether no size is interpolated. */

@@ -1,18 +1,16 @@
 /** `dlq list|show|redrive`: messages that a consumer group could not consume. */
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
-import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
-import type { Delivery } from '../../client/messaging.ts'
-import { PullClient } from '../../client/pull-client.ts'
+import { gunzipBody } from '../../broker/message/compression.ts'
 import { type AdminClient, withAdmin, withGroupHint } from '../clients/admin-client.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { openMessaging } from '../clients/connections.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
 import { query } from '../clients/query-client.ts'
 import type { Draft } from '../../rpc/draft.ts'
+import { Encoding } from '../../rpc/generated/apache-enums.ts'
 import type {
   BrowseMessagesRequest,
   MessagesResponse,
@@ -80,21 +78,13 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
 }
 
 async function show(group: string, options: MaxOption): Promise<void> {
-  const stored = await oldestInCluster(group, options)
-  if (stored !== undefined) return showStored(group, stored, options)
-  const pulls = new PullClient(endpointsOf(options).addresses, openMessaging)
-  try {
-    const messages = await oldest(pulls, group, options.max ?? 20)
-    if (options.json === true) say(JSON.stringify({ group, messages: messages.map(plain) }))
-    else if (messages.length === 0) say(`Group ${group} has no dead letters.`)
-    else say(messageTable(messages))
-  } finally {
-    pulls.close()
-  }
+  const messages = await oldest(group, options)
+  if (options.json === true) say(JSON.stringify({ group, messages: messages.map(plain) }))
+  else say(messages.length === 0 ? emptyText(`Group ${group} has no dead letters.`) : messageTable(messages))
 }
 
-/** By broker group, which is the order of a redrive. `undefined` outside a cluster. */
-async function oldestInCluster(group: string, options: MaxOption): Promise<StoredMessage[] | undefined> {
+/** By broker group, which is the order of a redrive. */
+async function oldest(group: string, options: MaxOption): Promise<StoredMessage[]> {
   const { max = 20 } = options
   const topic = `${PREFIX}${group}`
   const browse = (request: Draft<BrowseMessagesRequest>): Promise<MessagesResponse | undefined> =>
@@ -105,14 +95,12 @@ async function oldestInCluster(group: string, options: MaxOption): Promise<Store
     })
   const first = await browse({ messagesMax: 1 })
   if (first === undefined) return []
-  const { coverage } = first
-  if (coverage === undefined) return undefined
   const messages: StoredMessage[] = []
-  for (const name of coverage.brokerGroups) {
+  for (const brokerGroups of first.coverage?.brokerGroups.map((name) => [name]) ?? [[]]) {
     let next: MessagesResponse['next'] = []
     while (messages.length < max) {
       const page = await browse({
-        brokerGroups: [name],
+        brokerGroups,
         next,
         messagesMax: max - messages.length,
         withBody: true,
@@ -125,63 +113,32 @@ async function oldestInCluster(group: string, options: MaxOption): Promise<Store
   return messages
 }
 
-function showStored(group: string, stored: readonly StoredMessage[], options: MaxOption): void {
-  const messages = stored.map((one) => ({ ...one, offset: one.queueOffset, tag: one.tag ?? '' }))
-  if (options.json === true) {
-    say(
-      JSON.stringify({
-        group,
-        messages: messages.map((one) => ({ ...plain(one), brokerGroup: one.brokerGroup })),
-      }),
-    )
-  } else
-    say(messages.length === 0 ? emptyText(`Group ${group} has no dead letters.`) : messageTable(messages))
+function plain(message: StoredMessage): object {
+  const { messageId, queueId, queueOffset: offset, tag = '', keys, bornMs, brokerGroup } = message
+  return { messageId, queueId, offset, tag, keys, bornMs, body: bodyText(message), brokerGroup }
 }
 
-type DeadLetter = Pick<Delivery, 'messageId' | 'queueId' | 'offset' | 'tag' | 'keys' | 'bornMs' | 'body'> & {
-  readonly brokerGroup?: string
+function bodyText({ body, bodyEncoding }: StoredMessage): string {
+  return Buffer.from((bodyEncoding === Encoding.GZIP ? gunzipBody(body) : undefined) ?? body).toString()
 }
 
-async function oldest(pulls: PullClient, group: string, max: number): Promise<readonly Delivery[]> {
-  const queue = { topic: `${PREFIX}${group}`, queueId: 0 }
-  const messages: Delivery[] = []
-  try {
-    const end = await pulls.queryOffset(queue, 'end')
-    let offset = await pulls.queryOffset(queue, 'beginning')
-    while (offset < end && messages.length < max) {
-      const messagesMax = Math.min(max - messages.length, RECEIVE_MESSAGES_MAX)
-      const pulled = await pulls.pull({ ...queue, group, offset, messagesMax, waitMs: 0 })
-      messages.push(...pulled.messages)
-      offset = pulled.nextOffset
-    }
-  } catch (error) {
-    // The topic is made by the first dead letter.
-    if (!(error instanceof BrokerError) || error.code !== 'TOPIC_NOT_FOUND') throw error
-  }
-  return messages
-}
-
-function plain({ messageId, queueId, offset, tag, keys, bornMs, body }: DeadLetter): object {
-  return { messageId, queueId, offset, tag, keys, bornMs, body: Buffer.from(body).toString() }
-}
-
-function messageTable(messages: readonly DeadLetter[]): string {
+function messageTable(messages: readonly StoredMessage[]): string {
   return tableText(
     [
       ...brokerGroupColumn(messages),
-      { head: 'OFFSET', worth: 7, right: true, cell: (message) => String(message.offset) },
+      { head: 'OFFSET', worth: 7, right: true, cell: (message) => String(message.queueOffset) },
       { head: 'MESSAGE', worth: 9, cell: (message) => message.messageId },
-      { head: 'TAG', worth: 5, cell: (message) => message.tag },
+      { head: 'TAG', worth: 5, cell: (message) => message.tag ?? '' },
       { head: 'KEYS', worth: 6, cell: (message) => message.keys.join(' ') },
-      { head: 'BODY', worth: 8, cell: (message) => shortText(message.body) },
+      { head: 'BODY', worth: 8, cell: (message) => shortText(message) },
     ],
     messages,
     terminalWidth(),
   )
 }
 
-function shortText(body: Uint8Array): string {
-  const text = Buffer.from(body).toString().replaceAll(/\s+/g, ' ')
+function shortText(message: StoredMessage): string {
+  const text = bodyText(message).replaceAll(/\s+/g, ' ')
   return text.length > BODY_TEXT_MAX ? `${text.slice(0, BODY_TEXT_MAX)}...` : text
 }
 

@@ -1,5 +1,7 @@
-/** `message get|query|browse` and `trace`: finds messages and tells what became of them. */
+/** `message get|query|browse|search` and `trace`: finds messages and tells what became of them. */
 import { type Command, InvalidArgumentError } from 'commander'
+import { decodeCursor, encodeCursor } from '../../admin/browse-cursor.ts'
+import { searchPage } from '../../admin/search-page.ts'
 import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import type {
   MessagesResponse,
@@ -19,7 +21,8 @@ import {
   timeText,
   wrong,
 } from '../clients/query-client.ts'
-import { say, terminalWidth } from '../output/terminal.ts'
+import { countText } from '../output/format.ts'
+import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
@@ -28,12 +31,13 @@ const EXAMPLES = `Examples:
   npm run cli -- message browse orders --from 2026-11-01T12:00:00Z --limit 20
   npm run cli -- message browse orders --queue 3 --offset 1000
   npm run cli -- message browse orders --sql "amount > 100"
+  npm run cli -- message search orders alice@example.com
   npm run cli -- trace 01A2B3C4D5E6F708091011121314151617
 `
 
 /** Adds the commands. */
 export function addMessageCommand(program: Command): void {
-  const message = program.command('message').description('find messages by id, key, time or offset')
+  const message = program.command('message').description('find messages by id, key, text, time or offset')
   message.addHelpText('before', EXAMPLES)
   withCommonOptions(message.command('get <ID>'))
     .description('show a message by id, including its dead letters or its pending state')
@@ -60,6 +64,13 @@ export function addMessageCommand(program: Command): void {
     .option('--sql <SQL>', 'SQL92 filter', '')
     .option('--limit <N>', 'maximum number of messages, up to 64', parseLimit, 32)
     .action(browse)
+  withCommonOptions(message.command('search <TOPIC> <TEXT>'))
+    .description('find a text in bodies, tags, keys and properties, oldest first')
+    .option('--from <TIME>', 'earliest enqueue time (ISO 8601, epoch or now)', timeOption)
+    .option('--to <TIME>', 'latest enqueue time (ISO 8601, epoch or now)', timeOption)
+    .option('--limit <N>', 'maximum number of messages, up to 64', parseLimit, 32)
+    .option('--cursor <CURSOR>', 'continue where the same search stopped', '')
+    .action(search)
   withCommonOptions(program.command('trace [ID]'))
     .description('show the history of a message: stored, delivered, acknowledged, dead-lettered')
     .option('--topic <TOPIC>', 'topic of the message', '')
@@ -126,6 +137,32 @@ async function browse(topic: string, options: BrowseOptions): Promise<void> {
     withBody: true,
   })
   show(options, found, `No message of ${topic} matches.`)
+}
+
+interface SearchOptions extends Pick<BrowseOptions, 'from' | 'to' | 'limit'>, CommonOptions {
+  readonly cursor: string
+}
+
+async function search(topic: string, contains: string, options: SearchOptions): Promise<void> {
+  const { from, to: endMs = 0, limit: messagesMax } = options
+  const { messages, next, searched, coverage } = await searchPage(
+    (request) => query(options, 'BrowseMessages', request),
+    {
+      topic,
+      contains,
+      beginMs: from,
+      endMs,
+      next: decodeCursor(options.cursor),
+      messagesMax,
+      withBody: true,
+    },
+  )
+  const cursor = encodeCursor(next)
+  if (options.json === true) {
+    return say(JSON.stringify({ messages: messages.map(messageJson), searched, cursor, coverage }))
+  }
+  say(messages.length > 0 ? messageTable(messages) : `No match in ${countText(searched, 'message')}.`)
+  if (cursor !== '') note(`The search is not complete. To continue it, add: --cursor ${cursor}`)
 }
 
 function show(options: CommonOptions, found: MessagesResponse, nothing: string): void {

@@ -7,7 +7,7 @@ import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
-import { listText } from '../output/format.ts'
+import { binaryText, listText, rateText } from '../output/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
 import { addForwardCommands } from './forward-command.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
@@ -45,7 +45,7 @@ export function addTopicCommand(program: Command): void {
   withAttributes(withCommonOptions(topic.command('update <NAME>')), 'update', TOPIC_ATTRIBUTES)
     .description('change the settings of a topic')
     .action(update)
-  withCommonOptions(topic.command('list')).description('list topics').action(list)
+  withCommonOptions(topic.command('list')).description('list topics with their sizes and rates').action(list)
   withCommonOptions(topic.command('describe <NAME>'))
     .description('show the settings, queues and consumer groups of a topic')
     .action(describe)
@@ -88,7 +88,7 @@ async function update(name: string, options: CommonOptions): Promise<void> {
 }
 
 async function list(options: CommonOptions): Promise<void> {
-  const { topics } = await withAdmin(options, (client) => client.call('ListTopics', {}))
+  const { topics } = await withAdmin(options, (client) => client.call('ListTopics', { withUsage: true }))
   if (options.json === true) say(JSON.stringify({ topics }))
   else if (topics.length === 0)
     say(emptyText(`There is no topic yet. To create one: ${cliCommand()} topic create NAME`))
@@ -102,6 +102,24 @@ function topicTable(topics: readonly TopicSummary[]): string {
       { head: 'TYPE', worth: 7, cell: (topic) => messageTypeName(topic.messageType) },
       { head: 'QUEUES', worth: 6, right: true, cell: (topic) => String(topic.queueCount) },
       { head: 'MESSAGES', worth: 8, right: true, cell: (topic) => String(topic.messageCount) },
+      {
+        head: 'STORED',
+        worth: 8,
+        right: true,
+        cell: ({ usage }) => (usage ? binaryText(usage.storedBytes) : '-'),
+      },
+      {
+        head: 'MSG/S',
+        worth: 5,
+        right: true,
+        cell: ({ usage }) => (usage ? rateText(usage.messagesPerSecond) : '-'),
+      },
+      {
+        head: 'BYTES/S',
+        worth: 4,
+        right: true,
+        cell: ({ usage }) => (usage ? binaryText(usage.bytesPerSecond) : '-'),
+      },
       { head: 'MADE', worth: 1, cell: (topic) => new Date(topic.createdMs).toISOString() },
     ],
     topics,
@@ -111,7 +129,7 @@ function topicTable(topics: readonly TopicSummary[]): string {
 
 async function describe(name: string, options: CommonOptions): Promise<void> {
   const topic = await withAdmin(options, (client) =>
-    withTopicHint(client, name, () => client.call('DescribeTopic', { name })),
+    withTopicHint(client, name, () => client.call('DescribeTopic', { name, withUsage: true })),
   )
   say(options.json === true ? JSON.stringify(topic) : topicText(name, topic))
 }

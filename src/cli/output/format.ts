@@ -32,6 +32,11 @@ export function durationText(ms: number): string {
     .join('')
 }
 
+/** Events per second: `0.02`, `12.5`, `1250`. */
+export function rateText(perSecond: number): string {
+  return String(Number(perSecond.toFixed(perSecond < 1 ? 2 : perSecond < 100 ? 1 : 0)))
+}
+
 /** `1 queue`, `2 queues`. */
 export function countText(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`

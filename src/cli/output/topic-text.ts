@@ -7,9 +7,9 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../base/limits.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
-import type { QueueStatus, TopicDescription } from '../../rpc/generated/admin-types.ts'
+import type { QueueStatus, TopicDescription, TopicUsage } from '../../rpc/generated/admin-types.ts'
 import { attributeSentences } from '../options/attribute-options.ts'
-import { countText, durationText, listText } from './format.ts'
+import { binaryText, countText, durationText, listText, rateText } from './format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
@@ -41,7 +41,7 @@ export function topicText(name: string, description: TopicDescription): string {
   const type = summary?.messageType ?? 0
   const head = `Topic ${name} (${messageTypeName(type)}): ${countText(summary?.messageCount ?? 0, 'message')} in`
   const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
-  const facts = [...attributeSentences(TOPIC_RULES, summary), readers].join(' ')
+  const facts = [...attributeSentences(TOPIC_RULES, summary), readers].join(' ') + usageLine(summary?.usage)
   if (type === MESSAGE_TYPE_LITE) {
     const count = countText(description.liteTopicCount, 'lite topic')
     const expirationMs = summary?.liteExpirationMs ?? 0
@@ -52,11 +52,18 @@ export function topicText(name: string, description: TopicDescription): string {
   return `${head} ${queues}. ${facts}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`
 }
 
+function usageLine(usage: TopicUsage | undefined): string {
+  if (usage === undefined) return ''
+  const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${binaryText(usage.bytesPerSecond)}/s`
+  return `\nStored: ${binaryText(usage.storedBytes)}. Sent in the last minute: ${rates}.`
+}
+
 function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {
   const last = Math.max(...queues.map(({ queueId }) => queueId))
   const priority = ({ queueId }: QueueStatus): string =>
     queueId === last ? `${queueId} and above` : String(queueId)
-  const count = ({ minOffset, nextOffset }: QueueStatus): string => String(nextOffset - minOffset)
+  const count = ({ minOffset, nextOffset, redriven }: QueueStatus): string =>
+    String(nextOffset - minOffset - (redriven?.offsets.length ?? 0))
   const priorityColumn = { head: 'PRIORITY', worth: 9, right: true, cell: priority }
   return tableText(
     [

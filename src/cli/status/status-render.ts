@@ -50,6 +50,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
     ),
     ...notesOf(group),
+    ...forecastLines(group.members),
     ...securityLines(group.members),
     ...remotingLines(group.members),
   ].join('\n')
@@ -67,6 +68,19 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
     `Deduplication window: ${durationText(dedupeWindowMs)} (${held}).`,
     ...retentionLines(state.retention),
   ]
+}
+
+/** The disk that fills first, among the members that have a forecast. */
+function forecastLines(members: readonly MemberFacts[]): string[] {
+  const [first] = members
+    .flatMap(({ id, status }) =>
+      status?.diskForecast ? [{ id, fullInMs: Infinity, ...status.diskForecast }] : [],
+    )
+    .sort((one, other) => (one.fullInMs < other.fullInMs ? -1 : 1))
+  if (first === undefined) return []
+  const rate = `at the current write rate of ${bytesText(first.writtenBytesPerSecond)}/s`
+  if (first.fullInMs === Infinity) return [`Time until a disk is full: never, ${rate}.`]
+  return [`Time until a disk is full: ${durationText(first.fullInMs)} (member ${first.id}), ${rate}.`]
 }
 
 /** The modes of the members, in one line for each combination. */

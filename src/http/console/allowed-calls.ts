@@ -41,6 +41,7 @@ const METHODS: { readonly [Service in keyof Services]: readonly (keyof Services[
     'DescribeGroup',
     'ResetOffsets',
     'RedriveDeadLetters',
+    'RedriveSelectedDeadLetters',
   ],
   'dledger.v1.Clients': ['List', 'Stack', 'Verify', 'Reconnect'],
   'dledger.v1.Cluster': ['List'],

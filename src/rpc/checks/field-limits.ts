@@ -14,6 +14,7 @@ import {
   REGISTERED_NAMES_MAX,
   REQUEST_BYTES_MAX,
   REQUEST_FIELDS_MAX,
+  SEARCH_TEXT_BYTES_MAX,
   TOPICS_MAX,
 } from '../../base/limits.ts'
 
@@ -62,6 +63,7 @@ const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial
   ['StopForwardRequest.from', TOPIC],
   ['StopForwardRequest.to', TOPIC],
   ['RedriveDeadLettersRequest.to', TOPIC],
+  ['RedriveSelectedDeadLettersRequest.to', TOPIC],
   ['group', GROUP],
   ['CreateGroupRequest.name', GROUP],
   ['UpdateGroupRequest.name', GROUP],
@@ -81,6 +83,7 @@ const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial
   ['sql', FILTER],
   ['ListMessageRequest.subscription', FILTER],
   ['BrowseMessagesRequest.next', { itemsMax: QUEUE_POSITIONS_MAX }],
+  ['BrowseMessagesRequest.contains', { bytesMax: SEARCH_TEXT_BYTES_MAX }],
   ['scrollId', { bytesMax: 128 * QUEUE_POSITIONS_MAX }],
 
   ['systemProperties', MESSAGE_PART],

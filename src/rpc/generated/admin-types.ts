@@ -34,6 +34,8 @@ export type AdminCalls = {
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
   /** Gives the oldest dead letters of a group back to it. */
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
+  /** Gives only the named dead letters back. A repeat moves none twice. Needs format level 10. */
+  readonly RedriveSelectedDeadLetters: { readonly request: RedriveSelectedDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
 }
 
 export type DescribeConfigRequest = Readonly<Record<string, never>>
@@ -170,6 +172,15 @@ export interface MemberStatus {
   /** Where classic clients reach this member, and how many connections they have. Absent if it does not serve them. */
   readonly remotingEndpoint?: string
   readonly remotingConnections?: number
+  /** Absent until the member has followed the log for two minutes, and from a member of an older version. */
+  readonly diskForecast?: DiskForecast
+}
+
+export interface DiskForecast {
+  /** The growth of the log over up to 15 minutes, before retention. */
+  readonly writtenBytesPerSecond: number
+  /** Until only the reserve is free. Absent if retention keeps the log below that at this rate. */
+  readonly fullInMs?: number
 }
 
 export interface RecordedGroup {
@@ -323,6 +334,8 @@ export interface NameSelector {
 
 export interface ListTopicsRequest {
   readonly names?: NameSelector
+  /** Also report `usage`. */
+  readonly withUsage: boolean
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -341,6 +354,16 @@ export interface TopicSummary {
   readonly liteExpirationMs: number
   /** In a cluster: the broker groups that hold the topic. `queue_count` is the largest count of one of them. */
   readonly heldBy?: BrokerGroupNames
+  /** Needs `with_usage`. Absent if a broker group of an older version holds the topic. */
+  readonly usage?: TopicUsage
+}
+
+export interface TopicUsage {
+  /** The size in one member's log of the messages in its queues, its pending delayed messages and its open transactions. */
+  readonly storedBytes: number
+  /** Sent or forwarded to it, on average over the last minute. */
+  readonly messagesPerSecond: number
+  readonly bytesPerSecond: number
 }
 
 export interface ListTopicsResponse {
@@ -351,6 +374,8 @@ export interface ListTopicsResponse {
 
 export interface DescribeTopicRequest {
   readonly name: string
+  /** Also report `usage`. */
+  readonly withUsage: boolean
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -359,8 +384,14 @@ export interface QueueStatus {
   readonly queueId: number
   readonly minOffset: number
   readonly nextOffset: number
+  /** Of a dead letter queue: the offsets that were redriven ahead of older ones. Absent without any. */
+  readonly redriven?: Offsets
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
+}
+
+export interface Offsets {
+  readonly offsets: readonly number[]
 }
 
 /** A light topic inside a topic of type LITE. */
@@ -489,6 +520,8 @@ export interface DeleteGroupResponse {
 
 export interface ListGroupsRequest {
   readonly names?: NameSelector
+  /** Also report `usage`. */
+  readonly withUsage: boolean
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -513,6 +546,14 @@ export interface GroupSummary {
   readonly liteSubscriptionQuota: number
   /** remoting while classic consumers are in the group or hold its positions. Left out otherwise. */
   readonly protocol?: string
+  /** Needs `with_usage`. Absent if a broker group of an older version has the consumer group. */
+  readonly usage?: GroupUsage
+}
+
+export interface GroupUsage {
+  /** Acknowledged, or passed by a committed offset, on average over the last minute. */
+  readonly messagesPerSecond: number
+  readonly deadLetters: number
 }
 
 export interface ListGroupsResponse {
@@ -598,6 +639,14 @@ export interface RedriveDeadLettersRequest {
   readonly max: number
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
+}
+
+export interface RedriveSelectedDeadLettersRequest {
+  readonly group: string
+  /** As in RedriveDeadLettersRequest. */
+  readonly to: string
+  /** 1 to 64 places in the group's dead letter topic. Without a broker group, a place is in the one that is called. */
+  readonly letters: readonly QueueOffset[]
 }
 
 export interface RedriveDeadLettersResponse {

@@ -82,6 +82,8 @@ export interface MessagesResponse {
   readonly waiting: WaitingMessage | null
   /** Of GetMessage: so many messages wait that were not looked at for it. */
   readonly waitingUnseen: number
+  /** Of a browse with `contains`: how many messages were searched. Absent from an older version, which ignores that field. */
+  readonly searched?: number
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }
@@ -124,6 +126,11 @@ export interface BrowseMessagesRequest {
   /** At most 64; 0 is 32. */
   readonly messagesMax: number
   readonly withBody: boolean
+  /**
+   * Only messages with this text in the body, the tag, a key, or the name or value of a property. Case-sensitive. A response
+   * ends at the limits of a search, so it can be empty and still have a `next`.
+   */
+  readonly contains: string
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }

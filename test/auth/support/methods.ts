@@ -187,6 +187,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       'dledger.v1.Admin',
       ['ResetOffsets', ['Update Group:g', 'Sub Topic:t'], { group: 'g', topic: 't', to: 'earliest' }],
       ['RedriveDeadLetters', ['Update Group:g', 'Sub Topic:t'], { group: 'g', to: 't' }, 'BAD_REQUEST'],
+      [
+        'RedriveSelectedDeadLetters',
+        ['Update Group:g', 'Sub Topic:t'],
+        { group: 'g', to: 't', letters: [{ queueId: 0, offset: 0 }] },
+        'BAD_REQUEST',
+      ],
       ['DeleteGroup', ['Delete Group:g'], group],
       ['DeleteTopic', ['Delete Topic:t'], topic],
       ['DeleteTopic', ['Delete Topic:copy'], { name: 'copy' }],

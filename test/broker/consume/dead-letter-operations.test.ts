@@ -1,4 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { queueOffset } from '../../../src/base/brand.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { messageIdOf, topicOf } from '../../../src/broker/queue/stored-field.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
@@ -178,5 +181,67 @@ test('a group without dead letters says so', async () => {
   await expect(redrive()).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   await expect(sim.finish(sim.broker.deadLetters.planRedrive('x', 1))).rejects.toMatchObject({
     code: 'GROUP_NOT_FOUND',
+  })
+})
+
+describe('a redrive of selected dead letters', () => {
+  const select = (...offsets: number[]) => {
+    const letters = offsets.map((offset) => ({ queueId: 0, offset }))
+    return sim.finish(sim.broker.deadLetters.redriveSelected({ group: 'g', to: '', letters }))
+  }
+  const deadQueue = () => sim.broker.machine.topic('%DLQ%g')?.queues[0] ?? 0
+
+  /** The dead letters m0 to m5, at the offsets 0 to 5. */
+  beforeEach(async () => {
+    for (let n = 0; n < 6; n++) {
+      await send(1, n)
+      await forward((await receive())[0])
+    }
+  })
+
+  test('moves only them, and none twice: by a repeat, after a restart or by a redrive of all', async () => {
+    expect(await select(4, 1, 4)).toEqual({ moved: 2, reason: '' })
+    expect([dead(), ids(await receive())]).toEqual([4, ['m1', 'm4']])
+    await sim.run(2_000, 500)
+    sim.kv.settle()
+    sim.crash(new Prng(1))
+    sim = await SimBroker.start({ after: sim })
+    expect(await select(1, 4)).toEqual({ moved: 0, reason: '' })
+    expect(await select(0)).toEqual({ moved: 1, reason: '' })
+    expect(sim.admin.describeTopic('%DLQ%g').queues).toMatchObject([
+      { minOffset: 2, redriven: { offsets: [4] } },
+    ])
+    expect(await redrive()).toEqual({ moved: 3, reason: '' })
+    expect([dead(), ids(await receive())]).toEqual([0, ['m0', 'm2', 'm3', 'm5']])
+    expect(sim.broker.machine.faults()).toEqual([])
+  })
+
+  test('that commits before a planned redrive of all is not repeated by it', async () => {
+    const { machine, log, reader } = sim.broker
+    const queue = deadQueue()
+    const items = [0, 1, 2]
+      .flatMap((at) => reader.cachedPointer(queue, queueOffset(at)) ?? [])
+      .map((one) => ({ ...one, topicId: 1 }))
+    await select(1)
+    const groupId = machine.group('g')?.id ?? 0
+    await sim.finish(
+      log.propose(encodeCommand({ type: 'redrive', groupId, queue, start: queueOffset(0), items })),
+    )
+    expect([dead(), ids(await receive())]).toEqual([4, ['m0', 'm1']])
+  })
+
+  test('is no loss when retention passes them, and leaves no row when the topic is deleted', async () => {
+    await select(1, 3, 5)
+    const queues = [{ queue: deadQueue(), minOffset: queueOffset(3) }]
+    await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'trim', queues })))
+    expect([dead(), sim.admin.describeGroup('g').losses.deadLetters]).toEqual([1, 2])
+    await sim.finish(sim.admin.deleteTopic('%DLQ%g'))
+    expect(sim.broker.machine.faults()).toEqual([])
+  })
+
+  test('refuses an empty selection and an offset that does not exist, and moves nothing', async () => {
+    await expect(select()).rejects.toThrow('select 1 to 64')
+    await expect(select(2, 6)).rejects.toThrow('has no offset 6')
+    expect(dead()).toBe(6)
   })
 })

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import type { Rpc, View, ViewRequest, ViewResponse } from '../../../src/http/api.ts'
 import { CATALOG_VIEWS } from '../../../src/http/views/catalog.ts'
 import { clientsView } from '../../../src/http/views/catalog/clients.ts'
@@ -224,4 +225,25 @@ test('no view returns more than 100 rows of a list', () => {
   const accepted = (limit: number): number =>
     paged.filter(({ request }) => request.safeParse({ name: 'n', limit }).success).length
   expect([accepted(100), accepted(101)]).toEqual([7, 0])
+})
+
+test('the lists have sizes, rates and consumers, and are sorted by them', async () => {
+  await createTopic('idle')
+  await seedBacklog()
+  const [busy, idle] = (await run(topicsView, { sort: 'size', isDescending: true })).rows
+  expect(idle?.usage).toEqual({ storedBytes: 0, messagesPerSecond: 0, bytesPerSecond: 0 })
+  expect(busy?.usage?.storedBytes).toBe(sim.broker.usage.storedBytes(sim.broker.machine.topic('t')?.id ?? 0))
+  expect(busy?.usage?.bytesPerSecond).toBeGreaterThan(0)
+  const consumer = (clientId: string, kind = 'simple') => ({ clientId, kind, group: 'g' })
+  const clients = [consumer('a'), consumer('a'), consumer('b'), consumer('p', 'producer')]
+  const withClients = (list: () => Promise<object>): Rpc =>
+    ({
+      call: (name: string, request: object) =>
+        name.endsWith('Clients/List') ? list() : rpc.call(name as never, request as never),
+    }) as Rpc
+  const groups = async (list: () => Promise<object>) =>
+    (await run(groupsView, { withConsumers: true }, withClients(list))).rows
+  expect(await groups(async () => ({ clients }))).toMatchObject([{ consumers: 2, usage: { deadLetters: 0 } }])
+  const [denied] = await groups(() => Promise.reject(new BrokerError('FORBIDDEN', 'denied')))
+  expect([denied?.name, denied?.consumers]).toEqual(['g', undefined])
 })

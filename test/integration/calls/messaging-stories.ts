@@ -125,7 +125,11 @@ const consuming: Story = {
 
 const givenUp: Story = {
   claim: 'a message that a consumer gave up on is a dead letter, and comes again once it is given back',
-  covers: [`${MESSAGING}/ForwardMessageToDeadLetterQueue`, `${ADMIN}/RedriveDeadLetters`],
+  covers: [
+    `${MESSAGING}/ForwardMessageToDeadLetterQueue`,
+    `${ADMIN}/RedriveDeadLetters`,
+    `${ADMIN}/RedriveSelectedDeadLetters`,
+  ],
   act: async (calls) => {
     const forward = async (topic: string, group: string): Promise<void> => {
       await newTopic(calls, topic)
@@ -143,7 +147,11 @@ const givenUp: Story = {
     expect(await calls.ask(`${ADMIN}/RedriveDeadLetters`, { group: 'returner', max: 10 })).toMatchObject({
       moved: 1,
     })
+    await forward('picked', 'picker')
+    const selection = { group: 'picker', letters: [{ queueId: 0, offset: 0 }] }
+    expect(await calls.ask(`${ADMIN}/RedriveSelectedDeadLetters`, selection)).toMatchObject({ moved: 1 })
     return async (after) => {
+      expect(bodies(await received(after, 'picked', 'picker'))).toEqual(['picked'])
       const dead = { topic: '%DLQ%quitter', withBody: true }
       expect(bodies((await after.ask(`${QUERY}/BrowseMessages`, dead)).messages)).toEqual(['given-up'])
       expect(bodies(await received(after, 'given-back', 'returner'))).toEqual(['given-back'])

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { stringify } from 'yaml'
-import { DIRECTORY, RULES } from '../shipped.ts'
+import { DIRECTORY, PANEL_QUERIES, RULES } from '../shipped.ts'
 
 /** A series, its values while all is well, and its values during the fault. Each has one sample a minute for 30 minutes. */
 type Input = readonly [series: string, healthy: string, faulty: string]
@@ -38,6 +38,7 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
     [of('disk_free_bytes'), '11x30', '9x30'],
     [of('disk_total_bytes'), '100x30', '100x30'],
   ],
+  DledgerDiskFillingUp: [[of('disk_time_until_full_seconds'), '90000x25 3600x4', '20000-60x30']],
   DledgerDiskFull: [[of('disk_free_bytes'), '2000000000x30', '600000000x30']],
   DledgerDiskSlow: [[of('disk_slow'), '0x29 1', '1x30']],
   DledgerFsyncSlow: [
@@ -92,12 +93,41 @@ test('every alert fires on its fault, and not on healthy series or a brief distu
       ],
     })),
   )
+  runTests(tests)
+})
+
+test.each([
+  ['has a leader', '1x30', '1x30', 0],
+  ['has lost its quorum', '1x30', '1x20 0x9', 1],
+  ['is down', '1x20 0x9', '1x20 stale', 1],
+])('the dashboard counts the groups without a leader when the only group %s', (_, up, hasLeader, value) => {
+  const { expr = '' } = PANEL_QUERIES.find(({ title }) => title === 'Groups without a leader') ?? {}
+  runTests([
+    {
+      interval: '1m',
+      input_series: [
+        { series: UP, values: up },
+        { series: of('role'), values: hasLeader },
+        { series: of('has_leader'), values: hasLeader },
+      ],
+      promql_expr_test: [
+        {
+          expr: expr.replaceAll('$cluster', 'c').replaceAll('$group', '.*'),
+          eval_time: '30m',
+          exp_samples: [{ labels: '{}', value }],
+        },
+      ],
+    },
+  ])
+})
+
+function runTests(tests: readonly object[]): void {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-rules-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const file = join(directory, 'tests.yaml')
   writeFileSync(file, stringify({ rule_files: [join(DIRECTORY, 'alerts.yaml')], tests }))
   expect(promtool('test', 'rules', file)).toContain('SUCCESS')
-})
+}
 
 function of(name: string, member = 1, more = ''): string {
   const labels = `job="dledger", instance="vm${member}", cluster="c", group="g", peer_id="${member}"`

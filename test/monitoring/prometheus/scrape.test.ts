@@ -175,6 +175,7 @@ test('killed members raise the alerts for a member, a lost quorum and a whole gr
     const critical = (await firing(HOST_ALERTS)).filter((alert) => /NoLeader|GroupDown/.test(alert))
     expect(critical).toEqual(['DledgerGroupDown broker-b', 'DledgerNoLeader broker-a'])
     expect(await panelValue('Members down')).toBe(3)
+    expect(await panelValue('Groups without a leader')).toBe(2)
   }, WAIT)
 })
 

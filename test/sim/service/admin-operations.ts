@@ -102,6 +102,21 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       return deadLetters.redrive({ group, to: scratch.prng.pick(['', scratch.anyTopic()]), until })
     },
   ],
+  redriveSelected: [
+    3,
+    async ({ broker: { deadLetters, log, machine } }, scratch) => {
+      const group = scratch.group()
+      const [queue = 0] = machine.topic(`%DLQ%${group}`)?.queues ?? []
+      const { minOffset = 0, nextOffset = 0 } = machine.queue(queue) ?? {}
+      if (minOffset === nextOffset) {
+        const groupId = machine.group(group)?.id ?? 0
+        return log.propose(encodeCommand({ type: 'redriveSelected', groupId, queue, items: [] }))
+      }
+      const letter = () => ({ queueId: 0, offset: minOffset + scratch.prng.below(nextOffset - minOffset) })
+      const to = scratch.prng.pick(['', scratch.anyTopic()])
+      return deadLetters.redriveSelected({ group, to, letters: [letter(), letter()] })
+    },
+  ],
   startForward: [
     2,
     ({ broker }, scratch) =>

@@ -11,14 +11,18 @@ function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettin
   return { ...drawServiceSettings(seed), faults: new Set(faults), faultMs: 80_000, upgradeMs }
 }
 
-test('two seeds pass, and together commit every kind of command', async () => {
+test('a few seeds pass, and together commit every kind of command', async () => {
   const verdicts = [
     await runServiceSeed(shortened(7, ['aged', 'smallSteps'])),
     await runServiceSeed(shortened(1, ['upgrade', 'outage'])),
   ]
-  expect(verdicts.map(({ failure }) => failure)).toEqual([null, null])
   const isMissing = (name: string): boolean => verdicts.every(({ tally }) => tally[name] === undefined)
   const kinds = Array.from(KIND_NAMES.values(), (kind) => `committed: ${kind}`)
+  // Each new operation changes what a seed draws, so further seeds run only while a kind is missing.
+  for (let seed = 2; seed <= 6 && kinds.some(isMissing); seed++) {
+    verdicts.push(await runServiceSeed(shortened(seed, ['smallSteps'])))
+  }
+  expect(verdicts.flatMap(({ failure }) => failure ?? [])).toEqual([])
   expect(kinds.filter(isMissing), 'give the explorer an operation that causes these').toEqual([])
   const states = ['retention floor moved', 'message delivered', 'message dead-lettered', 'message expired']
   expect(states.map((state) => `reached: ${state}`).filter(isMissing)).toEqual([])

@@ -7,6 +7,7 @@
  *  43 redrive        u32 group id, u32 queue, u64 start, list of: u64 position, u32 size, u32 tag CRC-32, u32 topic id
  *  44 claimRepeat    16 bytes request, u64 invisible ms
  *  45 expire         list of receipts
+ * 105 redriveSelected  u32 group id, u32 queue, list of: u64 offset, u64 position, u32 size, u32 tag CRC-32, u32 topic id
  *
  * receipt: u32 group id, u32 queue, u64 offset, u32 attempt, u64 deadline.
  */
@@ -23,6 +24,7 @@ export const CONSUME_KINDS = {
   redrive: 43,
   claimRepeat: 44,
   expire: 45,
+  redriveSelected: 105,
 } as const satisfies Record<ConsumeCommand['type'], number>
 
 const REQUEST_BYTES = 16
@@ -55,6 +57,13 @@ export function writeConsume(into: Writer, command: ConsumeCommand): void {
       into.uint32(command.groupId).uint32(command.queue).uint64(command.start).uint32(command.items.length)
       for (const item of command.items) {
         writePointer(into, item)
+        into.uint32(item.topicId)
+      }
+      return
+    case 'redriveSelected':
+      into.uint32(command.groupId).uint32(command.queue).uint32(command.items.length)
+      for (const item of command.items) {
+        writePointer(into.uint64(item.offset), item)
         into.uint32(item.topicId)
       }
       return
@@ -95,6 +104,16 @@ export function readConsume(kind: number, body: Reader): ConsumeCommand | undefi
       const start = readOffset(body)
       const items = readList(body, ITEM_BYTES, () => ({ ...readPointer(body), topicId: body.uint32() }))
       return { type: 'redrive', groupId, queue, start, items }
+    }
+    case CONSUME_KINDS.redriveSelected: {
+      const groupId = body.uint32()
+      const queue = body.uint32()
+      const items = readList(body, 8 + ITEM_BYTES, () => ({
+        offset: readOffset(body),
+        ...readPointer(body),
+        topicId: body.uint32(),
+      }))
+      return { type: 'redriveSelected', groupId, queue, items }
     }
     case CONSUME_KINDS.claimRepeat: {
       const request = body.take(REQUEST_BYTES)

@@ -55,6 +55,14 @@ export interface Redrive {
   readonly items: readonly RedriveItem[]
 }
 
+/** Returns chosen dead letters to their group, and leaves the others in the dead letter queue. */
+export interface RedriveSelected {
+  readonly type: 'redriveSelected'
+  readonly groupId: GroupId
+  readonly queue: QueueNumber
+  readonly items: readonly (RedriveItem & { readonly offset: QueueOffset })[]
+}
+
 /** Restarts the invisible time of the claims that a retried receive still holds. */
 export interface ClaimRepeat {
   readonly type: 'claimRepeat'
@@ -68,4 +76,11 @@ export interface Expire {
   readonly receipts: readonly Receipt[]
 }
 
-export type ConsumeCommand = UpdateOffset | ForwardDead | ResetOffsets | Redrive | ClaimRepeat | Expire
+export type ConsumeCommand =
+  | UpdateOffset
+  | ForwardDead
+  | ResetOffsets
+  | Redrive
+  | RedriveSelected
+  | ClaimRepeat
+  | Expire

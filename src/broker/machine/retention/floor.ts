@@ -147,14 +147,19 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
   const topic = state.topics.byId.get(queue.topicId)?.name ?? ''
   if (!isDeadLetterTopic(topic)) return
   const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
-  countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest)
+  const redriven = [...state.redriven.of(queue.queue)].filter((offset) => offset >= furthest && offset < min)
+  countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest - redriven.length)
 }
 
 /**
  * Raises a queue's minimum offset, and any cursors below it. Parked messages between the old and the new minimum are
- * kept only with `keepsParked`. Those that were already stranded are always kept.
+ * kept only with `keepsParked`. Those that were already stranded are always kept. The minimum also passes the
+ * redriven dead letters that directly follow `to`.
  */
-export function trimQueue(state: MachineState, queue: Queue, min: QueueOffset, keepsParked: boolean): void {
+export function trimQueue(state: MachineState, queue: Queue, to: QueueOffset, keepsParked: boolean): void {
+  let min = to
+  while (state.redriven.of(queue.queue).has(min)) min = (min + 1) as QueueOffset
+  state.redriven.dropBelow(queue.queue, min)
   const before = queue.minOffset
   queue.minOffset = min
   state.topics.trimmed(queue, before)

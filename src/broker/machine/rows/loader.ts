@@ -62,6 +62,7 @@ import {
   TABLE_PLACEMENT,
   TABLE_PULL_OFFSET,
   TABLE_QUEUE,
+  TABLE_REDRIVEN,
   TABLE_REQUEST,
   TABLE_SETTING,
   TABLE_TIMER,
@@ -81,6 +82,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_TOPIC,
   TABLE_GROUP,
   TABLE_QUEUE,
+  TABLE_REDRIVEN,
   TABLE_PAGE,
   TABLE_CONSUMER,
   TABLE_CLAIM,
@@ -224,6 +226,7 @@ export class StateLoader {
     yield* this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
     yield* this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
     yield* this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
+    yield* this.#each(TABLE_REDRIVEN, ({ key, value }) => state.redriven.restore(key, value))
     yield* this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
       state.bulk = BulkOperation.read(value)
       state.rows.restore(state.bulk, key, value)

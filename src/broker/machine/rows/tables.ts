@@ -35,6 +35,7 @@
  *    83 lease              name                                 a deadline in led time
  *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
  *    86 compaction         nothing                              the target of the latest compaction
+ *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
  *
  * Every value starts with a u8 version.
  */
@@ -80,6 +81,7 @@ export const TABLE_AUTOMATIC_GROUP = 81
 export const TABLE_LEASE = 83
 export const TABLE_SETTING = 85
 export const TABLE_COMPACTION = 86
+export const TABLE_REDRIVEN = 87
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

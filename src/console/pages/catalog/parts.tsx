@@ -8,6 +8,7 @@ import {
   type Column,
   formatDuration,
   formatNumber,
+  formatRate,
   href,
   Notice,
   type Option,
@@ -132,6 +133,18 @@ export function countColumn<Row>(
     <span class={countOf(row) ? undefined : 'muted'}>{formatNumber(countOf(row))}</span>
   )
   return { key, title, align: 'right', render, ...(isSorted && { sort: true }) }
+}
+
+/** Messages per second over the last minute, sorted by the server. */
+export function rateColumn<Row extends { readonly usage?: { readonly messagesPerSecond: number } }>(
+  title: string,
+): Column<Row> {
+  const render = ({ usage }: Row): JSX.Element => (
+    <span class={usage?.messagesPerSecond ? 'nowrap' : 'muted nowrap'}>
+      {formatRate(usage?.messagesPerSecond)}
+    </span>
+  )
+  return { key: 'rate', title, align: 'right', sort: true, render }
 }
 
 /** The column of broker groups, if the rows come from a joined cluster. */

@@ -35,12 +35,13 @@ import {
   CursorPager,
   DEAD_LETTER_PREFIX,
   messageColumns,
+  placeText,
   rowKey,
   TopicLink,
 } from '../messages/parts.tsx'
 import { ExportDialog } from './export-dialog.tsx'
 import { RedriveDialog } from './redrive-dialog.tsx'
-import { planRedrive, type RedrivePlan } from './redrive-plan.ts'
+import { planRedrive, planSelection, type RedrivePlan } from './redrive-plan.ts'
 import { t } from './strings.ts'
 
 interface Letters extends Pick<MessagePage, 'rows' | 'next' | 'coverage'> {
@@ -104,10 +105,27 @@ function GroupLetters({ group }: { readonly group: string }): JSX.Element {
   const query = useQuery((signal) => loadLetters(group, cursor, signal), [cursor])
   const [plan, setPlan] = useState<RedrivePlan | undefined>(undefined)
   const [isExporting, setExporting] = useState(false)
+  const [keys, setKeys] = useState<readonly string[]>([])
+  // Only rows that are shown count, so a selection never covers another page or a dead letter that is gone.
+  const selected = query.data?.rows.filter((row) => keys.includes(rowKey(row))) ?? []
+  const select = (row: MessageRow, isOn: boolean): void =>
+    setKeys([...selected.filter((one) => one !== row), ...(isOn ? [row] : [])].map(rowKey))
   const queues = query.data?.queues ?? []
   const all = planRedrive(queues)
   const { id, place, stored, labels, body } = messageColumns()
   const columns: Column<MessageRow>[] = [
+    {
+      key: 'select',
+      title: '',
+      render: (row) => (
+        <input
+          type="checkbox"
+          aria-label={t.select(placeText(row))}
+          checked={selected.includes(row)}
+          onChange={(event) => select(row, event.currentTarget.checked)}
+        />
+      ),
+    },
     id,
     {
       key: 'origin',
@@ -137,6 +155,9 @@ function GroupLetters({ group }: { readonly group: string }): JSX.Element {
       <Button href={href(['groups', group])}>{t.group}</Button>
       <Button icon={Download} disabled={all.count === 0} onClick={() => setExporting(true)}>
         {t.export}
+      </Button>
+      <Button icon={Redo2} disabled={selected.length === 0} onClick={() => setPlan(planSelection(selected))}>
+        {t.redriveSelected}
       </Button>
       <Button variant="primary" icon={Redo2} disabled={all.count === 0} onClick={() => setPlan(all)}>
         {t.redriveAll}

@@ -2,7 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { redriveStepView } from '../../../http/views/messages/dead-letters.ts'
-import { ApiError, FormDialog, formatNumber, TextField, toast, view } from '../../kit/index.ts'
+import { ApiError, FormDialog, formatNumber, rpc, TextField, toast, view } from '../../kit/index.ts'
+import type { RedriveDeadLettersResponse } from '../../../rpc/generated/admin-types.ts'
 import type { RedrivePlan } from './redrive-plan.ts'
 import { t } from './strings.ts'
 
@@ -18,13 +19,20 @@ export function RedriveDialog({ group, plan, onClose }: RedriveDialogProps): JSX
   const [moved, setMoved] = useState(0)
   const submit = async (): Promise<void> => {
     let total = moved
+    const count = (step: RedriveDeadLettersResponse): void => {
+      total += step.moved
+      setMoved(total)
+      if (step.reason !== '') throw new ApiError('INCOMPLETE', step.reason)
+    }
+    if (plan.selected !== undefined) {
+      const request = { group, to: to.trim(), letters: plan.selected }
+      count(await rpc('dledger.v1.Admin/RedriveSelectedDeadLetters', request))
+    }
     for (const { brokerGroup, ends } of plan.parts) {
       const request = { group, to: to.trim(), brokerGroup, ends: [...ends] }
       for (let isDone = false; !isDone; ) {
         const step = await view<typeof redriveStepView>('redrive-step', request)
-        total += step.moved
-        setMoved(total)
-        if (step.reason !== '') throw new ApiError('INCOMPLETE', step.reason)
+        count(step)
         isDone = step.moved === 0
       }
     }
@@ -38,7 +46,7 @@ export function RedriveDialog({ group, plan, onClose }: RedriveDialogProps): JSX
       onSubmit={submit}
       onClose={onClose}
     >
-      <p>{t.redriveBody(plan.count, group)}</p>
+      <p>{(plan.selected ? t.redriveSelectedBody : t.redriveBody)(plan.count, group)}</p>
       <TextField
         label={t.through}
         hint={t.throughHint}

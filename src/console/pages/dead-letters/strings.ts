@@ -5,7 +5,7 @@ export const t = strings({
   en: {
     title: 'Dead letters',
     description: 'Messages that a consumer group failed to consume in all of its attempts.',
-    groupDescription: 'Oldest first. A redrive starts with the oldest dead letter and can end at any row.',
+    groupDescription: 'Oldest first. Redrive the selected dead letters, all up to a row, or all.',
     group: 'Consumer group',
     groups: 'Consumer groups with dead letters',
     searchGroups: 'Search groups',
@@ -15,6 +15,10 @@ export const t = strings({
     originalTopic: 'Original topic',
     redrive: 'Redrive',
     redriveAll: 'Redrive all',
+    redriveSelected: 'Redrive selected',
+    select: (place: string) => `Select the dead letter at ${place}`,
+    redriveSelectedBody: (count: number, group: string) =>
+      `This moves ${letters(count)} back to ${group}, with the attempts reset. The other dead letters stay, and other consumer groups are not affected. It cannot be undone.`,
     redriveUpTo: 'Redrive up to this one',
     redriveTitle: (count: number) => `Redrive ${letters(count)}?`,
     redriveBody: (count: number, group: string) =>
@@ -42,7 +46,7 @@ export const t = strings({
   zh: {
     title: '死信',
     description: '消费者组用尽重试次数仍未消费成功的消息。',
-    groupDescription: '最早的在前。重投从最早的死信开始，可在任意一行结束。',
+    groupDescription: '最早的在前。可重投所选死信、重投至某一行，或全部重投。',
     group: '消费者组',
     groups: '有死信的消费者组',
     searchGroups: '搜索消费者组',
@@ -52,6 +56,10 @@ export const t = strings({
     originalTopic: '原主题',
     redrive: '重投',
     redriveAll: '全部重投',
+    redriveSelected: '重投所选',
+    select: (place) => `选择位于 ${place} 的死信`,
+    redriveSelectedBody: (count, group) =>
+      `所选的 ${formatNumber(count)} 条死信将重新投递给 ${group}，重试次数清零。其余死信保留，其他消费者组不受影响。此操作无法撤销。`,
     redriveUpTo: '重投至此条',
     redriveTitle: (count) => `重投 ${formatNumber(count)} 条死信？`,
     redriveBody: (count, group) =>

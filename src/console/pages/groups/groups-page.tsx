@@ -3,8 +3,7 @@ import { Plus, Users } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { GROUP_DELIVERY } from '../../../base/attributes/group.ts'
-import type { groupsView } from '../../../http/views/catalog/lists.ts'
-import type { GroupSummary } from '../../../rpc/generated/admin-types.ts'
+import type { GroupRow, groupsView } from '../../../http/views/catalog/lists.ts'
 import {
   Badge,
   Button,
@@ -13,6 +12,7 @@ import {
   common,
   Empty,
   formatNumber,
+  href,
   Loaded,
   Page,
   type PageProps,
@@ -23,7 +23,7 @@ import {
   Time,
   Toolbar,
 } from '../../kit/index.ts'
-import { barColumn, countColumn, Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { barColumn, countColumn, Filter, GapNotices, NameLink, rateColumn } from '../catalog/parts.tsx'
 import { labelOf } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
@@ -39,7 +39,11 @@ export function GroupsPage({ path: [name] }: PageProps): JSX.Element {
 function GroupList(): JSX.Element {
   const [isCreating, setCreating] = useState(false)
   const filter = param('filter')
-  const query = useView<typeof groupsView>('groups', { ...tableState({ defaultSort: 'name' }), filter })
+  const query = useView<typeof groupsView>('groups', {
+    ...tableState({ defaultSort: 'name' }),
+    filter,
+    withConsumers: true,
+  })
   const filters = [
     { value: '', label: t.all },
     { value: 'lagging', label: t.lagging },
@@ -95,7 +99,7 @@ function GroupList(): JSX.Element {
   )
 }
 
-function columns(rows: readonly GroupSummary[]): Column<GroupSummary>[] {
+function columns(rows: readonly GroupRow[]): Column<GroupRow>[] {
   return [
     {
       key: 'name',
@@ -104,8 +108,22 @@ function columns(rows: readonly GroupSummary[]): Column<GroupSummary>[] {
       render: ({ name }) => <NameLink page="groups" name={name} />,
     },
     { key: 'delivery', title: t.delivery, render: (group) => <GroupBadges group={group} /> },
+    countColumn('consumers', t.consumerCount, (group) => group.consumers, true),
+    rateColumn(t.consumeRate),
     barColumn('lag', shared.lag, rows, (group) => group.lag, true),
     countColumn('inFlight', t.unacknowledged, (group) => group.inFlight, true),
+    {
+      key: 'dead',
+      title: t.deadLetters,
+      sort: true,
+      align: 'right',
+      render: ({ name, usage }) =>
+        usage?.deadLetters ? (
+          <a href={href(['dead-letters', name])}>{formatNumber(usage.deadLetters)}</a>
+        ) : (
+          <span class="muted">{formatNumber(usage?.deadLetters)}</span>
+        ),
+    },
     countColumn('attempts', labelOf(GROUP_DELIVERY.attemptsMax), (group) => group.attemptsMax),
     {
       key: 'created',

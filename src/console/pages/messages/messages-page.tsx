@@ -1,10 +1,11 @@
-/** The Messages page: the live tail and the searches by id, key, time and offset. */
+/** The Messages page: the live tail and the searches by id, key, text, time and offset. */
 import { Search, SearchX } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { MessagePage, messageSearchView } from '../../../http/views/messages/search.ts'
 import {
   Card,
   Empty,
+  formatNumber,
   hrefWith,
   Loaded,
   Notice,
@@ -41,11 +42,13 @@ function SearchPage(): JSX.Element {
     { id: 'tail', label: t.tail },
     { id: 'id', label: t.byId },
     { id: 'key', label: t.byKey },
+    { id: 'text', label: t.byText },
     { id: 'time', label: t.byTime },
     { id: 'offset', label: t.byOffset },
   ]
-  const isComplete =
-    mode === 'id' ? param('id') !== '' : topic !== '' && (mode !== 'key' || param('key') !== '')
+  const needsValue = mode === 'id' || mode === 'key' || mode === 'text'
+  const isComplete = (mode === 'id' || topic !== '') && (!needsValue || param(mode) !== '')
+  const prompts: Partial<Record<Mode, string>> = { id: t.enterId, key: t.enterKey, text: t.enterText }
   return (
     <Page title={t.title} description={t.description}>
       <Tabs label={t.findBy} param="by" keep={['topic']} tabs={tabs} />
@@ -59,8 +62,9 @@ function SearchPage(): JSX.Element {
       </Card>
       {!isComplete && (
         <Card>
-          <Empty icon={Search} title={mode === 'id' ? t.enterId : mode === 'key' ? t.enterKey : t.enterTopic}>
+          <Empty icon={Search} title={prompts[mode] ?? t.enterTopic}>
             {t.readOnlyHint}
+            {mode === 'text' && <p>{t.textHint}</p>}
           </Empty>
         </Card>
       )}
@@ -73,7 +77,7 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
   const query = useQuery((signal) => search(mode, signal), [hrefWith({ page: '' })], { pollMs: 0 })
   return (
     <Loaded query={query}>
-      {({ rows, next, isPending, truncated, coverage }) => {
+      {({ rows, next, isPending, truncated, searched, coverage }) => {
         const { id, topic, place, stored, labels, body, size } = messageColumns(isPending)
         const empty = (
           <Empty icon={SearchX} title={next === '' ? t.noMessages : t.noneSoFar}>
@@ -94,6 +98,11 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
                 empty={empty}
               />
             </Card>
+            {searched !== undefined && (
+              <p class="muted" role="status">
+                {t.searched(formatNumber(searched))} {next === '' ? t.searchEnded : t.noneSoFarHint}
+              </p>
+            )}
             <CursorPager next={next} />
           </>
         )
@@ -104,9 +113,9 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
 
 async function search(mode: Exclude<Mode, 'tail'>, signal: AbortSignal): Promise<MessagePage> {
   const request = {
-    by: mode === 'id' || mode === 'key' ? mode : 'browse',
+    by: mode === 'time' || mode === 'offset' ? 'browse' : mode,
     topic: param('topic'),
-    value: param(mode === 'id' ? 'id' : 'key'),
+    value: param(mode === 'id' || mode === 'text' ? mode : 'key'),
     beginMs: integerParam('from'),
     endMs: integerParam('to'),
     queueId: integerParam('queue'),

@@ -51,6 +51,7 @@ export function SearchForm({ mode, topics, brokerGroups }: SearchFormProps): JSX
     },
     id: { label: t.messageId, required: true, mono: true },
     key: { label: t.key, required: true, mono: true },
+    text: { label: t.searchText, required: true, mono: true },
     from: { label: t.from, type: 'datetime-local', step: 1 },
     to: { label: t.to, type: 'datetime-local', step: 1, error: isReversed ? t.reversed : undefined },
     tags: { label: t.tags, placeholder: 'created || paid' },

@@ -8,6 +8,7 @@ export const FIELDS = {
   tail: [],
   id: ['id'],
   key: ['key', 'from', 'to'],
+  text: ['text', 'from', 'to'],
   time: ['from', 'to', 'tags'],
   offset: ['brokerGroup', 'queue', 'offset'],
 } as const
@@ -17,7 +18,7 @@ export type Field = 'topic' | (typeof FIELDS)[Mode][number]
 
 /** The default is the tail, which shows the latest messages. */
 export function currentMode(): Mode {
-  return (['id', 'key', 'time', 'offset'] as const).find((mode) => mode === param('by')) ?? 'tail'
+  return (['id', 'key', 'text', 'time', 'offset'] as const).find((mode) => mode === param('by')) ?? 'tail'
 }
 
 /** A URL parameter as a number; `undefined` if it is absent. Throws BAD_REQUEST for other text. */

@@ -13,6 +13,7 @@ import {
   type Column,
   common,
   Empty,
+  formatBytes,
   formatNumber,
   Loaded,
   Page,
@@ -25,7 +26,7 @@ import {
   Time,
   Toolbar,
 } from '../../kit/index.ts'
-import { barColumn, countColumn, Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
+import { barColumn, countColumn, Filter, GapNotices, NameLink, rateColumn } from '../catalog/parts.tsx'
 import { labelOf, valueText } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
@@ -124,6 +125,16 @@ function columns(rows: readonly TopicSummary[]): Column<TopicSummary>[] {
     ...(rows.some((topic) => topic.heldBy) ? [holders] : []),
     countColumn('queues', shared.queues, (topic) => topic.queueCount, true),
     barColumn('messages', t.messages, rows, (topic) => topic.messageCount, true),
+    {
+      key: 'size',
+      title: t.size,
+      sort: true,
+      align: 'right',
+      render: ({ usage }) => (
+        <span class={usage?.storedBytes ? 'nowrap' : 'muted nowrap'}>{formatBytes(usage?.storedBytes)}</span>
+      ),
+    },
+    rateColumn(t.sendRate),
     {
       key: 'retention',
       title: labelOf(RETENTION),

@@ -8,7 +8,7 @@ import type { Coverage, RedriveDeadLettersResponse } from '../../../rpc/generate
 import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { detailOf, lacksBody, type MessageDetail } from './body.ts'
-import { decodeCursor, encodeCursor } from './cursor.ts'
+import { decodeCursor, encodeCursor } from '../../../admin/browse-cursor.ts'
 import { messageAt, scopeOf } from './search.ts'
 
 /** The dead letters that one step of a redrive moves, as in the CLI. */

@@ -5,7 +5,7 @@ import type { DelayedPosition } from '../../../rpc/generated/query-types.ts'
 import type { TransactionDetail } from '../../../rpc/generated/transactions-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { type Body, bodyOf, type MessageRow, rowOf } from './body.ts'
-import { invalidCursor } from './cursor.ts'
+import { invalidCursor } from '../../../admin/browse-cursor.ts'
 import { PAGE_MESSAGES } from './search.ts'
 
 const delayedRequest = z.object({ topic: z.string(), cursor: z.string() })

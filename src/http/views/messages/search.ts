@@ -1,20 +1,21 @@
 /** The views that find messages: a page of previews, and one message with its body. */
 import { z } from 'zod'
+import { searchPage } from '../../../admin/search-page.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
 import type { Coverage } from '../../../rpc/generated/admin-types.ts'
 import type { MessagesResponse, StoredMessage, WaitingMessage } from '../../../rpc/generated/query-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { detailOf, type MessageDetail, type MessageRow, rowOf } from './body.ts'
-import { decodeCursor, encodeCursor, invalidCursor } from './cursor.ts'
+import { decodeCursor, encodeCursor, invalidCursor } from '../../../admin/browse-cursor.ts'
 
 /** The rows of one page. */
 export const PAGE_MESSAGES = 25
 
 const searchRequest = z.object({
-  by: z.enum(['id', 'key', 'browse']),
+  by: z.enum(['id', 'key', 'browse', 'text']),
   topic: z.string(),
-  /** The message id or the key. */
+  /** The message id, the key or the text. */
   value: z.string().default(''),
   beginMs: z.int().min(0).optional(),
   endMs: z.int().min(0).optional(),
@@ -34,15 +35,18 @@ export interface MessagePage {
   readonly isPending: boolean
   /** A limit of the search can have hidden matches. */
   readonly truncated: boolean
+  /** How many messages a search for a text has examined for this page. */
+  readonly searched?: number
   readonly coverage: Coverage | undefined
 }
 
-/** One page of the messages with an id or a key, or from a time or an offset. */
+/** One page of the messages with an id, a key or a text, or from a time or an offset. */
 export const messageSearchView = {
   name: 'message-search',
   request: searchRequest,
   run(rpc: Rpc, search: Search): Promise<MessagePage> {
     if (search.by === 'id') return byId(rpc, search)
+    if (search.by === 'text') return byText(rpc, search)
     return search.by === 'key' ? byKey(rpc, search) : browse(rpc, search)
   },
 } as const satisfies View
@@ -128,6 +132,19 @@ async function byKey(rpc: Rpc, { topic, value: key, beginMs, endMs, cursor }: Se
   const truncated = ties === QUERY_MESSAGES_MAX
   const next = truncated ? `${last.storedMs - 1}.0` : `${last.storedMs}.${ties}`
   return { ...pageOf(found, seen.slice(skip), next), truncated }
+}
+
+async function byText(rpc: Rpc, { topic, value, beginMs, endMs, cursor }: Search): Promise<MessagePage> {
+  const found = await searchPage((request) => rpc.call('dledger.v1.Query/BrowseMessages', request), {
+    topic,
+    contains: value,
+    beginMs,
+    endMs,
+    next: decodeCursor(cursor),
+    messagesMax: PAGE_MESSAGES,
+    withBody: true,
+  })
+  return { ...pageOf(found, found.messages, encodeCursor(found.next)), searched: found.searched }
 }
 
 async function browse(rpc: Rpc, search: Search): Promise<MessagePage> {

@@ -8,7 +8,7 @@ import type { Coverage, QueueStatus } from '../../../rpc/generated/admin-types.t
 import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { type MessageRow, rowOf } from './body.ts'
-import { decodeCursor, encodeCursor } from './cursor.ts'
+import { decodeCursor, encodeCursor } from '../../../admin/browse-cursor.ts'
 
 const tailRequest = z.object({
   topic: z.string(),

@@ -215,6 +215,12 @@ export const SAMPLES: readonly Command[] = [
     start: offset(FAR),
     items: [{ position: FAR as LogPosition, size: 4, tagHash: 5, topicId: 6 }],
   },
+  {
+    type: 'redriveSelected',
+    groupId: 1,
+    queue: 2,
+    items: [{ offset: offset(FAR), position: FAR as LogPosition, size: 4, tagHash: 5, topicId: 6 }],
+  },
   { type: 'claimRepeat', request: Buffer.from(requestKey(9)), invisibleMs: FAR as Millis },
   { type: 'openLite', topicId: 0xffff_ffff, names: ['session-1', 's'] },
   {

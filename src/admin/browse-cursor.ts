@@ -1,6 +1,6 @@
-/** Positions in queues as text for a URL: `QUEUE.OFFSET.BROKER_GROUP`, separated by commas. */
-import { BrokerError } from '../../../base/errors.ts'
-import type { QueuePlace } from '../../../rpc/generated/query-types.ts'
+/** Positions in queues as text for a URL or a command line: `QUEUE.OFFSET.BROKER_GROUP`, separated by commas. */
+import { BrokerError } from '../base/errors.ts'
+import type { QueuePlace } from '../rpc/generated/query-types.ts'
 
 /** The empty text stands for no positions. */
 export function encodeCursor(places: readonly QueuePlace[]): string {
