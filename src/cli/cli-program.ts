@@ -23,6 +23,8 @@ import { addStatusCommand } from './status/status-command.ts'
 import { addTopicCommand } from './commands/topic-command.ts'
 import { addTransactionCommand } from './commands/transaction-command.ts'
 import { addUserCommand } from './commands/user-command.ts'
+import { addCompletionCommand } from './completion/completion-command.ts'
+import { addDebugCommand } from './debug/debug-command.ts'
 import { addDoctorCommand } from './doctor/doctor-command.ts'
 import { addDrillCommand } from './drill/drill-command.ts'
 import { addVerifyCommand } from './verify/verify-command.ts'
@@ -50,6 +52,7 @@ export function cliProgram(): Command {
   addStatusCommand(program)
   addEventsCommand(program)
   addDoctorCommand(program)
+  addDebugCommand(program)
   addVerifyCommand(program)
   addDrillCommand(program)
   addBenchCommand(program)
@@ -71,6 +74,7 @@ export function cliProgram(): Command {
   addAclCommand(program)
   addClientCommand(program)
   addImportCommand(program)
+  addCompletionCommand(program)
   addMqadminCommands(program)
   addSharedOptions(program)
   return program

@@ -33,7 +33,7 @@ const STATUS_UNREACHABLE = 3
 
 /** Verbs that leave no change in doubt: `consume` acknowledges only what it has printed. Any other verb is a change. */
 const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
-  'browse check consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
+  'browse bundle check completion consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
     ' ',
   ),
 )
@@ -126,11 +126,11 @@ function secureConnections(flags: SecurityFlags, isWaiting: boolean): Remedy {
   }
 }
 
-/** `status` and `doctor` examine every address that they are given, so theirs are not probed. */
+/** `status`, `doctor` and `debug bundle` examine every address that they are given, so theirs are not probed. */
 async function addressesFor(command: Command, isStatus: boolean): Promise<readonly string[] | undefined> {
   const options = command.opts<Options>()
   const nameServers = nameServersOf(options)
-  if (isStatus || MQADMIN_COMMANDS.includes(command.name())) return nameServers
+  if (isStatus || command.name() === 'bundle' || MQADMIN_COMMANDS.includes(command.name())) return nameServers
   // `cluster join` contacts several groups, and finds them itself.
   if (command.name() === 'join') return undefined
   // `doctor -c` contacts only the addresses in its file, whatever NAMESRV_ADDR says.

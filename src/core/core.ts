@@ -66,4 +66,6 @@ export interface MemberProcess {
   readonly setLogLevel: (level: LogLevel) => void
   /** The configuration in effect, after reloads. */
   readonly effectiveConfig: () => readonly EffectiveValue[]
+  /** The `/metrics` page. Throws BUSY while the member starts or stops. */
+  readonly metrics: () => string | Promise<string>
 }

@@ -2,6 +2,7 @@
  * The HTTP listener of a member process. It opens before storage does and stays open while the member recovers or
  * is reopened, so that a liveness probe does not kill a long recovery.
  */
+import { BrokerError } from '../base/errors.ts'
 import { onDefect } from '../base/health/defects.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { ConsoleEntry } from '../http/console/entry.ts'
@@ -49,6 +50,12 @@ export class Monitoring {
       () => (typeof this.#source === 'string' ? this.#source : this.#source.unready()),
       { console: this.#console?.handle, tls: () => (tls.hasCertificate ? tls.clientPort : undefined) },
     )
+  }
+
+  /** The `/metrics` page. Throws BUSY while no member is attached. */
+  metrics(): string | Promise<string> {
+    if (typeof this.#source === 'string') throw new BrokerError('BUSY', this.#source)
+    return this.#source.metrics()
   }
 
   /** Reports on this member from now on. */

@@ -2,6 +2,20 @@
 import { mutantsOf } from './mutant.ts'
 
 export const ADMIN_MUTANTS = [
+  ...mutantsOf('cli/debug/bundle.ts', null, [
+    [
+      'lets an endpoint choose a path outside the debug bundle',
+      "endpoint.replaceAll(/[^\\w.-]/g, '_')",
+      'endpoint',
+    ],
+  ]),
+  ...mutantsOf('cli/completion/command-tree.ts', null, [
+    [
+      'completes no options after the alias of a command',
+      '[child.name(), ...child.aliases()]',
+      '[child.name()]',
+    ],
+  ]),
   ...mutantsOf('admin/cluster/fan-out.ts', null, [
     [
       'calls a partial change one without effect',

@@ -62,6 +62,7 @@ function adminRules(): AccessRules {
       filter: (status, caller) => statusFor(status, caller),
     },
     DescribeConfig: { requires: 'superUser' },
+    GetMetrics: { requires: 'superUser' },
     CreateTopic: { requires: ({ name }) => [onTopic(name, 'Create')], change: topic },
     UpdateTopic: { requires: ({ name }) => [onTopic(name, 'Update')], change: topic },
     DeleteTopic: { requires: ({ name }) => [onTopic(name, 'Delete')], change: topic },

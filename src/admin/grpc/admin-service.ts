@@ -10,10 +10,12 @@ export function adminMethods(
   admin: BrokerAdmin,
   describeMember: () => Draft<MemberStatus>,
   describeConfig: () => readonly ConfigEntry[] = () => [],
+  metrics: () => string | Promise<string> = () => '',
 ): readonly Method[] {
   return typedService<AdminCalls>('dledger.v1.Admin', {
     DescribeMember: async () => describeMember(),
     DescribeConfig: async () => ({ entries: describeConfig() }),
+    GetMetrics: async () => ({ text: await metrics() }),
     CreateTopic: (_context, request) => admin.createTopic(request),
     UpdateTopic: (_context, request) => admin.updateTopic(request),
     DeleteTopic: async (_context, { name }) => {

@@ -21,9 +21,12 @@ import * as topics from '../cluster/topics.ts'
 import * as transactions from '../cluster/transactions.ts'
 import * as users from '../cluster/users.ts'
 
+/** The member that is called answers these about itself. */
+type OwnCall = 'DescribeMember' | 'DescribeConfig' | 'GetMetrics'
+
 export function administrationOperations(): ClusterOperations {
   return [
-    ...clusterOperations<Omit<AdminCalls, 'DescribeMember' | 'DescribeConfig'>>('dledger.v1.Admin', {
+    ...clusterOperations<Omit<AdminCalls, OwnCall>>('dledger.v1.Admin', {
       CreateTopic: createTopic,
       UpdateTopic: topics.updateTopic,
       DeleteTopic: topics.deleteTopic,

@@ -42,6 +42,7 @@ export function adminFrontEnd(core: Core): FrontEnd {
       admin.broker,
       () => describeMember(core.facts()),
       () => withSettings(core.process.effectiveConfig(), broker.machine),
+      core.process.metrics,
     ),
     ...clientsMethods(admin.clients),
     ...storageMethods(admin.storage),

@@ -59,7 +59,7 @@ async function status(options: StatusOptions): Promise<number> {
       given ? found : found.map((facts) => ({ ...facts, failedEndpoints: [] })),
       commands,
     )
-    return options.brokerGroup === undefined ? all : only(options.brokerGroup, all)
+    return options.brokerGroup === undefined ? all : onlyGroup(options.brokerGroup, all)
   }
   try {
     if (options.wait !== undefined) {
@@ -82,7 +82,7 @@ async function status(options: StatusOptions): Promise<number> {
 }
 
 /** If nobody answers, the one nameless group stands for the named one. Throws `UsageError`. */
-function only(name: string, all: readonly GroupVerdict[]): GroupVerdict[] {
+export function onlyGroup(name: string, all: readonly GroupVerdict[]): GroupVerdict[] {
   const named = all.filter(({ group }) => group === name || group === '')
   if (named.length > 0) return named
   throw new UsageError(

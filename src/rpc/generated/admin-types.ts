@@ -16,6 +16,8 @@ export type AdminCalls = {
   readonly DescribeMember: { readonly request: DescribeMemberRequest; readonly response: MemberStatus }
   /** The configuration that this member uses, without secrets. Only super users may call it. */
   readonly DescribeConfig: { readonly request: DescribeConfigRequest; readonly response: ConfigDescription }
+  /** This member's `/metrics` page, also if it has no metrics listener. Only super users may call it. */
+  readonly GetMetrics: { readonly request: GetMetricsRequest; readonly response: MetricsText }
   readonly CreateTopic: { readonly request: CreateTopicRequest; readonly response: CreateTopicResponse }
   readonly UpdateTopic: { readonly request: UpdateTopicRequest; readonly response: CreateTopicResponse }
   readonly DeleteTopic: { readonly request: DeleteTopicRequest; readonly response: DeleteTopicResponse }
@@ -36,6 +38,13 @@ export type AdminCalls = {
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
   /** Gives only the named dead letters back. A repeat moves none twice. Needs format level 10. */
   readonly RedriveSelectedDeadLetters: { readonly request: RedriveSelectedDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
+}
+
+export type GetMetricsRequest = Readonly<Record<string, never>>
+
+export interface MetricsText {
+  /** In the text format of Prometheus. */
+  readonly text: string
 }
 
 export type DescribeConfigRequest = Readonly<Record<string, never>>

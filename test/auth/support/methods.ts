@@ -55,6 +55,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       'dledger.v1.Admin',
       ['DescribeMember', ['Get Cluster:*'], {}],
       ['DescribeConfig', 'superUser', {}],
+      ['GetMetrics', 'superUser', {}],
       ['CreateTopic', ['Create Topic:t'], { name: 't', queueCount: 1 }],
       ['CreateTopic', ['Create Topic:copy'], { name: 'copy', queueCount: 1 }],
       ['UpdateTopic', ['Update Topic:t'], { name: 't', retentionMs: 86_400_000 }],

@@ -65,4 +65,13 @@ const settings: Story = {
   },
 }
 
-export const ACCESS_STORIES: readonly Story[] = [users, configuration, settings]
+const metrics: Story = {
+  claim: 'a member returns its metrics on the client port',
+  covers: [`${ADMIN}/GetMetrics`],
+  act: async () => async (after) => {
+    const { text } = await after.ask(`${ADMIN}/GetMetrics`, {})
+    expect(text).toMatch(/^process_resident_memory_bytes.* \d+$/m)
+  },
+}
+
+export const ACCESS_STORIES: readonly Story[] = [users, configuration, settings, metrics]
