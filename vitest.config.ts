@@ -60,6 +60,7 @@ const CONCURRENT = integration([
   'cluster-send',
   'console',
   'containers',
+  'debug-bundle',
   'derived-data',
   'dev-groups',
   'doctor',
@@ -107,6 +108,9 @@ const PROMETHEUS = ['test/monitoring/prometheus/**/*.test.ts']
 /** Scenarios on hosts that run systemd. Only `.ci/run --full` runs them. */
 const LAB = ['test/lab/**/*.test.ts']
 
+/** Tests of the archive, the Helm chart, zsh and fish, and the Node versions. Only `.ci/run --full` runs them. */
+const RELEASE = ['test/release/**/*.test.ts']
+
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
 
@@ -118,7 +122,16 @@ export default defineConfig({
       project('unit', 0, '100%', {
         ...SHORT,
         include: ['test/**/*.test.ts'],
-        exclude: [...ISOLATED, ...SLOW, ...FUZZ, ...REAL_PROCESSES, ...BROWSER, ...PROMETHEUS, ...LAB],
+        exclude: [
+          ...ISOLATED,
+          ...SLOW,
+          ...FUZZ,
+          ...REAL_PROCESSES,
+          ...BROWSER,
+          ...PROMETHEUS,
+          ...LAB,
+          ...RELEASE,
+        ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
@@ -131,6 +144,7 @@ export default defineConfig({
       project('browser', 4, 2, { ...LONG, hookTimeout: 120_000, include: BROWSER }),
       project('prometheus', 5, 1, { ...LONG, hookTimeout: 120_000, include: PROMETHEUS }),
       project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
+      project('release', 7, 1, { ...LONG, include: RELEASE }),
     ],
   },
 })

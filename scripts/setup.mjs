@@ -169,7 +169,7 @@ function installedAsLocked() {
 }
 
 /** The path of npm's entry script, so that no shell is needed: the parent npm, or the one beside this Node. */
-function npmProgram() {
+export function npmProgram() {
   const beside = dirname(process.execPath)
   const places = [
     process.env.npm_execpath ?? '',
@@ -180,7 +180,8 @@ function npmProgram() {
   return found ?? giveUp('npm was not found beside this Node: run "npm ci" yourself, then try again')
 }
 
-function run(what, args, cleanUp = () => {}) {
+/** Runs a Node script with a progress message. On failure, prints its output and exits. */
+export function run(what, args, cleanUp = () => {}) {
   const started = Date.now()
   process.stderr.write(`${what} ... `)
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8' })
@@ -212,7 +213,7 @@ function textOf(file) {
   }
 }
 
-function giveUp(sentence) {
+export function giveUp(sentence) {
   console.error(sentence)
   process.exit(1)
 }

@@ -1,24 +1,34 @@
 # One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.
 # Web console: kubectl -n dledger port-forward dledger-0 5557, then https://localhost:5557
+# Rendered by "npm run manifest" from deploy/helm/dledger (edec8a6c3aa70774).
 apiVersion: v1
 kind: Namespace
 metadata:
-  name: dledger
+  name: "dledger"
   labels:
     pod-security.kubernetes.io/enforce: restricted
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dledger
+  namespace: "dledger"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: dledger }
 ---
 # One file for each pod, because a pod whose volume is lost returns with a new member id.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: dledger
-  namespace: dledger
+  namespace: "dledger"
 data:
   dledger-0.yaml: |
     id: 1
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
-    remoting: { listen: 0.0.0.0:10911 }
     nameServers:
       - dledger-0.members.dledger.svc.cluster.local:9876
       - dledger-1.members.dledger.svc.cluster.local:9876
@@ -30,8 +40,13 @@ data:
       ca: /etc/dledger-secrets/ca.crt
       caKey: /etc/dledger-secrets/ca.key
     peerTls: { mode: required }
-    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
-    namespaces: { isolate: true }
+    auth:
+      firstUserFile: /etc/dledger-secrets/first-user.yaml
+      mode: enforce
+    namespaces:
+      isolate: true
+    remoting:
+      listen: 0.0.0.0:10911
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -40,7 +55,6 @@ data:
     id: 2
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
-    remoting: { listen: 0.0.0.0:10911 }
     nameServers:
       - dledger-0.members.dledger.svc.cluster.local:9876
       - dledger-1.members.dledger.svc.cluster.local:9876
@@ -52,8 +66,13 @@ data:
       ca: /etc/dledger-secrets/ca.crt
       caKey: /etc/dledger-secrets/ca.key
     peerTls: { mode: required }
-    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
-    namespaces: { isolate: true }
+    auth:
+      firstUserFile: /etc/dledger-secrets/first-user.yaml
+      mode: enforce
+    namespaces:
+      isolate: true
+    remoting:
+      listen: 0.0.0.0:10911
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -62,7 +81,6 @@ data:
     id: 3
     data: /var/lib/dledger/data
     listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
-    remoting: { listen: 0.0.0.0:10911 }
     nameServers:
       - dledger-0.members.dledger.svc.cluster.local:9876
       - dledger-1.members.dledger.svc.cluster.local:9876
@@ -74,8 +92,13 @@ data:
       ca: /etc/dledger-secrets/ca.crt
       caKey: /etc/dledger-secrets/ca.key
     peerTls: { mode: required }
-    auth: { mode: enforce, firstUserFile: /etc/dledger-secrets/first-user.yaml }
-    namespaces: { isolate: true }
+    auth:
+      firstUserFile: /etc/dledger-secrets/first-user.yaml
+      mode: enforce
+    namespaces:
+      isolate: true
+    remoting:
+      listen: 0.0.0.0:10911
     members:
       - { id: 1, client: dledger-0.members.dledger.svc.cluster.local:8081, peer: dledger-0.members.dledger.svc.cluster.local:40911 }
       - { id: 2, client: dledger-1.members.dledger.svc.cluster.local:8081, peer: dledger-1.members.dledger.svc.cluster.local:40911 }
@@ -94,7 +117,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: members
-  namespace: dledger
+  namespace: "dledger"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -111,7 +134,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: dledger
-  namespace: dledger
+  namespace: "dledger"
 spec:
   selector: { app.kubernetes.io/name: dledger }
   ports:
@@ -119,21 +142,11 @@ spec:
     - { name: remoting, port: 10911 }
     - { name: namesrv, port: 9876 }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: dledger
-  namespace: dledger
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: dledger }
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: dledger
-  namespace: dledger
+  namespace: "dledger"
 spec:
   serviceName: members
   # Changing this number does not change the members of the group.
@@ -167,7 +180,11 @@ spec:
       initContainers:
         # Holds a pod with an empty volume until an operator decides whether it founds a group or joins one.
         - name: wait-for-data
-          image: dledger:local
+          image: "dledger:local"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           command:
             - sh
             - -c
@@ -181,16 +198,16 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
             - { name: config, mountPath: /etc/dledger, readOnly: true }
       containers:
         - name: member
-          image: dledger:local
+          image: "dledger:local"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           command: [dledger, broker, -c, /etc/dledger/$(POD_NAME).yaml]
           env:
             - name: POD_NAME
@@ -218,37 +235,38 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
+          # The member sizes itself from its memory limit, which can be as low as 384Mi: docs/operating/capacity.md.
           resources:
-            requests: { cpu: '1', memory: 2Gi }
-            # The member sizes itself from this limit, which can be as low as 384Mi: docs/operating/capacity.md.
-            limits: { memory: 2Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 2Gi
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
             - { name: config, mountPath: /etc/dledger, readOnly: true }
             - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
         # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
         - name: namesrv
-          image: dledger:local
-          command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
-          ports:
-            - { name: namesrv, containerPort: 9876 }
-          resources:
-            requests: { cpu: 100m, memory: 256Mi }
+          image: "dledger:local"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
+          ports:
+            - { name: namesrv, containerPort: 9876 }
+          resources:
+            requests:
+              cpu: 100m
+              memory: 256Mi
           volumeMounts:
             - { name: config, mountPath: /etc/dledger, readOnly: true }
             - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
       volumes:
         # The mode is 0440: the files belong to root and to fsGroup.
         - name: secrets
-          secret: { secretName: dledger, defaultMode: 288 }
+          secret: { secretName: "dledger", defaultMode: 288 }
         - name: config
           configMap: { name: dledger }
   volumeClaimTemplates:

@@ -1,7 +1,7 @@
 /** The package from an unbuilt clone, installed in both ways and used outside the checkout by a user other than root. */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
@@ -163,6 +163,24 @@ describe('an installed package', () => {
     const names = readdirSync(fromTarball.root)
     expect(names).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'bin', 'dist', 'proto']))
     expect(names.filter((name) => ['src', 'scripts', '.npmrc'].includes(name))).toEqual([])
+  })
+
+  test('has the locked version of each dependency, and no development dependency', () => {
+    const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'))
+    const locked: Record<string, { version: string; dev?: true; optional?: true }> = read(
+      CHECKOUT,
+      'package-lock.json',
+    ).packages
+    const installed = readdirSync(fromTarball.root, { recursive: true, encoding: 'utf8' })
+      .flatMap((file) => /^((?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+)\/package\.json$/.exec(file)?.[1] ?? [])
+      .map((path) => [path, read(fromTarball.root, path, 'package.json').version])
+    const expected = Object.entries(locked)
+      .filter(
+        ([path, { dev, optional }]) =>
+          path !== '' && !dev && (!optional || installed.some(([one]) => one === path)),
+      )
+      .map(([path, { version }]) => [path, version])
+    expect(Object.fromEntries(installed)).toEqual(Object.fromEntries(expected))
   })
 
   test('explains what to do if npm packed it without building it', async () => {

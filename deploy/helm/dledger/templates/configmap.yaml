@@ -1,0 +1,51 @@
+{{- $domain := include "dledger.domain" . }}
+{{- $indexes := until (int .Values.members) }}
+{{- range list "id" "data" "listen" "nameServers" "tls" "peerTls" "members" "join" "bootstrap" }}
+{{- if hasKey $.Values.config . }}{{ fail (printf "config.%s cannot be set: the chart manages it" .) }}{{ end }}
+{{- end }}
+{{- range $pod, $joining := .Values.joining }}
+{{- if not (regexMatch (printf "^dledger-[0-%d]$" (last $indexes)) $pod) }}
+{{- fail (printf "joining.%s names no pod: the pods are dledger-0 to dledger-%d" $pod (last $indexes)) }}
+{{- end }}
+{{- if le (int $joining.id) (len $indexes) }}
+{{- fail (printf "joining.%s.id is the id of a founding member: give an unused one" $pod) }}
+{{- end }}
+{{- end }}
+{{- $auth := dict "mode" "enforce" "firstUserFile" "/etc/dledger-secrets/first-user.yaml" }}
+{{- $config := mergeOverwrite (dict "auth" $auth "remoting" (dict "listen" "0.0.0.0:10911")) .Values.config -}}
+# One file for each pod, because a pod whose volume is lost returns with a new member id.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: dledger
+  namespace: {{ .Release.Namespace | quote }}
+data:
+  {{- range $own := $indexes }}
+  {{- $joining := get $.Values.joining (printf "dledger-%d" $own) | default dict }}
+  {{- $id := int ($joining.id | default (add1 $own)) }}
+  dledger-{{ $own }}.yaml: |
+    id: {{ $id }}
+    {{- with $joining.join }}
+    join: {{ quote . }}
+    {{- end }}
+    data: /var/lib/dledger/data
+    listen: { client: 0.0.0.0:8081, peer: 0.0.0.0:40911, metrics: 0.0.0.0:5557 }
+    nameServers:
+      {{- range $indexes }}
+      - dledger-{{ . }}.{{ $domain }}:9876
+      {{- end }}
+    tls:
+      mode: {{ $.Values.tls.mode }}
+      {{- include "dledger.tlsFiles" $ | nindent 6 }}
+    {{- include "dledger.peerTls" $ | nindent 4 }}
+    {{- toYaml $config | nindent 4 }}
+    members:
+      {{- range $indexes }}
+      - { id: {{ ternary $id (add1 .) (eq . $own) }}, client: dledger-{{ . }}.{{ $domain }}:8081, peer: dledger-{{ . }}.{{ $domain }}:40911 }
+      {{- end }}
+  {{- end }}
+  namesrv.yaml: |
+    listen: 0.0.0.0:9876
+    tls:
+      {{- include "dledger.tlsFiles" . | nindent 6 }}
+    {{- include "dledger.peerTls" . | nindent 4 }}

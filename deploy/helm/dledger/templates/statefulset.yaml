@@ -1,0 +1,139 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: dledger
+  namespace: {{ .Release.Namespace | quote }}
+spec:
+  serviceName: members
+  # Changing this number does not change the members of the group.
+  replicas: {{ .Values.members }}
+  # A member needs a majority to become ready, so the pods must start together. Updates still go one by one.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app.kubernetes.io/name: dledger }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: dledger }
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      # Service links would set DLEDGER_* variables, which override the configuration.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if .Values.antiAffinity }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: dledger }
+      {{- end }}
+      initContainers:
+        # Holds a pod with an empty volume until an operator decides whether it founds a group or joins one.
+        - name: wait-for-data
+          {{- include "dledger.container" . | nindent 10 }}
+          command:
+            - sh
+            - -c
+            - |
+              trap 'exit 1' TERM
+              echo 'Waiting for a data directory from "member init", or for "join" in the configuration.'
+              until [ -e /var/lib/dledger/data/identity.json ] || grep -q '^join:' /etc/dledger/$POD_NAME.yaml; do
+                sleep 1
+              done
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/dledger }
+            - { name: config, mountPath: /etc/dledger, readOnly: true }
+      containers:
+        - name: member
+          {{- include "dledger.container" . | nindent 10 }}
+          command: [dledger, broker, -c, /etc/dledger/$(POD_NAME).yaml]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            # For dledger-cli in "kubectl exec".
+            - { name: DLEDGER_PROFILE, value: /etc/dledger-secrets/admin.yaml }
+            {{- if .Values.tls.secretName }}
+            - { name: DLEDGER_CA, value: /etc/dledger-tls/ca.crt }
+            {{- end }}
+          ports:
+            - { name: client, containerPort: 8081 }
+            - { name: remoting, containerPort: 10911 }
+            - { name: peer, containerPort: 40911 }
+            - { name: metrics, containerPort: 5557 }
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          # The member sizes itself from its memory limit, which can be as low as 384Mi: docs/operating/capacity.md.
+          resources: {{- toYaml .Values.resources.member | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/dledger }
+            {{- include "dledger.serverMounts" . | nindent 12 }}
+        # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
+        - name: namesrv
+          {{- include "dledger.container" . | nindent 10 }}
+          command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
+          ports:
+            - { name: namesrv, containerPort: 9876 }
+          resources: {{- toYaml .Values.resources.namesrv | nindent 12 }}
+          volumeMounts:
+            {{- include "dledger.serverMounts" . | nindent 12 }}
+      volumes:
+        # The mode is 0440: the files belong to root and to fsGroup.
+        - name: secrets
+          secret: { secretName: {{ quote .Values.secrets.name }}, defaultMode: 288 }
+        {{- with .Values.tls.secretName }}
+        - name: tls
+          secret: { secretName: {{ quote . }}, defaultMode: 288 }
+        {{- end }}
+        - name: config
+          configMap: { name: dledger }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }

@@ -1,0 +1,57 @@
+# See docs/operating/containers.md. The objects have fixed names, so install one release in each namespace.
+
+image:
+  repository: dledger
+  tag: local
+  # Empty: the default of Kubernetes.
+  pullPolicy: ''
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of pods and founding members. Changing it later does not change the membership.
+members: 3
+
+# Pods that join the running group under a new member id, such as: dledger-2: { id: 4, join: prod-1 }
+joining: {}
+
+resources:
+  # The member sizes itself from its memory limit, which can be as low as 384Mi: docs/operating/capacity.md.
+  member:
+    requests: { cpu: '1', memory: 2Gi }
+    limits: { memory: 2Gi }
+  namesrv:
+    requests: { cpu: 100m, memory: 256Mi }
+
+# Kubernetes does not allow these to change after the installation.
+storage:
+  size: 100Gi
+  # Empty: the default class.
+  className: ''
+
+secrets:
+  # The Secret with the files of "dledger init --secrets-only". The chart does not create it.
+  name: dledger
+
+tls:
+  # What the client port accepts: optional or required.
+  mode: required
+  # Whether the servers renew their certificate with ca.key. With false, leave that file out of the Secret.
+  renew: true
+  # A Secret with tls.crt, tls.key and ca.crt from another issuer, to use instead. That issuer renews it.
+  secretName: ''
+  # The names that mark a member in such a certificate: docs/operating/tls.md#who-counts-as-a-member.
+  peerNames: []
+
+# Further keys of each member's configuration, such as: retention: { hours: 168 }
+config:
+  namespaces: { isolate: true }
+
+# Whether each member needs a node of its own. Turn it off only for a trial.
+antiAffinity: true
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+clusterDomain: cluster.local
+
+# Renders the Namespace too, for "helm template". With "helm install", use --create-namespace instead.
+renderNamespace: false
