@@ -26,9 +26,10 @@ fail() {
 
 case "$*" in '' | --force) ;; *) fail 'usage: install.sh [--force]' ;; esac
 [ "$(id -u)" = 0 ] || fail 'run this script as root'
-for program in node dledger dledger-cli systemctl; do
+for program in dledger dledger-cli systemctl; do
   command -v $program >/dev/null || fail "$program is not in $PATH: install it, or link it into /usr/local/bin"
 done
+dledger --version >/dev/null || fail "dledger does not run: install a supported Node in $PATH, or use the archive that has one"
 for path in ${paths.join(' ')}; do
   [ -f "\${path##*/}" ] || fail "\${path##*/} is missing: copy the whole directory of this host"
   [ "$*" = --force ] || [ ! -e $path ] || cmp -s "\${path##*/}" $path || fail "$path exists and differs: --force replaces it"
