@@ -49,6 +49,7 @@ const SMOKE = integration(['command-line', 'metrics', 'topics'])
 const CONCURRENT = integration([
   'access',
   'apache-admin',
+  'backups',
   'traffic-metrics',
   'bench',
   'broker-conf',

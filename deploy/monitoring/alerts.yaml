@@ -247,3 +247,14 @@ groups:
         annotations:
           summary: Broker group {{ $labels.group }} has transactions that no producer resolves.
           runbook_url: docs/operating/runbook.md#unresolved-transactions
+
+  - name: dledger-backups
+    rules:
+      # Lower the limit to a few backup intervals. A group that has never had a backup reports -1.
+      - alert: DledgerBackupOld
+        expr: min by (cluster, group) (rocketmq_dledger_backup_age_seconds >= 0) > 26 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The last backup of broker group {{ $labels.group }} is more than 26 hours old.
+          runbook_url: docs/operating/runbook.md#backup-too-old

@@ -1,5 +1,6 @@
 /** The decision: whether policy entries grant a permission. Any matching deny wins, and no match denies. Pure. */
 import type { Action, PolicyEntry, ResourceSelector } from '../base/access/access.ts'
+import { includesAll } from '../base/access/access-text.ts'
 import type { Permission, Resource } from './permission.ts'
 
 const DEAD_LETTER_PREFIX = '%DLQ%'
@@ -24,7 +25,8 @@ function allows(
 ): boolean {
   let isAllowed = false
   for (const { resource: selector, actions, decision } of entries) {
-    if (!actions.includes(action)) continue
+    // `All` does not grant Backup, but it denies it.
+    if (!actions.includes(action) && !(decision === 'Deny' && includesAll(actions))) continue
     if (resource.isSome === true) {
       if (decision === 'Allow') isAllowed ||= overlaps(selector, cluster, resource)
       else if (covers(selector, cluster, resource)) return false

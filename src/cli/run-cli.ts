@@ -33,7 +33,7 @@ const STATUS_UNREACHABLE = 3
 
 /** Verbs that leave no change in doubt: `consume` acknowledges only what it has printed. Any other verb is a change. */
 const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
-  'browse bundle check completion consume describe doctor forwards get inspect list query read save show stack status tail trace whoami'.split(
+  'backup browse bundle check completion consume describe doctor export forwards get inspect list query read save show stack status tail trace whoami'.split(
     ' ',
   ),
 )
@@ -138,7 +138,7 @@ async function addressesFor(command: Command, isStatus: boolean): Promise<readon
   const isDirect = nameServers === undefined && options.brokerGroup === undefined
   if (command.name() === 'doctor' && (isDirect || isFileOnly)) return undefined
   const isForOneGroup = [command, command.parent].some((one) => ONE_GROUP_COMMANDS.has(one?.name() ?? ''))
-  return locateMembers(options, !isForOneGroup)
+  return locateMembers(options, !isForOneGroup || command.name() === 'backup')
 }
 
 function timeoutOption(): Option {

@@ -134,9 +134,10 @@ export async function openStorage(
       () => log.close(),
     )
     const identity = known ?? (await IdentityStore.create(disk, expected, randomUUID()))
-    const { members: founders, foundedAt = 0 } = identity.identity
+    const { members: founders, known: addresses, foundedAt = 0 } = identity.identity
     const configurations = log.configurations.filter(({ index }) => index > foundedAt)
-    if (configurations.length === 0) checkFounders(founders, file)
+    // A restore records the addresses of founders whose ids come from the backup instead of the file.
+    if (configurations.length === 0 && addresses === undefined) checkFounders(founders, file)
     if (create) link.open(identity)
     return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
   } catch (error) {

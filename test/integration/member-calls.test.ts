@@ -23,7 +23,7 @@ const ADDRESSES = {
   'cluster leader peer': '33',
   'cluster member peer': '32 34',
   'link leader peer': '40 41 44 48 49 56 57',
-  'link leader administrative': '64 65 80 81 82',
+  'link leader administrative': '64 65 80 81 82 94',
   'link member administrative': '72 73',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets planRedrive redrive redriveSelected access/change transactions/list

@@ -152,6 +152,21 @@ export const ADMIN_MUTANTS = [
     ],
     ['forgets how recent a backup was', 'return machine.now', 'return 0'],
   ]),
+  ...mutantsOf('admin/backup/backup-directory.ts', null, [
+    [
+      'prunes a log file that a kept backup needs',
+      'file.last > base.index &&',
+      'file.first > last.index - 2 &&',
+    ],
+    ['takes a truncated log file for a whole one', 'file?.bytes === size', 'file !== undefined'],
+  ]),
+  ...mutantsOf('admin/backup/snapshot-online.ts', null, [
+    [
+      'continues the backup of another history',
+      'parsed.header.headerCrc === chain ?',
+      'parsed.header.headerCrc >= 0 ?',
+    ],
+  ]),
   ...mutantsOf('admin/backup/snapshot-check.ts', null, [
     [
       'accepts a backup whose log has a gap',

@@ -11,6 +11,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { ACCESS_LEVEL, encodeCommand } from '../../broker/machine/index.ts'
+import { OPERATIONS_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { ReplicatedLog } from '../../broker/replicated-log.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
@@ -57,10 +58,13 @@ export class AccessAdmin {
     const { view, calls, caughtUp, serving } = this.#options
     const request = { ...change, requestId: change.requestId === '' ? randomUUID() : change.requestId }
     // Invalid input is rejected before it is forwarded.
-    commandOf(request)
-    if (view.level < ACCESS_LEVEL) await caughtUp()
-    if (view.level < ACCESS_LEVEL) {
-      const message = `users and policies need format level ${ACCESS_LEVEL}, and the group is at level ${view.level}; the level rises once every member is connected and runs a version that supports it (see dledger-cli status)`
+    const command = commandOf(request)
+    const namesBackup =
+      command.type === 'setPolicy' && command.entries.some(({ actions }) => actions.includes('Backup'))
+    const level = namesBackup ? OPERATIONS_LEVEL : ACCESS_LEVEL
+    if (view.level < level) await caughtUp()
+    if (view.level < level) {
+      const message = `${namesBackup ? 'policies with Backup' : 'users and policies'} need format level ${level}, and the group is at level ${view.level}; the level rises once every member is connected and runs a version that supports it (see dledger-cli status)`
       throw new BrokerError('NOT_IMPLEMENTED', message)
     }
     return serving(await calls.toLeader(CHANGE, request))

@@ -3,12 +3,13 @@
  * Every record is checked, and repaired if need be, before it is written.
  */
 import { broken } from '../../base/assert.ts'
-import { type LogIndex, logIndex, type NodeId } from '../../base/brand.ts'
+import { type LogIndex, logIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../broker/machine/index.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
-import { recordStarts } from '../../dledger/log/files/record-codec.ts'
+import { parseHeader, recordStarts } from '../../dledger/log/files/record-codec.ts'
+import type { KnownMember } from '../../dledger/membership/known-members.ts'
 import {
   SnapshotEncoder,
   type SnapshotManifest,
@@ -16,6 +17,8 @@ import {
   tailOf,
 } from '../../dledger/snapshot/snapshot-frames.ts'
 import type { FrozenState } from '../../dledger/snapshot/frozen-state.ts'
+import type { StateHead } from '../../dledger/snapshot/state-head.ts'
+import { savedPeers } from './restored-members.ts'
 
 /** How much of the log a frame holds; a larger record stands alone. */
 const LOG_FRAME_BYTES = 1024 * 1024
@@ -27,51 +30,108 @@ export interface SavedMember {
   readonly freeze: () => Promise<FrozenState>
   readonly log: LogStore
   readonly identity: { readonly clusterId: string; readonly group: string }
-  readonly members: () => readonly NodeId[]
+  readonly members: () => readonly KnownMember[]
   readonly clock: Clock
 }
 
+/** Resolves to false when the reader has gone. */
+export type WriteChunks = (chunks: readonly Uint8Array[]) => Promise<boolean>
+
+/** The end of an earlier backup. */
+export interface Continuation {
+  readonly clusterId: string
+  /** Its last entry, and the header CRC of that record, which identifies the whole log up to it. */
+  readonly index: number
+  readonly chain: number
+  /** The rows are left out while the applied log ends before this position. */
+  readonly rowsFromPosition: number
+}
+
 /**
- * Hands the bytes to `write`, one after the other, until it says false: then nobody wants them any more. Rejects with
- * DATA_DAMAGED when a record of the log can be had nowhere, BUSY when a new leader replaces the tail meanwhile, and
- * STORAGE_FAILED.
+ * Passes the bytes of a backup file to `write`. Rejects with DATA_DAMAGED when no member has an intact copy of a record,
+ * BUSY when a new leader replaces the tail meanwhile, and STORAGE_FAILED.
  */
-export async function saveRunning(
-  member: SavedMember,
-  write: (chunks: readonly Uint8Array[]) => Promise<boolean>,
-): Promise<void> {
+export async function saveRunning(member: SavedMember, write: WriteChunks): Promise<void> {
   const wanted = member.log.lastIndex
   const state = await freezeAt(member, wanted)
   try {
-    const encoder = new SnapshotEncoder()
-    const manifest = manifestOf(member, state, wanted)
-    const tail = tailOf(manifest)
-    if (!(await write(encoder.start(manifest)))) return
-    let rowCount = 0
-    for await (const rows of state.rows.scan(MACHINE_ROWS_START, MACHINE_ROWS_END)) {
-      rowCount += rows.length
-      if (!(await write(encoder.frame({ type: 'rows', rows })))) return
-    }
-    const { log } = member
-    let logBytes = 0
-    for (let first = logIndex(state.head.base.index + 1); first <= tail.lastIndex; ) {
-      // Log Matching: while the last entry keeps its term, every entry before it is unchanged.
-      if (log.lastIndex < tail.lastIndex || log.termOf(logIndex(tail.lastIndex)) !== tail.lastTerm) {
-        throw new BrokerError('BUSY', 'a new leader replaced the log tail during the backup; save again')
-      }
-      const last = logIndex(Math.min(tail.lastIndex, log.lastOfSegment(first)))
-      const bytes = await log.readRecords(first, last, LOG_FRAME_BYTES)
-      const starts = recordStarts(bytes)
-      const { position } = starts[0] ?? broken('a read returns a record', { first })
-      logBytes += bytes.byteLength
-      const frame = encoder.frame({ type: 'log', position, bytes })
-      if (!(await write(frame))) return
-      first = logIndex(first + starts.length)
-    }
-    await write(encoder.frame({ type: 'end', rows: rowCount, logBytes }))
+    await writeFrames(member, state, manifestOf(member, state, wanted), undefined, write)
   } finally {
     await state.release()
   }
+}
+
+/**
+ * As `saveRunning`, but only up to the applied index, so that no leader can replace a copied entry. With `after`, only
+ * the records that follow it are written; rejects with ILLEGAL_OPERATION if this log does not continue it.
+ */
+export async function copyCommitted(
+  member: SavedMember,
+  after: Continuation | undefined,
+  now: () => number,
+  write: WriteChunks,
+): Promise<void> {
+  const state = await member.freeze()
+  try {
+    const manifest = { ...manifestOf(member, state, state.head.index), savedAtMs: Math.floor(now()) }
+    const reason = after && (await discontinuity(member, state.head, after))
+    if (reason !== undefined) throw new BrokerError('ILLEGAL_OPERATION', reason)
+    await writeFrames(member, state, manifest, after, write)
+  } finally {
+    await state.release()
+  }
+}
+
+async function writeFrames(
+  { log, members }: SavedMember,
+  { head, rows: frozenRows }: FrozenState,
+  manifest: SnapshotManifest,
+  after: Continuation | undefined,
+  write: WriteChunks,
+): Promise<void> {
+  const encoder = new SnapshotEncoder()
+  const tail = tailOf(manifest)
+  const peers = savedPeers(members())
+  if (!(await write(encoder.start(manifest)))) return
+  let rowCount = 0
+  if (head.end >= (after?.rowsFromPosition ?? 0)) {
+    for await (const rows of frozenRows.scan(MACHINE_ROWS_START, MACHINE_ROWS_END)) {
+      rowCount += rows.length
+      if (!(await write(encoder.frame({ type: 'rows', rows })))) return
+    }
+  }
+  let logBytes = 0
+  for (let first = logIndex((after ?? head.base).index + 1); first <= tail.lastIndex; ) {
+    // Log Matching: while the last entry keeps its term, every entry before it is unchanged.
+    if (log.lastIndex < tail.lastIndex || log.termOf(logIndex(tail.lastIndex)) !== tail.lastTerm) {
+      throw new BrokerError('BUSY', 'a new leader replaced the log tail during the backup; save again')
+    }
+    const last = logIndex(Math.min(tail.lastIndex, log.lastOfSegment(first)))
+    const bytes = await log.readRecords(first, last, LOG_FRAME_BYTES)
+    const starts = recordStarts(bytes)
+    const { position } = starts[0] ?? broken('a read returns a record', { first })
+    logBytes += bytes.byteLength
+    const frame = encoder.frame({ type: 'log', position, bytes })
+    if (!(await write(frame))) return
+    first = logIndex(first + starts.length)
+  }
+  await write(encoder.frame({ type: 'end', rows: rowCount, logBytes, ...peers }))
+}
+
+/** Why the frozen log does not continue an earlier backup; `undefined` if it does. */
+async function discontinuity(
+  { identity, log }: SavedMember,
+  { base, index: appliedIndex }: StateHead,
+  { clusterId, index, chain }: Continuation,
+): Promise<string | undefined> {
+  if (clusterId !== identity.clusterId) return `the cluster id has changed to ${identity.clusterId}`
+  if (index < base.index)
+    return `retention has deleted entries ${index + 1} to ${base.index} since the last backup`
+  const otherHistory = `the log has another history than the last backup at entry ${index}`
+  if (index > appliedIndex) return otherHistory
+  if (index === base.index) return chain === base.chain ? undefined : otherHistory
+  const parsed = parseHeader(await log.readRecords(logIndex(index), logIndex(index), 0))
+  return parsed.type === 'ok' && parsed.header.headerCrc === chain ? undefined : otherHistory
 }
 
 /** Freezes the tables once they have applied `index`, or as they are if the member does not get there soon. */
@@ -96,7 +156,7 @@ function manifestOf(
     ...tailFields(head.index, tail),
     clusterId: identity.clusterId,
     group: identity.group,
-    members: members(),
+    members: members().map(({ id }) => id),
     savedAtMs: clock.wall(),
     appliedIndex: head.index,
     term: head.term,

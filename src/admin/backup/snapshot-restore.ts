@@ -23,6 +23,7 @@ import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger
 import { SyncedMark } from '../../dledger/log/files/synced-mark.ts'
 import { writeRestoreRecord } from '../../dledger/membership/restore-record.ts'
 import { loadMachine } from '../../broker/load-machine.ts'
+import { lastStampIn } from './record-chain.ts'
 import { checkedFrames, rowsError } from './snapshot-check.ts'
 
 export interface NewFolder {
@@ -46,6 +47,7 @@ export async function restoreSnapshot(
   await refuseExisting(disk)
   const writer = new LogWriter(disk, shape)
   let manifest: SnapshotManifest | undefined
+  let tailTimeMs = 0
   try {
     for await (const frame of checkedFrames(frames)) {
       if (frame.type === 'manifest') {
@@ -55,6 +57,7 @@ export async function restoreSnapshot(
         await kv.batch(frame.rows.map(([key, value]) => ({ key, value })))
       } else if (frame.type === 'log') {
         await writer.write(frame.position, frame.bytes)
+        if (manifest?.tail !== undefined) tailTimeMs = lastStampIn(frame.bytes, frame.position) ?? tailTimeMs
       }
     }
   } finally {
@@ -64,7 +67,7 @@ export async function restoreSnapshot(
   await kv.sync()
   const stateTimeMs = await checkTables(kv, manifest)
   await finishLog(folder, manifest)
-  await writeRestoreRecord(disk, stateTimeMs)
+  await writeRestoreRecord(disk, Math.max(stateTimeMs, tailTimeMs))
   return manifest
 }
 

@@ -15,6 +15,7 @@ import { type LogShape, type SegmentFiles, segmentStart } from '../../dledger/lo
 import { SnapshotEncoder, type SnapshotManifest, tailFields } from '../../dledger/snapshot/snapshot-frames.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { examineRows } from '../../broker/load-machine.ts'
+import { savedPeers } from './restored-members.ts'
 
 /** How much of the log a frame holds. */
 const LOG_FRAME_BYTES = 1024 * 1024
@@ -54,11 +55,12 @@ export async function saveSnapshot(
         `the log is damaged after entry ${lastIndex}: ${damage} (--allow-incomplete saves it up to there)`,
       )
     }
+    const { members } = membersOf(identity, index.configurations, [])
     const manifest: SnapshotManifest = {
       ...tailFields(applied.index, { lastIndex, lastTerm: index.termOf(lastIndex), inDoubt }),
       clusterId: identity.clusterId,
       group: identity.group,
-      members: membersOf(identity, index.configurations, []).members.map(({ id }) => id),
+      members: members.map(({ id }) => id),
       savedAtMs: clock.wall(),
       appliedIndex: applied.index,
       term: index.termOf(applied.index),
@@ -77,7 +79,7 @@ export async function saveSnapshot(
     const logBytes = await saveLog(files, shape, base.position, end, async (position, bytes) => {
       await write(encoder.frame({ type: 'log', position: logPosition(position), bytes }))
     })
-    await write(encoder.frame({ type: 'end', rows: rowCount, logBytes }))
+    await write(encoder.frame({ type: 'end', rows: rowCount, logBytes, ...savedPeers(members) }))
     return manifest
   } finally {
     await files.close()

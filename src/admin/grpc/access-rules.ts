@@ -18,6 +18,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
+import type { SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
@@ -37,9 +38,19 @@ export function administrationRules(view: Pick<MachineView, 'topicById'>): Acces
     ...transactionsRules(view),
     ...accessRules(),
     ...settingsRules(),
-    // A backup contains every message and every secret.
-    ['/dledger.v1.Snapshots/Save', { requires: 'superUser', change: () => 'backup' }],
+    ...snapshotsRules(),
   ])
+}
+
+/** A backup contains every message and every secret, so it has an action of its own. */
+function snapshotsRules(): AccessRules {
+  const requires = (): readonly Permission[] => [onCluster('Backup')]
+  return typedRules<SnapshotCalls>('dledger.v1.Snapshots', {
+    Save: { requires, change: () => 'backup' },
+    Copy: { requires, change: () => 'backup' },
+    ListGroups: { requires },
+    Record: { requires, change: () => 'backup time' },
+  })
 }
 
 function adminRules(): AccessRules {

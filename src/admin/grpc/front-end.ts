@@ -2,7 +2,9 @@
 import { clusterWide } from '../../core/cluster-wide.ts'
 import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'
+import type { BackupGroup } from '../../rpc/generated/snapshot-types.ts'
 import type { Method } from '../../rpc/service.ts'
+import { openBackupRecorder } from '../backup/last-backup.ts'
 import { describeMember } from '../status/describe-member.ts'
 import { administrationRules } from './access-rules.ts'
 import { accessMethods } from './access-service.ts'
@@ -18,6 +20,9 @@ import { settingsMethods, withSettings } from './settings-service.ts'
 import { snapshotMethods } from './snapshot-service.ts'
 import { storageMethods } from './storage-service.ts'
 import { transactionsMethods } from './transactions-service.ts'
+
+/** How long a backup waits for its member to apply what the group has acknowledged. */
+const CATCH_UP_MS_MAX = 10_000
 
 const SERVICES = [
   'Admin',
@@ -69,15 +74,30 @@ export function adminFrontEnd(core: Core): FrontEnd {
   }
 }
 
-function backupMethods({ broker, storage, members, clock }: Core): readonly Method[] {
+function backupMethods(core: Core): readonly Method[] {
+  const { admin, broker, storage, members, links, calls, clock, logger } = core
+  const { identity } = storage.identity
+  // A follower's log time stands still while the group is idle.
+  const now = (): number => Math.max(broker.now(), clock.wall() - broker.clocks.state.offsetMs)
+  const groups = (): BackupGroup[] =>
+    [{ name: identity.group, members: members.members }, ...links.directory.groups.values()]
+      .filter(({ name }, at) => at === 0 || name !== identity.group)
+      .map((group) => ({ name: group.name, endpoints: group.members.map(({ client }) => client) }))
   return snapshotMethods(
     {
       freeze: () => broker.log.states.freeze(),
       log: storage.log,
-      identity: storage.identity.identity,
-      members: () => members.members.map(({ id }) => id),
+      identity,
+      members: () => members.members,
       clock,
     },
     broker.log.boundary,
+    {
+      hasLeader: () => broker.log.status.leader !== 0,
+      caughtUp: () => admin.broker.caughtUp(AbortSignal.timeout(CATCH_UP_MS_MAX)),
+      now,
+      groups,
+      record: openBackupRecorder({ view: broker.machine, log: broker.log, now, calls, logger }),
+    },
   )
 }

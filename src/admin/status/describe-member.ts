@@ -20,6 +20,7 @@ import type {
   RetentionStatus,
 } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
+import { lastBackupMs } from '../backup/last-backup.ts'
 import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
 import { fallbackNotes } from './peer-notes.ts'
 import type { Overload } from './overload.ts'
@@ -96,6 +97,7 @@ export function describeMember(
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const peers = peerStates(facts)
+  const backupMs = lastBackupMs(broker.machine)
   const brokerGroups = recordedGroups(facts.links)
   return {
     clusterId: storage.identity.identity.clusterId,
@@ -142,6 +144,7 @@ export function describeMember(
     formatLevelKnown: NEWEST_LEVEL,
     logCondition: logCondition(facts),
     retention: retentionStatus(broker),
+    ...(backupMs === undefined ? {} : { lastBackupMs: backupMs }),
     nameServerFailures: facts.nameServerFailures,
     securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,

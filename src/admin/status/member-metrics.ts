@@ -2,6 +2,7 @@
 import { logIndex } from '../../base/brand.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family } from '../../observe/prometheus.ts'
+import { lastBackupMs } from '../backup/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
@@ -20,6 +21,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...timeFamilies(facts),
     ...repeatFamilies(facts),
     ...consumeFamilies(facts),
+    backupAge(facts),
     ...facts.overload.metrics(),
     ...processGauges(facts),
   ]
@@ -261,6 +263,16 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       passed,
     ),
   ]
+}
+
+function backupAge({ broker, clock }: MemberFacts): Family {
+  const savedAtMs = lastBackupMs(broker.machine)
+  return {
+    type: 'gauge',
+    name: `${PREFIX}backup_age_seconds`,
+    help: "The age of the group's last recorded backup; -1 if there is none.",
+    samples: [{ value: savedAtMs === undefined ? -1 : Math.max(0, clock.wall() - savedAtMs) / 1000 }],
+  }
 }
 
 function processGauges({ broker, clock, startedMono, indexBehind }: MemberFacts): readonly Family[] {

@@ -2,6 +2,7 @@
 import {
   type Action,
   ACTIONS,
+  ALL_ACTIONS,
   type Decision,
   RESOURCE_TYPES,
   type ResourceSelector,
@@ -38,15 +39,22 @@ export function parseSelector(text: string): ResourceSelector {
   return selector
 }
 
-/** The actions, or `All` in place of the full list. */
+/** The actions, with `All` in place of those that it stands for. */
 export function actionWords(actions: readonly Action[]): readonly string[] {
-  return actions.length === ACTIONS.length ? ['All'] : actions
+  return includesAll(actions)
+    ? ['All', ...actions.filter((action) => !ALL_ACTIONS.includes(action))]
+    : actions
+}
+
+/** Whether these include every action that `All` stands for. */
+export function includesAll(actions: readonly Action[]): boolean {
+  return ALL_ACTIONS.every((action) => actions.includes(action))
 }
 
 /** The actions that the words name, in canonical order. Throws BAD_REQUEST. */
 export function parseActions(words: readonly string[]): readonly Action[] {
   const named = new Set(words.map((word) => keyword('action', word, [...ACTIONS, 'All'])))
-  return ACTIONS.filter((action) => named.has(action) || named.has('All'))
+  return ACTIONS.filter((action) => named.has(action) || (named.has('All') && ALL_ACTIONS.includes(action)))
 }
 
 /** Throws BAD_REQUEST. */

@@ -1,11 +1,13 @@
 /** The access control model: users and their policy entries, as in RocketMQ's ACL 2.0. Types and their closed sets only. */
 
 /** The position of each value in these lists is part of the log format: only append. */
-export const ACTIONS = ['Pub', 'Sub', 'Create', 'Update', 'Delete', 'Get', 'List'] as const
+export const ACTIONS = ['Pub', 'Sub', 'Create', 'Update', 'Delete', 'Get', 'List', 'Backup'] as const
 export const RESOURCE_TYPES = ['Any', 'Cluster', 'Namespace', 'Topic', 'Group', 'Ledger'] as const
 export const RESOURCE_PATTERNS = ['Any', 'Literal', 'Prefixed'] as const
 
-/** RocketMQ's `All` is stored as the list of every action. */
+/** RocketMQ's `All` is stored as this list. A backup contains every secret, so `Backup` must be granted by name. */
+export const ALL_ACTIONS: readonly Action[] = ACTIONS.filter((action) => action !== 'Backup')
+
 export type Action = (typeof ACTIONS)[number]
 export type ResourceType = (typeof RESOURCE_TYPES)[number]
 export type ResourcePattern = (typeof RESOURCE_PATTERNS)[number]

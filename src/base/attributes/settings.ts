@@ -186,6 +186,9 @@ export type QuotaKey = keyof typeof QUOTA_SETTINGS
 
 export const GROUP_SETTING_KEYS = Object.keys(GROUP_SETTINGS) as readonly GroupSettingKey[]
 
+/** The row that records a group's last backup. `view.settings()` omits it, so nothing lists or copies it. */
+export const LAST_BACKUP_KEY = 'backup.lastAtMs'
+
 /** Every key that this version knows. */
 export const SETTINGS: ReadonlyMap<string, SettingDefinition> = new Map(
   Object.entries({ ...GROUP_SETTINGS, ...QUOTA_SETTINGS }),

@@ -1,5 +1,5 @@
 /** The shell's read access to the machine's state. Nothing here affects the result of any command. */
-import type { Setting, SettingScope } from '../../base/attributes/settings.ts'
+import { LAST_BACKUP_KEY, type Setting, type SettingScope } from '../../base/attributes/settings.ts'
 import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
@@ -151,7 +151,7 @@ export class StateView implements MachineView {
   }
 
   settings(): readonly Setting[] {
-    return this.state.settings.list()
+    return this.state.settings.list().filter(({ key }) => key !== LAST_BACKUP_KEY)
   }
 
   get settingsVersion(): number {

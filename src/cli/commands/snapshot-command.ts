@@ -1,30 +1,47 @@
-/** `snapshot save|inspect|restore`: a group in a file, from a member that runs or is stopped, and new data folders from it. */
+/** `snapshot`: backups of a running or stopped member, their verification, and new data directories from them. */
 import { randomUUID } from 'node:crypto'
-import { createReadStream, rmSync } from 'node:fs'
-import { open, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Command } from 'commander'
-import { BrokerError, messageOf } from '../../base/errors.ts'
+import { type Command, Option } from 'commander'
+import { nodeId } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { UsageError } from '../exit-codes.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { IDENTITY_PATH, IdentityStore } from '../../dledger/membership/identity-store.ts'
 import {
-  readSnapshot,
+  IDENTITY_PATH,
+  type IdentityExpected,
+  IdentityStore,
+} from '../../dledger/membership/identity-store.ts'
+import {
+  type SavedPeer,
+  SnapshotEncoder,
   type SnapshotFrame,
   type SnapshotManifest,
   tailOf,
 } from '../../dledger/snapshot/snapshot-frames.ts'
+import { withSavedIds } from '../../admin/backup/restored-members.ts'
 import { restoreSnapshot } from '../../admin/backup/snapshot-restore.ts'
 import { saveSnapshot } from '../../admin/backup/snapshot-save.ts'
 import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { openCliClient } from '../clients/connections.ts'
-import type { SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
-import { renameDurably } from '../../store/durable-files.ts'
 import { LevelKv } from '../../store/level-kv.ts'
+import type { BrokerConfig } from '../../config/config.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import {
+  openSource,
+  type OutputOptions,
+  type SourceOptions,
+  STANDARD_STREAM,
+  withSourceOptions,
+  writeBackup,
+} from '../backup/backup-io.ts'
+import { addDirectoryCommands } from '../backup/directory-commands.ts'
+import { pulled } from '../backup/pulled.ts'
+import { receiveBackup, recordBackup } from '../backup/snapshot-client.ts'
+import { addRestoreCheck } from '../backup/verify-backup.ts'
+import {
   addNameServerOptions,
+  endpointsOf,
   locateMembers,
   type LocateOptions,
   nameServersOf,
@@ -39,20 +56,18 @@ import {
   withStoppedMember,
   withTables,
 } from './offline-member.ts'
-import { bytesProgressText, progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
-  npm run cli -- snapshot save orders.dls -e HOST:PORT   back up a running member
+  npm run cli -- snapshot backup backups --keep 7d       back up every group, copying only what is new
+  npm run cli -- snapshot verify backups                 prove that the newest backups restore
+  npm run cli -- snapshot save orders.dls -e HOST:PORT   back up a running member to one file
   npm run cli -- snapshot save orders.dls -c n2.yaml     back up a stopped member
-  npm run cli -- snapshot inspect orders.dls             verify and describe the backup
-  npm run cli -- snapshot restore orders.dls -c new1.yaml --cluster-id prod-2
+  npm run cli -- snapshot restore backups -c new1.yaml --cluster-id prod-2 --time 2026-11-01T12:00:00Z
 
 Run "snapshot restore" once for each member of the new group, then start the members.
 `
 
-/** A backup may take long; a member lets go of what it holds for one when this is over. */
-const SAVE_MS_MAX = 6 * 3600_000
 const DESCRIBE_MS_MAX = 30_000
 /** Versions that know this format level include the log tail in a backup. */
 const TAIL_SAVED_LEVEL = 5
@@ -61,6 +76,7 @@ interface SaveOptions extends LocateOptions {
   readonly endpoint?: string
   readonly config?: string
   readonly allowIncomplete?: true
+  readonly record?: true
 }
 
 interface ConfigOptions {
@@ -68,39 +84,45 @@ interface ConfigOptions {
   readonly json?: true
 }
 
-/** Adds the command with its three verbs. */
+/** Adds the command with its verbs. */
 export function addSnapshotCommand(program: Command): void {
   const snapshot = program
     .command('snapshot')
-    .description('back up a broker group to a file, and restore it as a new group')
+    .description('back up broker groups to a directory or a file, and restore them as new groups')
   snapshot.addHelpText('before', EXAMPLES)
+  addDirectoryCommands(snapshot)
   const saveCommand = snapshot
     .command('save <FILE>')
-    .description('write the log and tables of a member to a backup file')
+    .description('write the log and tables of a member to a backup file; - is standard output')
     .option(
       '-e, --endpoint <HOST:PORT>',
-      'client address of a running member; of a list, the first that answers is saved',
+      'client address of a running member; of a list, the first that answers is saved (default: the profile or DLEDGER_ENDPOINTS)',
     )
     .option('-c, --config <FILE>', 'YAML configuration of a stopped member')
     .option('--allow-incomplete', 'with --config: save a corrupt log up to the corruption')
+    .addOption(
+      new Option('--record', 'count the file as the last backup in status and metrics').conflicts('config'),
+    )
     .option('--json', 'print the result as JSON')
     .action(save)
   addNameServerOptions(saveCommand)
-  snapshot
-    .command('inspect <FILE>')
-    .description('verify and describe a backup file')
-    .option('--json', 'print the result as JSON')
+  withSourceOptions(snapshot.command('export <DIR> <FILE>'))
+    .description('write one point of a backup directory to a backup file; - is standard output')
+    .action(exportPoint)
+  withSourceOptions(snapshot.command('inspect <FILE>'))
+    .description('check the checksums of a backup file or directory, and describe the backup')
     .action(inspect)
-  snapshot
-    .command('restore <FILE>')
-    .description('create the data directory of a member of a new group from a backup')
+  addRestoreCheck(snapshot)
+  withSourceOptions(snapshot.command('restore <FILE>'))
+    .description(
+      'create the data directory of a member of a new group from a backup file or directory; - is standard input',
+    )
     .requiredOption('-c, --config <FILE>', 'YAML configuration of the new member')
     .option(
       '--cluster-id <ID>',
       'new cluster id, the same for all members (default: "bootstrap" in the configuration)',
       clusterIdOption,
     )
-    .option('--json', 'print the result as JSON')
     .action(restore)
 }
 
@@ -109,8 +131,12 @@ async function save(path: string, options: SaveOptions): Promise<void> {
   if (config !== undefined && endpoint === undefined && options.namesrv === undefined) {
     return saveStopped(path, { ...options, config })
   }
-  if (config !== undefined || (!endpoint && nameServersOf(options) === undefined)) {
+  const isNamed = endpoint === undefined ? endpointsOf(options).given : endpoint !== ''
+  if (config !== undefined || (!isNamed && nameServersOf(options) === undefined)) {
     throw new UsageError('give either --endpoint of a running member or --config of a stopped one')
+  }
+  if (path === STANDARD_STREAM && options.record === true) {
+    throw new UsageError('--record needs a file: this command cannot know that its output is stored')
   }
   const [address = ''] = await locateMembers(
     endpoint === undefined ? options : { ...options, endpoints: endpoint },
@@ -118,62 +144,92 @@ async function save(path: string, options: SaveOptions): Promise<void> {
   return saveRunning(path, address, options)
 }
 
-/** The parts come as they are; the file gets its name when every byte of it was read back and is right. */
-async function saveRunning(path: string, address: string, options: { readonly json?: true }): Promise<void> {
-  const client = openCliClient<SnapshotCalls>({ service: 'dledger.v1.Snapshots', address })
-  try {
-    const lastIndex = await lastIndexIfTailOmitted(address)
-    const manifest = await writeWhole(path, options, (write) =>
-      client.each('Save', {}, { timeoutMs: SAVE_MS_MAX }, ({ data }) => write([data])),
+async function saveRunning(path: string, address: string, options: SaveOptions): Promise<void> {
+  const lastIndex = await lastIndexIfTailOmitted(address)
+  const manifest = await writeBackup(path, options, receiveBackup(address, 'Save'))
+  const omitted = lastIndex - tailOf(manifest).lastIndex
+  if (options.record === true) await recordBackup(address, manifest)
+  report(path, describe('Saved', manifest, options, omitted <= 0))
+  if (omitted > 0) {
+    note(
+      `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${omitted} entries are missing and may have been acknowledged. Stop the member and save it with --config.`,
     )
-    const omitted = lastIndex - tailOf(manifest).lastIndex
-    tell('Saved', manifest, options, omitted <= 0)
-    if (omitted > 0) {
-      note(
-        `WARNING: this member runs an older version, which omits its log tail from a backup. The last ${omitted} entries are missing and may have been acknowledged. Stop the member and save it with --config.`,
-      )
-    }
-  } finally {
-    client.close()
   }
 }
 
 /** The last log index of a member whose version saves only applied entries; 0 for any other member. */
 async function lastIndexIfTailOmitted(address: string): Promise<number> {
   await using admin = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  const { formatLevelKnown, lastIndex } = await admin.call(
-    'DescribeMember',
-    {},
-    { timeoutMs: DESCRIBE_MS_MAX },
-  )
-  return formatLevelKnown < TAIL_SAVED_LEVEL ? lastIndex : 0
+  try {
+    const { formatLevelKnown, lastIndex } = await admin.call(
+      'DescribeMember',
+      {},
+      { timeoutMs: DESCRIBE_MS_MAX },
+    )
+    return formatLevelKnown < TAIL_SAVED_LEVEL ? lastIndex : 0
+  } catch (error) {
+    // The user may have only the Backup action. A version with access control saves the tail.
+    if (error instanceof BrokerError && error.code === 'FORBIDDEN') return 0
+    throw error
+  }
 }
 
 async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
   const config = loadBrokerConfig(options.config)
   const allowIncomplete = options.allowIncomplete === true
   const manifest = await withStoppedMember(config, (member) =>
-    withTables(member, (kv) =>
-      writeWhole(path, options, (write) =>
-        saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, write),
-      ),
-    ),
+    withTables(member, (kv) => {
+      const chunks = pulled((write) =>
+        saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, (some) =>
+          write(Buffer.concat(some)),
+        ),
+      )
+      return writeBackup(path, options, chunks)
+    }),
   )
-  tell('Saved', manifest, options, true)
+  report(path, describe('Saved', manifest, options, true))
 }
 
-async function inspect(path: string, options: { readonly json?: true }): Promise<void> {
-  tell('Verified:', await verifySnapshot(framesOf(path, 'Verifying', options)), options)
+async function exportPoint(directory: string, path: string, options: SourceOptions): Promise<void> {
+  const { frames, point } = await openSource(directory, options)
+  if (point === undefined) throw new UsageError(`${directory} is not a backup directory`)
+  async function* encoded(): AsyncGenerator<Uint8Array> {
+    const encoder = new SnapshotEncoder()
+    for await (const frame of frames('Reading')) {
+      yield* frame.type === 'manifest' ? encoder.start(frame.manifest) : encoder.frame(frame)
+    }
+  }
+  report(path, describe('Exported', await writeBackup(path, options, encoded()), options, false))
+}
+
+async function inspect(path: string, options: SourceOptions): Promise<void> {
+  const { frames, point } = await openSource(path, options)
+  say(
+    describe(
+      'Verified:',
+      await verifySnapshot(frames('Verifying')),
+      options,
+      point === undefined ? undefined : false,
+    ),
+  )
 }
 
 async function restore(
   path: string,
-  options: ConfigOptions & { readonly clusterId?: string },
+  options: SourceOptions & ConfigOptions & { readonly clusterId?: string },
 ): Promise<void> {
   const config = loadBrokerConfig(options.config)
   if (options.clusterId !== undefined) refuseSelfFounding(config)
   const clusterId = options.clusterId ?? config.bootstrap
-  const manifest = await withDirectory(config, async (directory) => {
+  const source = await openSource(path, options, config.group)
+  let peers: readonly SavedPeer[] = []
+  async function* frames(): AsyncGenerator<SnapshotFrame> {
+    for await (const frame of ofAnotherCluster(source.frames('Restoring'), clusterId)) {
+      if (frame.type === 'end') peers = frame.peers ?? []
+      yield frame
+    }
+  }
+  const { manifest, identity } = await withDirectory(config, async (directory) => {
     const { disk } = directory
     if ((await disk.list('.')).includes(IDENTITY_PATH)) {
       throw new BrokerError(
@@ -184,20 +240,42 @@ async function restore(
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
     try {
-      const frames = ofAnotherCluster(framesOf(path, 'Restoring', options), clusterId)
-      const restored = await restoreSnapshot(frames, { ...directory, kv, shape })
-      const foundedAt = tailOf(restored).lastIndex
-      await IdentityStore.create(disk, { ...expectedIdentity(config, clusterId), foundedAt }, randomUUID())
-      return restored
+      const restored = await restoreSnapshot(frames(), { ...directory, kv, shape })
+      const founder = { ...restoredIdentity(config, clusterId, peers), foundedAt: tailOf(restored).lastIndex }
+      await IdentityStore.create(disk, founder, randomUUID())
+      return { manifest: restored, identity: founder }
     } finally {
       await kv.close()
     }
   })
-  tell('Restored', manifest, options)
-  if (options.json !== true)
-    say(
-      `It is member ${config.id} of the new cluster ${clusterId}: start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
+  say(describe('Restored', manifest, options, source.point === undefined ? undefined : false))
+  const ids = listText(identity.members.map(String))
+  if (identity.memberId !== config.id) {
+    note(
+      `WARNING: the saved group had the members ${ids}, and member ${identity.memberId} at this address. Before you start it, change the id ${config.id} to ${identity.memberId} in ${options.config}, both at the top and under "members".`,
     )
+  }
+  if (options.json === true) return
+  if (listText(manifest.members.map(String)) !== ids) {
+    say(`The new group has the members ${ids}: the configuration of each must list exactly these.`)
+  }
+  say(
+    `It is member ${identity.memberId} of the new cluster ${clusterId}: start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
+  )
+}
+
+/** The identity that the configuration describes, with the saved ids if it has the saved addresses. */
+function restoredIdentity(
+  config: BrokerConfig,
+  clusterId: string | undefined,
+  peers: readonly SavedPeer[],
+): IdentityExpected {
+  const identity = expectedIdentity(config, clusterId)
+  const file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
+  const known = withSavedIds(file, peers)
+  const own = known?.[file.findIndex(({ id }) => id === config.id)]
+  if (known === undefined || own === undefined) return identity
+  return { ...identity, memberId: own.id, members: known.map(({ id }) => id), known }
 }
 
 /** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
@@ -218,95 +296,38 @@ async function* ofAnotherCluster(
   }
 }
 
-/** Writes a file that is there whole, durable and checked, or not at all. */
-async function writeWhole(
-  path: string,
-  options: { readonly json?: true },
-  fill: (write: (chunks: readonly Uint8Array[]) => Promise<void>) => Promise<unknown>,
-): Promise<SnapshotManifest> {
-  const part = `${path}.part`
-  // `--timeout` ends the process without unwinding this function.
-  const removePart = (): void => rmSync(part, { force: true })
-  process.once('exit', removePart)
-  using progress = progressFor(options)
-  let savedBytes = 0
-  try {
-    // An existing file would keep its mode and its owner, and a symbolic link would be followed.
-    await rm(part, { force: true })
-    const file = await open(part, 'wx', 0o600)
-    try {
-      await fill(async (chunks) => {
-        for (const chunk of chunks) {
-          await file.writeFile(chunk)
-          savedBytes += chunk.byteLength
-        }
-        progress.update(`Saving: ${bytesProgressText(savedBytes)}`)
-      })
-      await file.sync()
-    } finally {
-      await file.close()
-    }
-    const checked = await verifySnapshot(framesOf(part, 'Verifying', options))
-    await renameDurably(part, path)
-    return checked
-  } catch (error) {
-    await rm(part, { force: true })
-    if (error instanceof BrokerError) throw error
-    throw new BrokerError('STORAGE_FAILED', `${path} could not be written: ${messageOf(error)}`, {
-      cause: error,
-    })
-  } finally {
-    process.off('exit', removePart)
-  }
-}
-
-/** Reads a backup file and reports the progress under the name of the `activity`. */
-async function* framesOf(
-  path: string,
-  activity: string,
-  options: { readonly json?: true },
-): AsyncGenerator<SnapshotFrame> {
-  using progress = progressFor(options)
-  try {
-    const { size } = await stat(path)
-    const file = createReadStream(path, { highWaterMark: 1024 * 1024 })
-    for await (const frame of readSnapshot(file)) {
-      progress.update(`${activity}: ${bytesProgressText(file.bytesRead, size)}`)
-      yield frame
-    }
-  } catch (error) {
-    if (error instanceof BrokerError) throw error
-    throw new BrokerError('STORAGE_FAILED', `${path} could not be read: ${messageOf(error)}`, {
-      cause: error,
-    })
-  }
+/** Standard output may hold the backup itself. */
+function report(path: string, text: string): void {
+  if (path === STANDARD_STREAM) note(text)
+  else say(text)
 }
 
 /** A file of version 1 does not record whether a log tail was omitted; only its writer knows `isComplete`. */
-function tell(
+function describe(
   done: string,
   manifest: SnapshotManifest,
-  options: { readonly json?: true },
+  options: OutputOptions,
   isComplete = manifest.formatVersion > 1,
-): void {
+): string {
   const tail = tailOf(manifest)
-  if (options.json === true) {
-    say(JSON.stringify({ ...manifest, tail }))
-    return
-  }
+  if (options.json === true) return JSON.stringify({ ...manifest, tail })
   const { group, clusterId, members, appliedIndex, digest, base, end, savedAtMs } = manifest
-  say(`${done} group ${group} of cluster ${clusterId} (members ${listText(members.map(String))}).`)
-  say(`State at entry ${appliedIndex}, digest ${digest}, ${bytesText(end - base.position)} of log.`)
   const unapplied = tail.lastIndex - appliedIndex
   const commits =
     unapplied === 0 ? '' : ` A restored group commits the ${unapplied} entries after that state.`
-  say(`The log ends at entry ${tail.lastIndex} of term ${tail.lastTerm}.${commits}`)
+  const lines = [
+    `${done} group ${group} of cluster ${clusterId} (members ${listText(members.map(String))}).`,
+    `State at entry ${appliedIndex}, digest ${digest}, ${bytesText(end - base.position)} of log.`,
+    `The log ends at entry ${tail.lastIndex} of term ${tail.lastTerm}.${commits}`,
+  ]
   if (tail.inDoubt) {
-    say(
+    lines.push(
       'WARNING: the end of this log was damaged, so acknowledged entries may be missing. Prefer a backup of another member.',
     )
   } else if (isComplete) {
-    say('It holds everything that the member had, but nothing that the group committed without that member.')
+    lines.push(
+      'It holds everything that the member had, but nothing that the group committed without that member.',
+    )
   }
-  say(`Saved ${new Date(savedAtMs).toISOString()}.`)
+  return [...lines, `Saved ${new Date(savedAtMs).toISOString()}.`].join('\n')
 }

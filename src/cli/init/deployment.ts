@@ -62,6 +62,7 @@ export const SECRET_FILES = {
 } as const
 export const BROKER_UNIT = 'dledger-broker'
 export const NAMESRV_UNIT = 'dledger-namesrv'
+export const BACKUP_UNIT = 'dledger-backup'
 export const INSTALL_SCRIPT = 'install.sh'
 
 /** `host:port`, with brackets around an IPv6 address. */

@@ -1,6 +1,8 @@
 /** The files of one host. The output directory and the install script both follow this list. */
 import { Document, isMap, isSeq } from 'yaml'
+import { BACKUP_TIMER, backupUnit } from './backup-units.ts'
 import {
+  BACKUP_UNIT,
   BROKER_UNIT,
   type Deployment,
   endpointOf,
@@ -27,6 +29,8 @@ export async function hostFiles(
   const broker: HostFile[] = [
     { path: MEMBER_CONFIG_PATH, text: memberConfig(deployment, host), access: 'private' },
     { path: unitPath(BROKER_UNIT), text: brokerUnit(deployment), access: 'public' },
+    { path: unitPath(BACKUP_UNIT), text: backupUnit(deployment), access: 'public' },
+    { path: unitPath(BACKUP_UNIT, 'timer'), text: BACKUP_TIMER, access: 'public' },
     ...installed(await secrets?.memberFiles([host])),
   ]
   if (deployment.nameServers !== undefined) return broker
@@ -102,6 +106,6 @@ function namesrvConfig(deployment: Deployment, host: string): string {
   }).toString()
 }
 
-function unitPath(unit: string): string {
-  return `/etc/systemd/system/${unit}.service`
+function unitPath(unit: string, type: 'service' | 'timer' = 'service'): string {
+  return `/etc/systemd/system/${unit}.${type}`
 }

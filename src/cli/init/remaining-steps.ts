@@ -1,6 +1,8 @@
 /** The steps that remain after `dledger init`. Every indented line is a shell command, and no other line is. */
 import { join } from 'node:path'
+import { BACKUP_DIRECTORY } from './backup-units.ts'
 import {
+  BACKUP_UNIT,
   BROKER_UNIT,
   bracketed,
   type Deployment,
@@ -56,6 +58,11 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
           ),
         ]),
     consoleNote(deployment),
+    ...(joins === undefined
+      ? [
+          `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host, and enable ${BACKUP_UNIT}.timer there.`,
+        ]
+      : []),
     ...(security === 'open'
       ? ['This group has no TLS and no access control: anyone who reaches its ports controls it.']
       : [

@@ -2,7 +2,7 @@
 import { EXIT } from '../exit-codes.ts'
 import { type Deployment, MEMBER_CONFIG_PATH, NAMESRV_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
 
-const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
+export const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
 # AF_NETLINK lists the host's addresses.
 UMask=0077
 NoNewPrivileges=yes

@@ -9,6 +9,7 @@ import {
   type Verdict,
   worstOf,
 } from '../../admin/status/status-facts.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 
 const DIGEST_DIGITS = 8
@@ -67,6 +68,7 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
     '',
     `Deduplication window: ${durationText(dedupeWindowMs)} (${held}).`,
     ...retentionLines(state.retention),
+    ...backupLines(state),
   ]
 }
 
@@ -81,6 +83,12 @@ function forecastLines(members: readonly MemberFacts[]): string[] {
   const rate = `at the current write rate of ${bytesText(first.writtenBytesPerSecond)}/s`
   if (first.fullInMs === Infinity) return [`Time until a disk is full: never, ${rate}.`]
   return [`Time until a disk is full: ${durationText(first.fullInMs)} (member ${first.id}), ${rate}.`]
+}
+
+function backupLines({ lastBackupMs, wallTimeMs }: MemberStatus): string[] {
+  if (lastBackupMs === undefined) return []
+  const age = durationText(Math.max(0, (wallTimeMs ?? lastBackupMs) - lastBackupMs))
+  return [`Last backup: ${age} ago (${new Date(lastBackupMs).toISOString()}).`]
 }
 
 /** The modes of the members, in one line for each combination. */

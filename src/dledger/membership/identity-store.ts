@@ -42,7 +42,7 @@ export interface Identity extends FolderStart {
   readonly members: readonly NodeId[]
   /** Configurations up to this index belong to the group from whose backup this one was restored. */
   readonly foundedAt?: number | undefined
-  /** The members' addresses as of the last known membership change; absent before the first. */
+  /** The members' addresses as of the last known membership change, or of a restore that kept the saved ids. */
   readonly known?: readonly MemberAddresses[] | undefined
   /** Why the group permanently refused this directory. A member does not start on a fenced directory. */
   readonly fenced?: string | undefined
@@ -59,6 +59,7 @@ export interface IdentityExpected {
   /** Used only for a new directory; as in `Identity`. */
   readonly members: readonly NodeId[]
   readonly foundedAt?: number
+  readonly known?: readonly MemberAddresses[]
 }
 
 /** Whether a peer's directory is the recorded one. `reason` is one sentence. */
@@ -138,10 +139,10 @@ export class IdentityStore {
     const names = await disk.list('.')
     assert(!names.includes(IDENTITY_PATH), 'the identity file does not exist yet')
     const members = expected.members.toSorted((a, b) => a - b)
-    const { clusterId, group, memberId, foundedAt = 0 } = expected
+    const { clusterId, group, memberId, foundedAt = 0, known } = expected
     assert(clusterId !== undefined, 'a new data directory has a cluster id')
     const identity: Identity = {
-      formatVersion: foundedAt === 0 ? FIRST_VERSION : CONFIGURATIONS_VERSION,
+      formatVersion: foundedAt === 0 && known === undefined ? FIRST_VERSION : CONFIGURATIONS_VERSION,
       clusterId,
       group,
       memberId,
@@ -149,6 +150,7 @@ export class IdentityStore {
       startCount: 1,
       members,
       ...(foundedAt > 0 && { foundedAt }),
+      ...(known && { known }),
       peers: {},
     }
     await replaceFile(disk, identity)

@@ -16,11 +16,12 @@
  *   1 manifest  once: JSON, see `SnapshotManifest`
  *   2 rows      table rows in the order of their keys: u32 count, then u32 key length, u32 value length, key, value
  *   3 log       u64 position, raw bytes of one segment from there on; positions increase
- *   4 end       once: u64 count of rows, u64 bytes of the log
+ *   4 end       once: u64 count of rows, u64 bytes of the log, then optionally the voters as JSON, see `SavedPeer`.
+ *               Older versions ignore the voters, whereas they refuse a manifest with an unknown field.
  */
 import { z } from 'zod'
 import { assert, unreachable } from '../../base/assert.ts'
-import { logIndex, type LogPosition, logPosition, nodeId, term } from '../../base/brand.ts'
+import { logIndex, type LogPosition, logPosition, type NodeId, nodeId, term } from '../../base/brand.ts'
 import { BytesError, Reader, utf8, utf8Text, Writer } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -88,13 +89,25 @@ export function tailOf({ tail, appliedIndex, term: lastTerm }: SnapshotManifest)
 
 export type SnapshotRow = readonly [key: Uint8Array, value: Uint8Array]
 
+/** A voter of the saved group, and its peer address. */
+export interface SavedPeer {
+  readonly id: NodeId
+  readonly peer: string
+}
+
 export type SnapshotFrame =
   | { readonly type: 'manifest'; readonly manifest: SnapshotManifest }
   | { readonly type: 'rows'; readonly rows: readonly SnapshotRow[] }
   | { readonly type: 'log'; readonly position: LogPosition; readonly bytes: Uint8Array }
-  | { readonly type: 'end'; readonly rows: number; readonly logBytes: number }
+  | {
+      readonly type: 'end'
+      readonly rows: number
+      readonly logBytes: number
+      readonly peers?: readonly SavedPeer[]
+    }
 
 const UINT = z.int().min(0)
+export const PEERS_SCHEMA = z.array(z.object({ id: UINT.transform(nodeId), peer: z.string() })).readonly()
 const MANIFEST_SCHEMA = z.strictObject({
   formatVersion: z.literal([1, VERSION]),
   clusterId: z.string(),
@@ -135,7 +148,7 @@ export class SnapshotEncoder {
  * and FOLDER_REFUSED for a newer version.
  */
 export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
-  const bytes = new ByteQueue(chunks)
+  await using bytes = new ByteQueue(chunks)
   const start = new Reader(await bytes.take(START_BYTES))
   if (start.uint32() !== SNAPSHOT_MAGIC) throw damaged('its magic number is wrong')
   const version = start.uint32()
@@ -170,8 +183,10 @@ function bodyOf(frame: SnapshotFrame): Uint8Array[] {
       return rowsBody(frame.rows)
     case 'log':
       return [new Writer(8).uint64(frame.position).done(), frame.bytes]
-    case 'end':
-      return [new Writer(16).uint64(frame.rows).uint64(frame.logBytes).done()]
+    case 'end': {
+      const counts = new Writer(16).uint64(frame.rows).uint64(frame.logBytes).done()
+      return frame.peers === undefined ? [counts] : [counts, utf8(JSON.stringify(frame.peers))]
+    }
     default:
       return unreachable(frame)
   }
@@ -196,8 +211,11 @@ function parse(kind: number, body: Uint8Array): SnapshotFrame {
         return { type: 'rows', rows: readRows(reader) }
       case KINDS.log:
         return { type: 'log', position: logPosition(reader.uint64()), bytes: reader.take(reader.left) }
-      case KINDS.end:
-        return { type: 'end', rows: reader.uint64(), logBytes: reader.uint64() }
+      case KINDS.end: {
+        const end = { type: 'end', rows: reader.uint64(), logBytes: reader.uint64() } as const
+        if (reader.left === 0) return end
+        return { ...end, peers: PEERS_SCHEMA.parse(JSON.parse(utf8Text(reader.take(reader.left)))) }
+      }
       default:
         throw damaged(`frames of kind ${kind} are not known`)
     }
@@ -244,6 +262,11 @@ class ByteQueue {
 
   async isAtEnd(): Promise<boolean> {
     return this.#rest.byteLength === 0 && (await this.#chunks.next()).done === true
+  }
+
+  /** Closes the source, which a reader that stops early would otherwise leave open. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#chunks.return?.()
   }
 
   async #fill(count: number): Promise<void> {

@@ -126,7 +126,7 @@ export interface UserList {
 export interface AclEntry {
   /** `*`, or Cluster, Namespace, Topic, Group or Ledger with a name, a prefix or `*`: `Topic:orders`, `Group:billing*`. */
   readonly resource: string
-  /** Pub, Sub, Create, Update, Delete, Get, List or All. */
+  /** Pub, Sub, Create, Update, Delete, Get, List, All, or Backup, which All does not grant. */
   readonly actions: readonly string[]
   /** IP addresses or CIDR blocks. Empty matches every source. */
   readonly sourceIps: readonly string[]

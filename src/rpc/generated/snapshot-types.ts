@@ -9,10 +9,60 @@ export type SnapshotCalls = {
    * are the bytes of the file (docs/reference/storage-formats.md, "Backup file"). Its end says that it is whole. One at a time.
    */
   readonly Save: { readonly request: SaveSnapshotRequest; readonly response: SnapshotPart }
+  /**
+   * As Save, for a backup directory: only committed entries, including all that were acknowledged before the call, so
+   * it needs a leader. ILLEGAL_OPERATION if the log does not continue `after`.
+   */
+  readonly Copy: { readonly request: CopyRequest; readonly response: SnapshotPart }
+  /** The broker groups that a backup of the cluster covers. */
+  readonly ListGroups: { readonly request: ListBackupGroupsRequest; readonly response: BackupGroupList }
+  /** Reports that a backup is durable, for the age that status and the metrics show. */
+  readonly Record: { readonly request: RecordBackupRequest; readonly response: RecordBackupResponse }
 }
 
 export type SaveSnapshotRequest = Readonly<Record<string, never>>
 
 export interface SnapshotPart {
   readonly data: Uint8Array
+}
+
+export interface CopyRequest {
+  /** If set, a member of another broker group refuses the call. */
+  readonly group: string
+  /** If set, the log frames start after this entry. */
+  readonly after: CopyContinuation | null
+}
+
+/** The end of an earlier backup. */
+export interface CopyContinuation {
+  readonly clusterId: string
+  readonly index: number
+  /** The header CRC of the record at that index. */
+  readonly chain: number
+  /** The rows are left out while the applied log ends before this position. */
+  readonly rowsFromPosition: number
+}
+
+export type ListBackupGroupsRequest = Readonly<Record<string, never>>
+
+export interface BackupGroupList {
+  /** The group of the answering member is the first. */
+  readonly groups: readonly BackupGroup[]
+}
+
+export interface BackupGroup {
+  readonly name: string
+  /** The client addresses of its members. */
+  readonly endpoints: readonly string[]
+}
+
+export interface RecordBackupRequest {
+  /** Both as in the manifest of the backup. */
+  readonly clusterId: string
+  readonly savedAtMs: number
+}
+
+export interface RecordBackupResponse {
+  /** False below format level 10. */
+  readonly recorded: boolean
 }

@@ -179,7 +179,7 @@ describe('the backup of a running member', () => {
     const stops: string[] = []
     const boundary = new FailStopBoundary(({ message }) => stops.push(message))
     sim.log.readRecords = async () => broken('records are contiguous')
-    const [save] = snapshotMethods(savedMember(sim), boundary)
+    const [save] = snapshotMethods(savedMember(sim), boundary, { hasLeader: () => false })
     if (save?.type !== 'flow') throw new Error('a backup is a flow')
     const flow = { send: () => Promise.resolve(true), over: new AbortController().signal }
     const saving = save.handle(callContext(Infinity), Buffer.alloc(0), flow)

@@ -47,7 +47,7 @@ async function saveRunningMember(sim: SimBroker): Promise<typeof online> {
     freeze: () => log.states.freeze(),
     log: sim.log,
     identity: { clusterId: 'old', group: 'g' },
-    members: () => [nodeId(1)],
+    members: () => [{ id: nodeId(1), peer: '', role: 'voter' }],
     clock: sim.clock,
   }
   const { index, digest } = machine.digests().applied

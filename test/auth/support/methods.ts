@@ -246,7 +246,13 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Preview', 'superUser', { changes: [{ scope: 'group', key: 'retention.awayBytes', value: 0 }] }],
       ['Change', 'superUser', { changes: [{ scope: 'group', key: 'retention.awayBytes' }] }],
     ),
-    ...service('dledger.v1.Snapshots', ['Save', 'superUser', {}]),
+    ...service(
+      'dledger.v1.Snapshots',
+      ['Save', ['Backup Cluster:*'], {}],
+      ['Copy', ['Backup Cluster:*'], {}],
+      ['ListGroups', ['Backup Cluster:*'], {}],
+      ['Record', ['Backup Cluster:*'], { clusterId: 'other' }, 'ILLEGAL_OPERATION'],
+    ),
     ...service(
       'dledger.v1.Access',
       ['CreateUser', 'superUser', { name: 'u', secretKey: 'secret-of-u' }],

@@ -116,7 +116,16 @@ test('a group that uses existing name servers runs none', async () => {
     '9876',
     '--insecure',
   )
-  expect(readdirSync(join(out, 'a'))).toEqual(['dledger-broker.service', 'install.sh', 'member.yaml'])
+  expect(readdirSync(join(out, 'a'))).toEqual([
+    'dledger-backup.service',
+    'dledger-backup.timer',
+    'dledger-broker.service',
+    'install.sh',
+    'member.yaml',
+  ])
+  expect(textOf('a', 'dledger-backup.service')).toContain(
+    'DLEDGER_ENDPOINTS=a:9876,b:9876,c:9876\nEnvironment=KEEP',
+  )
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).nameServers).toEqual(['x:9876', 'y:9876'])
   expect(steps + textOf('a', 'install.sh')).not.toContain('namesrv')
 })

@@ -94,18 +94,28 @@ const names: Story = {
 
 const saved: Story = {
   claim: 'a backup of a survivor holds what was acknowledged, as of what it says it has applied',
-  covers: ['dledger.v1.Snapshots/Save', `${ADMIN}/DescribeMember`],
+  covers: [
+    ...['Save', 'Copy', 'ListGroups', 'Record'].map((name) => `dledger.v1.Snapshots/${name}`),
+    `${ADMIN}/DescribeMember`,
+  ],
   act: async (calls) => {
     await newTopic(calls, 'backed-up')
     await send(calls, 'backed-up', { body: 'in every backup there is this sentence' })
     return async (after) => {
       const { clusterId, appliedIndex } = await after.ask(`${ADMIN}/DescribeMember`, {})
-      const parts = await after.collect('dledger.v1.Snapshots/Save', {})
-      const bytes = Buffer.concat(parts.map(({ data }) => data))
-      for (const text of [clusterId, 'backed-up', 'in every backup there is this sentence']) {
-        expect(bytes.includes(text)).toBe(true)
+      for (const name of ['Save', 'Copy']) {
+        const parts = await after.collect(`dledger.v1.Snapshots/${name}`, {})
+        const bytes = Buffer.concat(parts.map(({ data }) => data))
+        for (const text of [clusterId, 'backed-up', 'in every backup there is this sentence']) {
+          expect(bytes.includes(text)).toBe(true)
+        }
       }
       expect(appliedIndex).toBeGreaterThan(0)
+      expect((await after.ask('dledger.v1.Snapshots/ListGroups', {})).groups).toHaveLength(1)
+      await after.ask('dledger.v1.Snapshots/Record', { clusterId, savedAtMs: 1_000 })
+      const recorded = async (): Promise<number> =>
+        (await after.ask(`${ADMIN}/DescribeMember`, {})).lastBackupMs
+      await expect.poll(recorded, { timeout: 10_000 }).toBe(1_000)
     }
   },
 }

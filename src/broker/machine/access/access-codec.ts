@@ -13,6 +13,7 @@
  * entry: selector, u8 decision, u8 actions (bit n is `ACTIONS[n]`), list of source addresses as text.
  */
 import {
+  type Action,
   ACTIONS,
   type PolicyEntry,
   RESOURCE_PATTERNS,
@@ -71,7 +72,11 @@ export function writeAccess(into: Writer, command: AccessCommand): void {
 }
 
 /** Reads the body of a command; `undefined` for a kind of another family. Throws `BytesError`. */
-export function readAccess(kind: number, body: Reader): AccessCommand | undefined {
+export function readAccess(
+  kind: number,
+  body: Reader,
+  actions: readonly Action[],
+): AccessCommand | undefined {
   if (kind < ACCESS_KINDS.createUser || kind > ACCESS_KINDS.deletePolicy) return undefined
   const head = { request: body.take(REQUEST_BYTES), name: body.text16() }
   switch (kind) {
@@ -95,7 +100,7 @@ export function readAccess(kind: number, body: Reader): AccessCommand | undefine
     case ACCESS_KINDS.deleteUser:
       return { type: 'deleteUser', ...head }
     case ACCESS_KINDS.setPolicy:
-      return { type: 'setPolicy', ...head, entries: readEntries(body) }
+      return { type: 'setPolicy', ...head, entries: readEntries(body, actions) }
     default:
       return {
         type: 'deletePolicy',
@@ -119,12 +124,12 @@ export function writeEntries(into: Writer, entries: readonly PolicyEntry[]): voi
 }
 
 /** Reads a list of entries. Throws `BytesError`. */
-export function readEntries(from: Reader): PolicyEntry[] {
+export function readEntries(from: Reader, known: readonly Action[] = ACTIONS): PolicyEntry[] {
   return readList(from, () => {
     const resource = readSelector(from)
     const decision = readChoice(from, DECISIONS)
     const bits = from.uint8()
-    if (bits >>> ACTIONS.length !== 0) throw new BytesError('a policy entry has an unknown action')
+    if (bits >>> known.length !== 0) throw new BytesError('a policy entry has an unknown action')
     const actions = ACTIONS.filter((_action, bit) => ((bits >>> bit) & 1) === 1)
     return { resource, actions, sourceIps: readList(from, () => from.text16()), decision }
   })

@@ -3,6 +3,7 @@
  * trusted. Malformed bytes throw `BytesError`, which the machine turns into a refusal. An unknown version or kind
  * throws `UnknownVersionError`.
  */
+import { ACTIONS, ALL_ACTIONS } from '../../../base/access/access.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { readAccess } from '../access/access-codec.ts'
 import { readCluster } from '../cluster/cluster-codec.ts'
@@ -29,7 +30,7 @@ import {
   readMoveTransactions,
 } from '../transaction/transaction-codec.ts'
 import { readClassic } from '../classic/classic-codec.ts'
-import { NEWEST_LEVEL } from '../levels.ts'
+import { NEWEST_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
 import { commandReader } from './command-reader.ts'
 import { readChangeSettings } from '../settings/settings-codec.ts'
 
@@ -41,12 +42,12 @@ export function decodeCommand(
   level = NEWEST_LEVEL,
 ): Command {
   const reader = commandReader(body, level)
-  const command = readCommand(kind, version, reader)
+  const command = readCommand(kind, version, reader, level)
   reader.end()
   return command
 }
 
-function readCommand(kind: number, version: number, body: Reader): Command {
+function readCommand(kind: number, version: number, body: Reader, level: number): Command {
   switch (kind) {
     case COMMAND_KINDS.createTopic:
       return readCreateTopic(version, body)
@@ -156,7 +157,7 @@ function readCommand(kind: number, version: number, body: Reader): Command {
         readConsume(kind, body) ??
         readLite(kind, body) ??
         readForward(kind, body) ??
-        readAccess(kind, body) ??
+        readAccess(kind, body, level < OPERATIONS_LEVEL ? ALL_ACTIONS : ACTIONS) ??
         readCluster(kind, body) ??
         readClassic(kind, body) ??
         unknownKind(kind)

@@ -1,8 +1,8 @@
 /** Policy entries: their table columns, and the dialogs that set and delete one. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { ACTIONS } from '../../../base/access/access.ts'
-import { parseActions } from '../../../base/access/access-text.ts'
+import { ACTIONS, ALL_ACTIONS } from '../../../base/access/access.ts'
+import { includesAll, parseActions } from '../../../base/access/access-text.ts'
 import type { AclEntry } from '../../../rpc/generated/access-types.ts'
 import {
   Badge,
@@ -101,8 +101,8 @@ export function EntryDialog(props: {
         <div class="access-actions">
           <Checkbox
             label="All"
-            value={form.actions.length === ACTIONS.length}
-            onChange={(isOn) => set({ actions: isOn ? ACTIONS : [] })}
+            value={includesAll(form.actions)}
+            onChange={(isOn) => set({ actions: isOn ? ALL_ACTIONS : [] })}
           />
           {ACTIONS.map((action) => (
             <Checkbox

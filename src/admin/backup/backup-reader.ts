@@ -1,0 +1,150 @@
+/** Reads one point of a backup directory as the frames of a backup file, so that there is one way to restore. */
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import { BrokerError } from '../../base/errors.ts'
+import { readSnapshot, type SnapshotFrame, tailFields } from '../../dledger/snapshot/snapshot-frames.ts'
+import type { BackupDirectory } from './backup-directory.ts'
+import { type Backup, type LogPoint, logName, stateName } from './backup-manifest.ts'
+import { follow, pointOf, type RawRecord, splitRawRecords, stampOf } from './record-chain.ts'
+
+const READ_BYTES = 1024 * 1024
+
+/** A backup by its id, or a time. With neither, the newest backup. */
+export interface PointChoice {
+  readonly backup?: string | undefined
+  readonly time?: number | undefined
+}
+
+/** The state of `backup` and the log of its chain up to `last`. */
+export interface RestorePoint {
+  readonly backup: Backup
+  readonly timeMs: number
+  /** With a digest only where a backup ends. */
+  readonly last: LogPoint & { readonly digest?: string }
+}
+
+/** The times that one chain can restore. Both ends are included. */
+export interface TimeRange {
+  readonly firstMs: number
+  readonly lastMs: number
+}
+
+/** Throws BAD_REQUEST if the directory has no such point, and DATA_DAMAGED. Never substitutes an older point. */
+export async function choosePoint(directory: BackupDirectory, choice: PointChoice): Promise<RestorePoint> {
+  if (choice.time !== undefined) return pointAt(directory, choice.time)
+  const listed = directory.listed.findLast(({ id }) => id === (choice.backup ?? id))
+  if (listed === undefined) {
+    throw new BrokerError('BAD_REQUEST', `${directory.path} has no backup ${choice.backup ?? 'yet'}`)
+  }
+  if (listed.fault === undefined) {
+    return { backup: listed.backup, timeMs: listed.backup.savedAtMs, last: listed.backup.last }
+  }
+  const complete = directory.complete.at(-1)
+  const other = complete === undefined ? '' : ` The newest complete one is --backup ${complete.id}.`
+  const message = `Backup ${listed.id} in ${directory.path} is unusable: ${listed.fault}.${other}`
+  throw new BrokerError('DATA_DAMAGED', message)
+}
+
+/** The times that can be restored, oldest first. */
+export function timeRanges(directory: BackupDirectory): TimeRange[] {
+  const ranges = new Map<string, TimeRange>()
+  for (const { chain, savedAtMs } of directory.complete) {
+    ranges.set(chain, { firstMs: ranges.get(chain)?.firstMs ?? savedAtMs, lastMs: savedAtMs })
+  }
+  return [...ranges.values()]
+}
+
+/** Every record is verified on the way. Throws DATA_DAMAGED. */
+export async function* framesAt(
+  directory: BackupDirectory,
+  point: RestorePoint,
+): AsyncGenerator<SnapshotFrame> {
+  const { backup, timeMs, last } = point
+  const { clusterId, group, members, peers, segmentBytes, base, state } = backup
+  yield {
+    type: 'manifest',
+    manifest: {
+      ...tailFields(state.index, { lastIndex: last.index, lastTerm: last.term, inDoubt: false }),
+      clusterId,
+      group,
+      members,
+      savedAtMs: timeMs,
+      appliedIndex: state.index,
+      term: state.term,
+      digest: state.digest,
+      segmentBytes,
+      base: { position: base.end, index: base.index, term: base.term, chain: base.chain },
+      end: last.end,
+    },
+  }
+  let rows = 0
+  for await (const frame of readSnapshot(chunksOf(join(directory.path, stateName(state.id))))) {
+    if (frame.type !== 'rows') continue
+    rows += frame.rows.length
+    yield frame
+  }
+  let logBytes = 0
+  for await (const records of recordsBetween(directory, backup, base, last)) {
+    const [first] = records
+    if (first === undefined) continue
+    const bytes = Buffer.concat(records.map((record) => record.bytes))
+    logBytes += bytes.byteLength
+    yield { type: 'log', position: first.header.position, bytes }
+  }
+  yield { type: 'end', rows, logBytes, ...(peers && { peers }) }
+}
+
+/** The newest backup up to `timeMs`, extended by the entries of its chain up to the first one that is later. */
+async function pointAt(directory: BackupDirectory, timeMs: number): Promise<RestorePoint> {
+  const { complete } = directory
+  const backup = complete.findLast(({ savedAtMs }) => savedAtMs <= timeMs)
+  const newest = complete.findLast(({ chain }) => chain === backup?.chain)
+  if (backup === undefined || newest === undefined || newest.savedAtMs < timeMs) {
+    const ranges = timeRanges(directory).map(({ firstMs, lastMs }) => `${iso(firstMs)} to ${iso(lastMs)}`)
+    const message = `${directory.path} cannot restore ${iso(timeMs)}; it covers ${ranges.join(', ') || 'no time'}`
+    throw new BrokerError('BAD_REQUEST', message)
+  }
+  let last: RestorePoint['last'] = backup.last
+  for await (const records of recordsBetween(directory, backup, backup.last, newest.last)) {
+    for (const record of records) {
+      if ((stampOf(record) ?? 0) > timeMs) return { backup, timeMs, last }
+      last = pointOf(record.header)
+    }
+  }
+  return { backup, timeMs, last }
+}
+
+/** The records after `after` up to `last`, in runs that lie within one segment. */
+async function* recordsBetween(
+  directory: BackupDirectory,
+  { chain, segmentBytes }: Backup,
+  after: LogPoint,
+  last: LogPoint,
+): AsyncGenerator<readonly RawRecord[]> {
+  let reached = after
+  for (const file of directory.logFiles(chain, after.index + 1, last.index)) {
+    const path = join(directory.path, logName(file))
+    let rest: Uint8Array = new Uint8Array(0)
+    for await (const chunk of chunksOf(path)) {
+      const split = splitRawRecords(Buffer.concat([rest, chunk]), path)
+      rest = split.rest
+      const records = split.records.filter(
+        ({ header }) => header.index > reached.index && header.index <= last.index,
+      )
+      for (const record of records) reached = follow(reached, record, segmentBytes, path)
+      yield records
+    }
+  }
+  if (reached.index !== last.index || reached.chain !== last.chain) {
+    const message = `The log files in ${directory.path} do not lead from entry ${reached.index} to the saved entry ${last.index}.`
+    throw new BrokerError('DATA_DAMAGED', message)
+  }
+}
+
+function chunksOf(path: string): AsyncIterable<Uint8Array> {
+  return createReadStream(path, { highWaterMark: READ_BYTES })
+}
+
+function iso(ms: number): string {
+  return new Date(ms).toISOString()
+}

@@ -1,0 +1,247 @@
+/**
+ * Adds a backup to a group's directory. It continues the newest backup with the records after it, or starts a new chain
+ * if it cannot. Rows are stored again once the log after the stored ones is as large as they are, so they at most
+ * double what is copied, and a restore has little to apply.
+ */
+import { createReadStream } from 'node:fs'
+import { type FileHandle, open, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { BrokerError } from '../../base/errors.ts'
+import { segmentStart } from '../../dledger/log/files/segment.ts'
+import {
+  readSnapshot,
+  SnapshotEncoder,
+  type SnapshotFrame,
+  type SnapshotManifest,
+  type SnapshotRow,
+} from '../../dledger/snapshot/snapshot-frames.ts'
+import { renameDurably } from '../../store/durable-files.ts'
+import { BackupDirectory } from './backup-directory.ts'
+import {
+  type Backup,
+  backupId,
+  encodeBackup,
+  type LogPoint,
+  logName,
+  manifestName,
+  stateName,
+} from './backup-manifest.ts'
+import { follow, splitRawRecords } from './record-chain.ts'
+import type { Continuation } from './snapshot-online.ts'
+import { verifySnapshot } from './snapshot-verify.ts'
+
+/** A state keeps its log from being pruned, so it is also replaced in a group that writes little. */
+const STATE_AGE_MS_MAX = 24 * 3_600_000
+const SOURCE = 'the data from the member'
+
+/** Copies the committed log of the group: all of it, or what follows `after`. Throws as `copyCommitted` does. */
+export type CopySource = (after: Continuation | undefined) => AsyncIterable<SnapshotFrame>
+
+export interface AddedBackup {
+  readonly backup: Backup
+  readonly copiedBytes: number
+  /** Why the backup is a full one; `undefined` if it is incremental. */
+  readonly fullReason: string | undefined
+}
+
+/** Resolves when the backup is durable. The caller holds the lock. `isFull` starts a new chain in any case. */
+export async function addBackup(path: string, copy: CopySource, isFull = false): Promise<AddedBackup> {
+  const newest = (await removeLeftovers(path)).listed.at(-1)
+  const store = async (previous: Backup | undefined, fullReason?: string): Promise<AddedBackup> => {
+    const frames = copy(previous && continuationOf(previous))
+    return { ...(await storeFrames(path, frames, previous, newest?.id)), fullReason }
+  }
+  try {
+    if (isFull) return await store(undefined, 'it was requested')
+    if (newest === undefined) return await store(undefined, 'it is the first')
+    if (newest.fault !== undefined) {
+      return await store(undefined, `backup ${newest.id} is unusable: ${newest.fault}`)
+    }
+    return await store(newest.backup).catch((error: unknown) => {
+      if (!(error instanceof BrokerError) || error.code !== 'ILLEGAL_OPERATION') throw error
+      return store(undefined, error.message)
+    })
+  } catch (error) {
+    // The first error is the one to report, and the next backup tries the removal again.
+    await removeLeftovers(path).catch(() => undefined)
+    throw error
+  }
+}
+
+/** Deletes the files of interrupted backups, unless an unreadable manifest may need them. */
+async function removeLeftovers(path: string): Promise<BackupDirectory> {
+  const directory = await BackupDirectory.read(path)
+  if (directory.listed.every(({ backup }) => backup !== undefined)) await directory.prune(Infinity)
+  return directory
+}
+
+function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continuation {
+  const isStateOld = savedAtMs - state.savedAtMs >= STATE_AGE_MS_MAX
+  const rowsFromPosition = state.end + (isStateOld ? 1 : state.bytes)
+  return { clusterId, index: last.index, chain: last.chain, rowsFromPosition }
+}
+
+async function storeFrames(
+  path: string,
+  frames: AsyncIterable<SnapshotFrame>,
+  previous: Backup | undefined,
+  newestId: string | undefined,
+): Promise<Omit<AddedBackup, 'fullReason'>> {
+  let writer: BackupWriter | undefined
+  try {
+    for await (const frame of frames) {
+      if (frame.type === 'manifest') {
+        writer ??= new BackupWriter(
+          path,
+          backupId(frame.manifest.savedAtMs, newestId),
+          frame.manifest,
+          previous,
+        )
+      } else if (writer === undefined) break
+      else if (frame.type === 'rows') await writer.addRows(frame.rows)
+      else if (frame.type === 'log') await writer.addRecords(frame.position, frame.bytes)
+      else return { backup: await writer.finish(frame.peers), copiedBytes: writer.bytes }
+    }
+    throw incomplete('it lacks its manifest or its end')
+  } finally {
+    await writer?.close()
+  }
+}
+
+/** Writes the files of one backup. */
+class BackupWriter {
+  /** What has been written to the state and the log files. */
+  bytes = 0
+  readonly #path: string
+  readonly #id: string
+  readonly #manifest: SnapshotManifest
+  readonly #previous: Backup | undefined
+  readonly #base: LogPoint
+  readonly #encoder = new SnapshotEncoder()
+  #state: PartFile | undefined
+  #rows = 0
+  #log: { readonly file: PartFile; readonly first: number; readonly segment: number } | undefined
+  #last: LogPoint
+
+  constructor(path: string, id: string, manifest: SnapshotManifest, previous: Backup | undefined) {
+    this.#path = path
+    this.#id = id
+    this.#manifest = manifest
+    this.#previous = previous
+    const { position: end, ...entry } = manifest.base
+    // Members delete segments at different times, and no later state needs a segment that any of them has deleted.
+    this.#base = previous !== undefined && previous.base.end > end ? previous.base : { ...entry, end }
+    this.#last = previous?.last ?? this.#base
+  }
+
+  get #chain(): string {
+    return this.#previous?.chain ?? this.#id
+  }
+
+  async addRows(rows: readonly SnapshotRow[]): Promise<void> {
+    if (this.#state === undefined) {
+      this.#state = await PartFile.create(this.#path, stateName(this.#id))
+      await this.#state.write(this.#encoder.start(this.#manifest))
+    }
+    await this.#state.write(this.#encoder.frame({ type: 'rows', rows }))
+    this.#rows += rows.length
+  }
+
+  async addRecords(position: number, bytes: Uint8Array): Promise<void> {
+    const { segmentBytes } = this.#manifest
+    const segment = segmentStart(position, segmentBytes)
+    if (this.#log?.segment !== segment) await this.#finishLogFile()
+    const first = this.#last.index + 1
+    this.#log ??= { file: await PartFile.create(this.#path, `${this.#id}.records`), first, segment }
+    const { records, rest } = splitRawRecords(bytes, SOURCE)
+    if (rest.byteLength > 0) throw incomplete('a record is cut off')
+    for (const record of records) this.#last = follow(this.#last, record, segmentBytes, SOURCE)
+    await this.#log.file.write([bytes])
+  }
+
+  /** Makes the data durable, and then writes the manifest. */
+  async finish(peers: Backup['peers']): Promise<Backup> {
+    const { clusterId, group, members, savedAtMs, segmentBytes, appliedIndex, digest } = this.#manifest
+    if (this.#last.index !== appliedIndex) {
+      throw incomplete(`its log ends with entry ${this.#last.index} instead of ${appliedIndex}`)
+    }
+    await this.#finishLogFile()
+    const last = { ...this.#last, digest }
+    const stored = this.#state === undefined ? this.#previous : await this.#finishState(this.#state, last)
+    if (stored === undefined) throw incomplete('it has no rows')
+    const { base, state } = stored
+    const names = { id: this.#id, chain: this.#chain, clusterId, group, members, peers }
+    const backup = { ...names, savedAtMs, segmentBytes, base, state, last }
+    const file = await PartFile.create(this.#path, manifestName(this.#id))
+    try {
+      await file.write([encodeBackup(backup)])
+      await file.publish(manifestName(this.#id))
+    } finally {
+      await file.close()
+    }
+    return backup
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#state?.close(), this.#log?.file.close()])
+  }
+
+  async #finishState(file: PartFile, last: Backup['last']): Promise<Pick<Backup, 'base' | 'state'>> {
+    await file.write(this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
+    await verifySnapshot(readSnapshot(createReadStream(file.path)))
+    await file.publish(stateName(this.#id))
+    this.bytes += file.bytes
+    const { savedAtMs } = this.#manifest
+    return { base: this.#base, state: { ...last, id: this.#id, savedAtMs, bytes: file.bytes } }
+  }
+
+  async #finishLogFile(): Promise<void> {
+    if (this.#log === undefined) return
+    const { file, first } = this.#log
+    await file.publish(logName({ chain: this.#chain, first, last: this.#last.index, bytes: file.bytes }))
+    this.bytes += file.bytes
+    this.#log = undefined
+  }
+}
+
+/** A file that gets its final name when it is durable. */
+class PartFile {
+  bytes = 0
+  readonly path: string
+  readonly #directory: string
+  readonly #file: FileHandle
+
+  private constructor(directory: string, path: string, file: FileHandle) {
+    this.#directory = directory
+    this.path = path
+    this.#file = file
+  }
+
+  static async create(directory: string, name: string): Promise<PartFile> {
+    const path = join(directory, `${name}.part`)
+    await rm(path, { force: true })
+    return new PartFile(directory, path, await open(path, 'wx', 0o600))
+  }
+
+  async write(chunks: readonly Uint8Array[]): Promise<void> {
+    for (const chunk of chunks) {
+      await this.#file.writeFile(chunk)
+      this.bytes += chunk.byteLength
+    }
+  }
+
+  async publish(name: string): Promise<void> {
+    await this.#file.sync()
+    await this.close()
+    await renameDurably(this.path, join(this.#directory, name))
+  }
+
+  /** May be repeated. */
+  close(): Promise<void> {
+    return this.#file.close()
+  }
+}
+
+function incomplete(reason: string): BrokerError {
+  return new BrokerError('DATA_DAMAGED', `The member sent an incomplete backup: ${reason}.`)
+}

@@ -1,0 +1,62 @@
+/** Proves that a backup restores: restores it into a spare directory, opens that as a member does, and applies its log. */
+import { logIndex, term } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { loadVerifiedMachine } from '../../broker/load-machine.ts'
+import { EntryBodies } from '../../dledger/log/entry-bodies.ts'
+import { LogStore } from '../../dledger/log/log-store.ts'
+import type { LogShape } from '../../dledger/log/files/segment.ts'
+import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
+import { type NewFolder, restoreSnapshot } from './snapshot-restore.ts'
+
+/** The machine keeps changed rows in memory until they are drained. */
+const ENTRIES_PER_DRAIN = 256
+
+/** An empty directory, which takes the size of its segments from the backup. */
+export interface SpareFolder extends Omit<NewFolder, 'shape'> {
+  readonly limits: Omit<LogShape, 'segmentBytes'>
+}
+
+export interface Replayed {
+  readonly manifest: SnapshotManifest
+  /** The digest after the last entry. */
+  readonly digest: string
+}
+
+/** `savedDigest` is what the saved member had after the last entry, if that is known. Throws DATA_DAMAGED. */
+export async function replaySnapshot(
+  frames: AsyncGenerator<SnapshotFrame>,
+  folder: SpareFolder,
+  savedDigest: string | undefined,
+): Promise<Replayed> {
+  const { disk, kv, clock, logger, limits } = folder
+  const first = await frames.next()
+  if (first.done === true || first.value.type !== 'manifest') {
+    throw new BrokerError('DATA_DAMAGED', 'The backup does not begin with its manifest.')
+  }
+  const shape = { ...limits, segmentBytes: first.value.manifest.segmentBytes }
+  const manifest = await restoreSnapshot(prepended(first.value, frames), { ...folder, shape })
+  const { machine } = await loadVerifiedMachine(kv)
+  const options = { ...shape, clock, create: false, committedIndex: machine.appliedIndex }
+  const log = await LogStore.open(disk, { ...options, term: term(tailOf(manifest).lastTerm) }, logger)
+  try {
+    const bodies = new EntryBodies(log)
+    while (machine.appliedIndex < log.lastIndex) {
+      const index = logIndex(machine.appliedIndex + 1)
+      const { position, body } = bodies.cachedBody(index) ?? (await bodies.readBody(index, log.lastIndex))
+      machine.apply({ index, position }, body)
+      machine.takeEffects()
+      if (index % ENTRIES_PER_DRAIN === 0) await kv.batch(machine.drain())
+    }
+  } finally {
+    await log.close()
+  }
+  const { index, digest } = machine.digests().applied
+  if (digest === (savedDigest ?? digest)) return { manifest, digest }
+  const message = `The restored log gives digest ${digest} at entry ${index}, but the saved member had ${savedDigest}.`
+  throw new BrokerError('DATA_DAMAGED', message)
+}
+
+async function* prepended<Item>(first: Item, rest: AsyncIterable<Item>): AsyncGenerator<Item> {
+  yield first
+  yield* rest
+}

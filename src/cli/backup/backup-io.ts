@@ -1,0 +1,224 @@
+/** Where the `snapshot` commands read a backup from, and write one to: a file, a backup directory, or `-`. */
+import { once } from 'node:events'
+import { createReadStream, rmSync } from 'node:fs'
+import { open, rm, stat } from 'node:fs/promises'
+import { basename } from 'node:path'
+import { type Command, Option } from 'commander'
+import { BackupDirectory, groupPath, groupPaths } from '../../admin/backup/backup-directory.ts'
+import {
+  choosePoint,
+  framesAt,
+  type PointChoice,
+  type RestorePoint,
+} from '../../admin/backup/backup-reader.ts'
+import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import {
+  readSnapshot,
+  type SnapshotFrame,
+  type SnapshotManifest,
+} from '../../dledger/snapshot/snapshot-frames.ts'
+import { renameDurably } from '../../store/durable-files.ts'
+import { EXIT, UsageError } from '../exit-codes.ts'
+import { timeOption } from '../options/time-option.ts'
+import { bytesProgressText, progressFor } from '../output/progress.ts'
+
+/** In place of a file: standard input or standard output. */
+export const STANDARD_STREAM = '-'
+
+export interface OutputOptions {
+  readonly json?: true
+}
+
+export interface SourceOptions extends OutputOptions, PointChoice {
+  readonly brokerGroup?: string
+}
+
+/** A backup that is ready to be read. */
+export interface BackupSource {
+  /** Reports its progress under the name of the `activity`. */
+  readonly frames: (activity: string) => AsyncGenerator<SnapshotFrame>
+  /** Only from a directory. */
+  readonly point?: RestorePoint
+}
+
+/** Adds the options that select from a backup directory. */
+export function withSourceOptions(command: Command): Command {
+  return command
+    .option('--broker-group <NAME>', 'with a directory: the broker group whose backup is used')
+    .option('--backup <ID>', 'with a directory: use this backup (default: the newest)')
+    .addOption(
+      new Option('--time <TIME>', 'with a directory: use the log up to this time')
+        .argParser(timeOption)
+        .conflicts('backup'),
+    )
+    .option('--json', 'print the result as JSON')
+}
+
+/** One source for a file. For a directory, one for the selected group, else for `defaultGroup`, else for each. */
+export async function openSources(
+  path: string,
+  options: SourceOptions,
+  defaultGroup?: string,
+): Promise<BackupSource[]> {
+  const found = path === STANDARD_STREAM ? undefined : await stat(path).catch(failed(path, 'read'))
+  if (found?.isDirectory() !== true) {
+    if ((options.brokerGroup ?? options.backup ?? options.time) !== undefined) {
+      throw new UsageError('--broker-group, --backup and --time apply to a backup directory, not to a file')
+    }
+    return [{ frames: (activity) => fileFrames(path, activity, options) }]
+  }
+  const sources: BackupSource[] = []
+  for (const directory of await readDirectories(path, options.brokerGroup ?? defaultGroup)) {
+    const point = await choosePoint(directory, options).catch(failed(directory.path, 'read'))
+    sources.push({ point, frames: (activity) => pointFrames(directory, point, activity, options) })
+  }
+  return sources
+}
+
+/** As `openSources`, for a command that needs exactly one. */
+export async function openSource(
+  path: string,
+  options: SourceOptions,
+  defaultGroup?: string,
+): Promise<BackupSource> {
+  const [source, ...others] = await openSources(path, options, defaultGroup)
+  if (source !== undefined && others.length === 0) return source
+  throw new UsageError(`${path} has backups of several broker groups: choose one with --broker-group`)
+}
+
+/** The directory of `group`, or those of all groups. Throws unless there is at least one. */
+export async function readDirectories(root: string, group: string | undefined): Promise<BackupDirectory[]> {
+  const all = await groupPaths(root).catch(failed(root, 'read'))
+  if (all.length === 0) {
+    throw new BrokerError('BAD_REQUEST', `${root} has no backups: give the directory of "snapshot backup"`)
+  }
+  const paths = all.filter((path) => group === undefined || path === groupPath(root, group))
+  if (paths.length === 0) {
+    const names = all.map((path) => basename(path)).join(', ')
+    throw new UsageError(
+      `${root} has no backup of broker group ${group}, only of ${names}: see --broker-group`,
+    )
+  }
+  return Promise.all(paths.map((path) => BackupDirectory.read(path).catch(failed(path, 'read'))))
+}
+
+/** Writes a backup to standard output, or to a file that appears complete, durable and verified, or not at all. */
+export function writeBackup(
+  path: string,
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<SnapshotManifest> {
+  return path === STANDARD_STREAM ? writeOutput(options, chunks) : writeFile(path, options, chunks)
+}
+
+/** A rejection handler that names the path in an error of the file system. */
+export function failed(path: string, verb: 'read' | 'written'): (error: unknown) => never {
+  return (error) => {
+    if (error instanceof BrokerError) throw error
+    throw new BrokerError('STORAGE_FAILED', `${path} could not be ${verb}: ${messageOf(error)}`, {
+      cause: error,
+    })
+  }
+}
+
+/** Passes the chunks on, and reports how many bytes they had. */
+export async function* withProgress(
+  chunks: AsyncIterable<Uint8Array>,
+  activity: string,
+  options: OutputOptions,
+  totalBytes?: number,
+): AsyncGenerator<Uint8Array> {
+  using progress = progressFor(options)
+  let bytes = 0
+  for await (const chunk of chunks) {
+    bytes += chunk.byteLength
+    progress.update(`${activity}: ${bytesProgressText(bytes, totalBytes)}`)
+    yield chunk
+  }
+}
+
+/** The backup is verified as it passes, so only the exit code tells whether the output is whole. */
+async function writeOutput(
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<SnapshotManifest> {
+  if (process.stdout.isTTY) throw new UsageError('standard output is a terminal: redirect it, or give a file')
+  // A reader that closes the pipe ends the process with this code.
+  process.exitCode = EXIT.failed
+  async function* written(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of withProgress(chunks, 'Saving', options)) {
+      if (!process.stdout.write(chunk)) await once(process.stdout, 'drain')
+      yield chunk
+    }
+  }
+  const manifest = await verifySnapshot(readSnapshot(written()))
+  const error = await new Promise((resolve) => process.stdout.write('', resolve))
+  if (error instanceof Error) failed('standard output', 'written')(error)
+  process.exitCode = EXIT.ok
+  return manifest
+}
+
+async function writeFile(
+  path: string,
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<SnapshotManifest> {
+  const part = `${path}.part`
+  // `--timeout` ends the process without unwinding this function.
+  const removePart = (): void => rmSync(part, { force: true })
+  process.once('exit', removePart)
+  try {
+    // An existing file would keep its mode and its owner, and a symbolic link would be followed.
+    await rm(part, { force: true })
+    const file = await open(part, 'wx', 0o600)
+    try {
+      for await (const chunk of withProgress(chunks, 'Saving', options)) await file.writeFile(chunk)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    const checked = await verifySnapshot(fileFrames(part, 'Verifying', options))
+    await renameDurably(part, path)
+    return checked
+  } catch (error) {
+    await rm(part, { force: true })
+    return failed(path, 'written')(error)
+  } finally {
+    process.off('exit', removePart)
+  }
+}
+
+async function* fileFrames(
+  path: string,
+  activity: string,
+  options: OutputOptions,
+): AsyncGenerator<SnapshotFrame> {
+  try {
+    const size = path === STANDARD_STREAM ? undefined : (await stat(path)).size
+    const chunks = size === undefined ? process.stdin : createReadStream(path, { highWaterMark: 1024 * 1024 })
+    yield* readSnapshot(withProgress(chunks, activity, options, size))
+  } catch (error) {
+    failed(path, 'read')(error)
+  }
+}
+
+async function* pointFrames(
+  directory: BackupDirectory,
+  point: RestorePoint,
+  activity: string,
+  options: OutputOptions,
+): AsyncGenerator<SnapshotFrame> {
+  using progress = progressFor(options)
+  const start = point.backup.base.end
+  try {
+    for await (const frame of framesAt(directory, point)) {
+      if (frame.type === 'log') {
+        progress.update(`${activity}: ${bytesProgressText(frame.position - start, point.last.end - start)}`)
+      }
+      yield frame
+    }
+  } catch (error) {
+    failed(directory.path, 'read')(error)
+  }
+}

@@ -1,0 +1,63 @@
+/** The calls of `dledger.v1.Snapshots` as the backup commands use them. */
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { StreamingClient } from '../../rpc/client.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import type { BackupGroup, CopyRequest, SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
+import { openCliClient, openFailoverClient } from '../clients/connections.ts'
+import { note } from '../output/terminal.ts'
+import { pulled } from './pulled.ts'
+
+const SERVICE = 'dledger.v1.Snapshots'
+/** A backup may take long. A member releases what it holds for one after this time. */
+const SAVE_MS_MAX = 6 * 3600_000
+const CALL_MS_MAX = 30_000
+
+/** The bytes that the member at `address` streams. Abandoning them cancels the call. */
+export async function* receiveBackup(
+  address: string,
+  name: 'Save' | 'Copy',
+  request: Draft<CopyRequest> = {},
+): AsyncGenerator<Uint8Array> {
+  await using client = openSnapshots(address)
+  yield* pulled((write, signal) =>
+    client.each(name, request, { timeoutMs: SAVE_MS_MAX, signal }, ({ data }) => write(data)),
+  )
+}
+
+/** The broker groups of the cluster, starting with that of the first member that answers. */
+export async function listBackupGroups(addresses: readonly string[]): Promise<readonly BackupGroup[]> {
+  const client = openFailoverClient<SnapshotCalls>(addresses, SERVICE)
+  try {
+    return (await client.call('ListGroups', {}, { timeoutMs: CALL_MS_MAX })).groups
+  } catch (error) {
+    throw explainOlderMember(error)
+  } finally {
+    client.close()
+  }
+}
+
+/** Reports a durable backup to its group. A failure does not undo the backup, so it is only a warning. */
+export async function recordBackup(
+  address: string,
+  { clusterId, group, savedAtMs }: { clusterId: string; group: string; savedAtMs: number },
+): Promise<boolean> {
+  await using client = openSnapshots(address)
+  try {
+    return (await client.call('Record', { clusterId, savedAtMs }, { timeoutMs: CALL_MS_MAX })).recorded
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    note(`warning: the backup is complete, but group ${group} has not recorded its time: ${messageOf(error)}`)
+    return false
+  }
+}
+
+/** Names the upgrade that a member without these calls needs. */
+export function explainOlderMember(error: unknown): unknown {
+  if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') return error
+  const message = 'the member runs a version without incremental backups: upgrade it, or use "snapshot save"'
+  return new BrokerError('NOT_IMPLEMENTED', message, { cause: error })
+}
+
+function openSnapshots(address: string): StreamingClient<SnapshotCalls> {
+  return openCliClient<SnapshotCalls>({ service: SERVICE, address })
+}

@@ -1,0 +1,247 @@
+/** Incremental backups of a simulated broker in a real directory: what is copied, restored, pruned and refused. */
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { BackupDirectory, groupPath, withBackupLock } from '../../../src/admin/backup/backup-directory.ts'
+import { choosePoint, framesAt, type PointChoice } from '../../../src/admin/backup/backup-reader.ts'
+import { type AddedBackup, addBackup, type CopySource } from '../../../src/admin/backup/backup-writer.ts'
+import { copyCommitted } from '../../../src/admin/backup/snapshot-online.ts'
+import { replaySnapshot } from '../../../src/admin/backup/snapshot-replay.ts'
+import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
+import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
+import { readSnapshot } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
+import { SimDisk } from '../../support/sim-disk.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+
+const SEGMENT_BYTES = 1 << 17
+const RETENTION = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
+const FIXTURE = join(import.meta.dirname, '../../formats/backups-1/g')
+
+let path: string
+let sim: SimBroker
+
+beforeEach(async () => {
+  path = mkdtempSync(join(tmpdir(), 'dledger-backups-'))
+  sim = await startBroker()
+})
+
+afterEach(() => rmSync(path, { recursive: true }))
+
+async function startBroker(): Promise<SimBroker> {
+  const started = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
+  await started.finish(started.admin.createTopic('t', 0, 1))
+  await started.finish(started.admin.createGroup(groupRequest('g', 'earliest', 0, 0)))
+  await started.send('t', names(20))
+  return started
+}
+
+function names(count: number): string[] {
+  return Array.from({ length: count }, (_, n) => `m${n}`)
+}
+
+function sourceOf(from: SimBroker, clusterId = 'old'): CopySource {
+  const { broker, log, clock } = from
+  const identity = { clusterId, group: 'g' }
+  const member = { freeze: () => broker.log.states.freeze(), log, identity, members: () => [], clock }
+  return async function* (after) {
+    const chunks: Uint8Array[] = []
+    const write = (some: readonly Uint8Array[]): Promise<boolean> => Promise.resolve(chunks.push(...some) > 0)
+    await from.finish(copyCommitted(member, after, () => broker.now(), write))
+    yield* readSnapshot(Readable.from(chunks))
+  }
+}
+
+async function backUp(): Promise<AddedBackup> {
+  await sim.run(1_000, 100)
+  return addBackup(path, sourceOf(sim))
+}
+
+/** Writes about half a segment. */
+async function fill(): Promise<void> {
+  for (let n = 0; n < 4; n++) await sim.send('t', ['x'.repeat(16_000)])
+}
+
+function spareFolder(): { disk: SimDisk; kv: SimKv; clock: ManualClock; logger: QuietLogger } {
+  return { disk: new SimDisk(), kv: new SimKv(), clock: new ManualClock(), logger: new QuietLogger() }
+}
+
+async function replayed(choice: PointChoice = {}, savedDigest?: string): Promise<string> {
+  const directory = await BackupDirectory.read(path)
+  const point = await choosePoint(directory, choice)
+  const folder = { ...spareFolder(), limits: SMALL_LOG }
+  return (await replaySnapshot(framesAt(directory, point), folder, savedDigest ?? point.last.digest)).digest
+}
+
+/** Restores a point, starts a broker on it and consumes everything. */
+async function delivered(choice: PointChoice = {}, from = path): Promise<string[]> {
+  const directory = await BackupDirectory.read(from)
+  const folder = spareFolder()
+  const shape = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }
+  await restoreSnapshot(framesAt(directory, await choosePoint(directory, choice)), { ...folder, shape })
+  const restored = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, after: folder })
+  const bodies: string[] = []
+  for (;;) {
+    const messages = await restored.finish(restored.receive({ invisibleMs: 600_000 }))
+    if (messages.length === 0) return bodies
+    bodies.push(...messages.map(bodyText))
+  }
+}
+
+function newestFile(suffix: string): string {
+  const indexOf = (name: string): number => Number(/\.(\d+)-/.exec(name)?.[1] ?? 0)
+  const found = readdirSync(path).filter((name) => name.endsWith(suffix))
+  return join(
+    path,
+    found
+      .sort()
+      .sort((a, b) => indexOf(a) - indexOf(b))
+      .at(-1) ?? '',
+  )
+}
+
+test('a later backup copies only the new log, and each backup restores what it saw', async () => {
+  const full = await backUp()
+  await sim.send('t', ['later'])
+  const next = await backUp()
+  expect([full.fullReason, next.fullReason]).toEqual(['it is the first', undefined])
+  expect(next.copiedBytes).toBe(next.backup.last.end - full.backup.last.end)
+  expect(next.backup.state).toEqual(full.backup.state)
+  expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+  expect(await delivered()).toEqual([...names(20), 'later'])
+  expect(await delivered({ backup: full.backup.id })).toEqual(names(20))
+  expect((await addBackup(path, sourceOf(sim))).copiedBytes).toBe(0)
+  await expect(replayed({}, full.backup.last.digest)).rejects.toThrow('but the saved member had')
+})
+
+test('a time between two backups restores the entries up to it, and a time outside them is refused', async () => {
+  const { backup } = await backUp()
+  await sim.run(500, 100)
+  await sim.send('t', ['wanted'])
+  const time = sim.broker.machine.now
+  await sim.run(500, 100)
+  await sim.send('t', ['mistake'])
+  await fill()
+  const last = await backUp()
+  expect(await delivered({ time })).toEqual([...names(20), 'wanted'])
+  expect(await delivered({ time: time - 1 })).toEqual(names(20))
+  for (const outside of [backup.savedAtMs - 1, last.backup.savedAtMs + 1]) {
+    await expect(delivered({ time: outside })).rejects.toThrow(/cannot restore .* it covers/)
+  }
+  const [directory, folder] = [await BackupDirectory.read(path), spareFolder()]
+  const frames = framesAt(directory, await choosePoint(directory, { time }))
+  await replaySnapshot(frames, { ...folder, limits: SMALL_LOG }, undefined)
+  expect(await readRestoredStateTime(folder.disk)).toBe(time)
+})
+
+test('pruning frees old log files, and every kept backup and time still restores', async () => {
+  const ids: string[] = []
+  for (let round = 0; round < 10; round++) {
+    await fill()
+    await sim.run(12_000, 500)
+    const { backup, fullReason } = await backUp()
+    expect(fullReason === undefined).toBe(round > 0)
+    ids.push(backup.id)
+  }
+  writeFileSync(join(path, 'notes.records'), 'not ours')
+  const before = await BackupDirectory.read(path)
+  expect(await before.prune(20_000)).toMatchObject({ backups: 7 })
+  const after = await BackupDirectory.read(path)
+  expect(after.complete.map(({ id }) => id)).toEqual(ids.slice(7))
+  expect(after.bytes).toBeLessThan(before.bytes - SEGMENT_BYTES)
+  for (const { id, last } of after.complete) expect(await replayed({ backup: id })).toBe(last.digest)
+  await replayed({ time: (after.complete.at(-1)?.savedAtMs ?? 0) - 20_000 })
+  await after.prune(1)
+  expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+  expect(readdirSync(path)).toContain('notes.records')
+})
+
+test('another cluster id, another history and a gap each start a new chain', async () => {
+  await sim.send('t', ['first history'])
+  const first = await backUp()
+  sim = await startBroker()
+  await sim.send('t', ['second history'])
+  await fill()
+  expect((await backUp()).fullReason).toMatch(/another history/)
+  for (let round = 0; round < 8; round++) await fill()
+  await sim.run(25_000, 500)
+  expect((await backUp()).fullReason).toMatch(/retention has deleted entries/)
+  expect((await addBackup(path, sourceOf(sim, 'new'))).fullReason).toMatch(/cluster id has changed to new/)
+  expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+  expect(await delivered({ backup: first.backup.id })).toEqual([...names(20), 'first history'])
+})
+
+test('a backup that breaks off leaves nothing behind', async () => {
+  await backUp()
+  const before = readdirSync(path)
+  await fill()
+  await fill()
+  await fill()
+  const breaking: CopySource = async function* (after) {
+    for await (const frame of sourceOf(sim)(after)) {
+      if (frame.type === 'end') throw new Error('connection lost')
+      yield frame
+    }
+  }
+  await expect(addBackup(path, breaking)).rejects.toThrow('connection lost')
+  expect(readdirSync(path)).toEqual(before)
+})
+
+test.each(['.records', '.state'])(
+  'a backup with a partly copied %s file is refused, not continued',
+  async (suffix) => {
+    const first = await backUp()
+    await fill()
+    await backUp()
+    truncateSync(newestFile(suffix), statSync(newestFile(suffix)).size - 1)
+    await expect(replayed()).rejects.toThrow(
+      `incomplete. The newest complete one is --backup ${first.backup.id}`,
+    )
+    await (await BackupDirectory.read(path)).prune(1)
+    expect(await delivered({ backup: first.backup.id })).toEqual(names(20))
+    expect((await backUp()).fullReason).toMatch(/is unusable/)
+  },
+)
+
+test.each(['.records', '.state', '.json'])('a flipped bit in a %s file fails the restore', async (suffix) => {
+  await backUp()
+  const bytes = readFileSync(newestFile(suffix))
+  for (const at of [20, bytes.length >> 1, bytes.length - 5]) {
+    writeFileSync(
+      newestFile(suffix),
+      bytes.map((byte, n) => (n === at ? byte ^ 1 : byte)),
+    )
+    await expect(replayed()).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+  }
+})
+
+test('an unreadable manifest stops pruning but not backups', async () => {
+  await backUp()
+  writeFileSync(newestFile('.json'), '{')
+  const before = readdirSync(path)
+  await backUp()
+  await expect((await BackupDirectory.read(path)).prune(1)).rejects.toThrow('nothing was pruned')
+  expect(readdirSync(path)).toEqual(expect.arrayContaining(before))
+  expect(await delivered()).toEqual(names(20))
+})
+
+test('a directory has one writer, and a group name cannot leave it', async () => {
+  const nested = withBackupLock(path, () => withBackupLock(path, () => Promise.resolve()))
+  await expect(nested).rejects.toMatchObject({ code: 'BUSY' })
+  expect(['..', '../a'].map((name) => groupPath('/b', name))).toEqual(['/b/%2E.', '/b/%2E.%2Fa'])
+})
+
+test('the fixture of version 1 restores', async () => {
+  expect(await delivered({}, FIXTURE)).toEqual([...names(20), 'later'])
+})
