@@ -1,9 +1,26 @@
 /** How the programs end. Scripts and service managers read these numbers. */
 import { InvariantError } from '../base/assert.ts'
 import { BrokerError, type ErrorCode } from '../base/errors.ts'
+import { hasCode } from '../store/has-code.ts'
 
 /** Errors that starting again does not mend. */
 const CONFIG_CODES: readonly ErrorCode[] = ['CONFIG_INVALID', 'FOLDER_REFUSED', 'DATA_DAMAGED']
+/** Causes of such an error that can pass by themselves: an address, a name or the time comes late at boot, or a resource is freed. */
+const TRANSIENT_CAUSES = [
+  'EADDRNOTAVAIL',
+  'ENODEV',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EAI_FAIL',
+  'CERT_NOT_YET_VALID',
+  'EADDRINUSE',
+  'EMFILE',
+  'ENFILE',
+  'ENOBUFS',
+  'ENOMEM',
+  'ENOSPC',
+  'EDQUOT',
+]
 
 export const EXIT = {
   ok: 0,
@@ -29,6 +46,6 @@ export class UsageError extends BrokerError {
 export function exitCodeOf(error: unknown): number {
   if (error instanceof InvariantError) return EXIT.invariant
   if (error instanceof UsageError) return EXIT.usage
-  const config = error instanceof BrokerError && CONFIG_CODES.includes(error.code)
-  return config ? EXIT.config : EXIT.failed
+  if (!(error instanceof BrokerError) || !CONFIG_CODES.includes(error.code)) return EXIT.failed
+  return TRANSIENT_CAUSES.some((code) => hasCode(error.cause, code)) ? EXIT.failed : EXIT.config
 }

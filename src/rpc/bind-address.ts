@@ -64,6 +64,16 @@ export async function bindHost(host: string, options: BindOptions): Promise<stri
   return bind
 }
 
+/** The error of a listener that could not bind. The exit code depends on its cause. */
+export function listenError(
+  { host, port }: { readonly host: string; readonly port: number },
+  cause: unknown,
+): BrokerError {
+  return new BrokerError('CONFIG_INVALID', `cannot listen on ${host}:${port} (${messageOf(cause)})`, {
+    cause,
+  })
+}
+
 async function resolveWithRetry(
   host: string,
   network: HostNetwork,

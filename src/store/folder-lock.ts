@@ -138,7 +138,8 @@ async function inUse(folder: string): Promise<BrokerError> {
   const owner = await ownerOf(lockPath(folder, await highestLock(folder)))
   const isVisible = owner !== undefined && (await isAlive(owner))
   const who = isVisible ? `the process ${owner.pid}` : 'another process, which may run in another container'
-  return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by ${who}.`)
+  const cause = Object.assign(new Error('the directory is locked'), { code: 'EBUSY' })
+  return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by ${who}.`, { cause })
 }
 
 async function isAlive(owner: Owner): Promise<boolean> {

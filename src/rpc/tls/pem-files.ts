@@ -93,8 +93,8 @@ export function parseAuthority(ca: PemFile, caKey: PemFile): CertificatePair {
 }
 
 /** An error about a file. `fault` continues a sentence that starts with the file. */
-export function pemError({ label }: Pick<PemFile, 'label'>, fault: string): BrokerError {
-  return new BrokerError('CONFIG_INVALID', `${label} ${fault}`)
+export function pemError({ label }: Pick<PemFile, 'label'>, fault: string, cause?: Error): BrokerError {
+  return new BrokerError('CONFIG_INVALID', `${label} ${fault}`, { cause })
 }
 
 /** Writes `NAME.key`, readable only by its owner, and `NAME.crt`. Creates the directory and replaces existing files. */

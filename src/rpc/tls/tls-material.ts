@@ -13,7 +13,7 @@ import {
   readPemFile,
 } from './pem-files.ts'
 import { HARDENED_TLS_OPTIONS } from './tls-options.ts'
-import { notAfterMs, renewAtMs, validityFault } from './validity.ts'
+import { notAfterMs, renewAtMs, notYetValid, validityFault } from './validity.ts'
 
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const
 
@@ -94,11 +94,15 @@ export async function checkTlsFiles(
       `does not chain to a root CA in ${files.ca?.label ?? 'tls.ca'}, so other servers would refuse it`,
     )
   const fault = validityFault(leaf, nowMs)
-  if (fault !== undefined) throw pemError(files.cert, fault)
+  if (fault !== undefined) throw pemError(files.cert, fault, notYetValid([leaf], nowMs))
   for (const issuer of issuers) {
     const issuerFault = validityFault(issuer, nowMs)
     if (issuerFault !== undefined)
-      throw pemError(files.cert, `depends on the CA ${nameOf(issuer)}, which ${issuerFault}`)
+      throw pemError(
+        files.cert,
+        `depends on the CA ${nameOf(issuer)}, which ${issuerFault}`,
+        notYetValid([issuer], nowMs),
+      )
   }
   const material = {
     cert: pemOf([leaf, ...intermediates]),
@@ -141,7 +145,11 @@ function parseBundle(file: PemFile, nowMs: number): Certificates {
   const bundle = parseCertificates(file)
   const faults = bundle.map((one) => validityFault(one, nowMs))
   if (!faults.includes(undefined))
-    throw pemError(file, `holds no valid CA: ${nameOf(bundle[0])} ${faults[0] ?? ''}`)
+    throw pemError(
+      file,
+      `holds no valid CA: ${nameOf(bundle[0])} ${faults[0] ?? ''}`,
+      notYetValid(bundle, nowMs),
+    )
   if (!bundle.some(isSelfSigned))
     throw pemError(file, 'holds no root CA, so no certificate can be verified against it')
   return bundle

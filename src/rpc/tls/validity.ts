@@ -41,6 +41,12 @@ export function validityFault(certificate: X509Certificate, nowMs: number): stri
   return `is not valid before ${timeText(notBeforeMs(certificate))}; check the clock of this machine`
 }
 
+/** The cause of an error about certificates of which one becomes valid later, with OpenSSL's code for that. */
+export function notYetValid(certificates: readonly X509Certificate[], nowMs: number): Error | undefined {
+  if (certificates.every((one) => nowMs >= notBeforeMs(one))) return undefined
+  return Object.assign(new Error('the certificate is not yet valid'), { code: 'CERT_NOT_YET_VALID' })
+}
+
 /** ISO 8601, to the second. */
 export function timeText(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
