@@ -2,6 +2,15 @@
 /** Starts `dledger`, after sizing the libuv thread pool, tuning V8 and checking the Node version. */
 'use strict'
 
+// SIGHUP would end a server that is still loading, and systemd does not restart after that signal. It is sent again
+// until the server has its own handler.
+if (process.argv[2] === 'broker' || process.argv[2] === 'namesrv') {
+  process.on('SIGHUP', () => {
+    if (process.listenerCount('SIGHUP') === 1)
+      setTimeout(() => process.kill(process.pid, 'SIGHUP'), 200).unref()
+  })
+}
+
 process.env.UV_THREADPOOL_SIZE = process.env.UV_THREADPOOL_SIZE || '16'
 // By default V8 starts a full collection once the heap and external buffers have doubled. A member's heap is small and
 // messages flow through buffers, so collections would dominate: they took half of a follower's time.

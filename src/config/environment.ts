@@ -14,9 +14,9 @@ export interface Override {
   readonly origin: string
 }
 
-/** Variables of the CLI and of the development tools. */
+/** Variables of the CLI, of the systemd units and of the development tools. */
 const OTHER_VARIABLES =
-  'ENDPOINTS TIMEOUT DEBUG ACCESS_KEY SECRET_KEY CA PROFILE CLI NODES PROGRAM MUTANT MUTANT_TESTS RUN_MAKER CHROMIUM SCREENSHOTS'
+  'ENDPOINTS TIMEOUT DEBUG ACCESS_KEY SECRET_KEY CA PROFILE RESULT_FILE CLI NODES PROGRAM MUTANT MUTANT_TESTS RUN_MAKER CHROMIUM SCREENSHOTS'
     .split(' ')
     .map((name) => VARIABLE_PREFIX + name)
 

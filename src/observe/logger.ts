@@ -7,6 +7,7 @@ import { dirname } from 'node:path'
 import { destination, pino, stdSerializers, stdTimeFunctions } from 'pino'
 import type { LogLevel } from '../config/config.ts'
 import type { Logger } from '../base/ports.ts'
+import { isJournalConnected, withPriority } from './systemd-journal.ts'
 
 const STANDARD_ERROR = 2
 /**
@@ -47,6 +48,11 @@ export function openLogger(options: LoggerOptions): OpenLogger {
   }
   process.once('exit', flush)
   let least = LEVELS[level]
+  const isJournal = file === undefined && isJournalConnected()
+  const write = (line: string): void => {
+    const text = line.replace(TERMINAL_CONTROLS, escaped)
+    target.write(isJournal ? withPriority(levelOf(text), text) : text)
+  }
   const logger = pino(
     {
       level: 'debug',
@@ -61,7 +67,7 @@ export function openLogger(options: LoggerOptions): OpenLogger {
       serializers: { err: stdSerializers.err, error: errorText },
       formatters: { level: (label) => ({ level: label }) },
     },
-    { write: (line) => void target.write(line.replace(TERMINAL_CONTROLS, escaped)) },
+    { write },
   )
   const setLevel = (to: LogLevel): void => {
     least = LEVELS[to]
@@ -85,6 +91,13 @@ function openTarget(file: string | undefined): ReturnType<typeof destination> {
 
 /** As pino numbers them. */
 const LEVELS: Readonly<Record<LogLevel, number>> = { debug: 20, info: 30, warn: 40, error: 50 }
+
+/** pino writes the level first. */
+function levelOf(line: string): LogLevel {
+  return (
+    (['debug', 'warn', 'error'] as const).find((level) => line.startsWith(`{"level":"${level}"`)) ?? 'info'
+  )
+}
 
 function descriptorOf(file: string | undefined): number {
   if (file === undefined) return STANDARD_ERROR

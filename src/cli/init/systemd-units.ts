@@ -1,5 +1,6 @@
 /** The systemd units of a member and of a name server. */
 import { EXIT } from '../exit-codes.ts'
+import { RESULT_VARIABLE } from '../server/result-file.ts'
 import { type Deployment, MEMBER_CONFIG_PATH, NAMESRV_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
 
 export const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
@@ -27,6 +28,9 @@ RemoveIPC=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service @pkey
 SystemCallErrorNumber=EPERM`
+
+/** A member can wait without limit for a peer to repair its log, and must not hold up the start of that peer. */
+const RESULT_WAIT_SECONDS = 120
 
 interface Server {
   readonly description: string
@@ -56,6 +60,14 @@ export function namesrvUnit(): string {
   })
 }
 
+/** A command that exits with the server's result, fails if the server ends first, and runs `onTimeout` without either. */
+function awaitResult(onTimeout: string): string {
+  const poll = `[ ! -s "$f" ] || exit $(cat "$f"); kill -0 "$MAINPID" 2>/dev/null || exit 1; sleep 0.2`
+  const script = `f=$${RESULT_VARIABLE}; for i in $(seq ${5 * RESULT_WAIT_SECONDS}); do ${poll}; done; ${onTimeout}`
+  // systemd passes `$$` on as `$`.
+  return `sh -c '${script.replaceAll('$', () => '$$')}'`
+}
+
 function unitText({ description, command, unitLines, serviceLines }: Server): string {
   return [
     '[Unit]',
@@ -70,8 +82,16 @@ function unitText({ description, command, unitLines, serviceLines }: Server): st
     `User=${SERVICE_USER}`,
     `Group=${SERVICE_USER}`,
     `ExecStart=dledger ${command}`,
+    '# The server writes the result of its start and of each reload to this file, and systemctl waits for it.',
+    'RuntimeDirectory=%N',
+    `Environment=${RESULT_VARIABLE}=%t/%N/result`,
+    `ExecStartPost=${awaitResult('echo "<4>the server is still starting"')}`,
+    `ExecReload=rm -f \${${RESULT_VARIABLE}}`,
     'ExecReload=kill -HUP $MAINPID',
+    `ExecReload=${awaitResult('exit 1')}`,
+    'TimeoutStartSec=infinity',
     'Restart=on-failure',
+    'RestartForceExitStatus=SIGHUP',
     'RestartSec=2',
     '# A restart cannot fix a wrong command line, configuration or data directory.',
     `RestartPreventExitStatus=${EXIT.usage} ${EXIT.config}`,

@@ -3,6 +3,7 @@
  * character except the sequences that this file creates, and a pipe or file receives the text unchanged.
  */
 import { randomInt } from 'node:crypto'
+import { isJournalConnected, withPriority } from '../../observe/systemd-journal.ts'
 import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
 /** The part of `process.stdout` and `process.stderr` that output needs. */
@@ -64,9 +65,10 @@ export function say(text: string): void {
   writeText(process.stdout, `${text}\n`)
 }
 
-/** Writes notes that are not the answer to standard error. */
+/** Writes notes that are not the answer to standard error. In the journal, errors and warnings get their priority. */
 export function note(text: string): void {
-  writeText(process.stderr, `${text}\n`)
+  const level = text.startsWith('error:') ? 'error' : /^warning:/i.test(text) ? 'warn' : 'info'
+  writeText(process.stderr, `${isJournalConnected() ? withPriority(level, text) : text}\n`)
 }
 
 /** Writes text, with control characters escaped if the stream is a terminal. */

@@ -29,7 +29,7 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
   readonly #hooks: ReloadHook<Config>[] = []
   #applied: Loaded<Config>
   /** Reloads run one after the other. */
-  #last: Promise<void> = Promise.resolve()
+  #last: Promise<unknown> = Promise.resolve()
 
   constructor(options: ReloaderOptions<Config>) {
     this.#options = options
@@ -49,13 +49,14 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
     if (this.#applied !== this.#options.started) await this.reload()
   }
 
-  /** Logs the outcome. An invalid configuration is logged and leaves all settings as they are. */
-  reload(): Promise<void> {
-    this.#last = this.#last.then(() => this.#reload())
-    return this.#last
+  /** Logs the outcome. An invalid configuration leaves all settings as they are, and gives false. */
+  reload(): Promise<boolean> {
+    const result = this.#last.then(() => this.#reload())
+    this.#last = result
+    return result
   }
 
-  async #reload(): Promise<void> {
+  async #reload(): Promise<boolean> {
     const { log, keys, started, load } = this.#options
     const { logger } = log
     // Log rotation must work even while the configuration is invalid.
@@ -74,7 +75,7 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
         { error: messageOf(error) },
         'configuration not reloaded; the previous settings stay in effect',
       )
-      return
+      return false
     }
     for (const apply of steps) apply()
     log.setLevel(next.config.logLevel)
@@ -94,6 +95,7 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
     this.#applied = next
     if (pending.length > 0) logger.warn({ keys: pending }, 'changed keys take effect only after a restart')
     logger.info({ changed }, 'configuration reloaded')
+    return true
   }
 }
 

@@ -7,9 +7,12 @@ import type { ChildMessage } from '../../config/config.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { OpenLogger } from '../../observe/logger.ts'
+import { isJournalConnected } from '../../observe/systemd-journal.ts'
+import { hasCode } from '../../store/has-code.ts'
 import { sentenceOf } from '../output/error-text.ts'
-import { exitCodeOf } from '../exit-codes.ts'
+import { EXIT, exitCodeOf } from '../exit-codes.ts'
 import { note } from '../output/terminal.ts'
+import { reportResult } from './result-file.ts'
 
 /** A process that does not stop by itself is cut off after this, not counting its drain. */
 const STOP_MS_MAX = 4_000
@@ -37,7 +40,7 @@ export function tellParent(message: ChildMessage): void {
 /** Starts the work, stays until it is told to stop, and ends the process. Never returns while it runs. */
 export async function runServer(
   { logger, flush }: OpenLogger,
-  reloader: { reload(): Promise<void> },
+  reloader: { reload(): Promise<boolean> },
   start: (failed: (error: unknown) => void) => Promise<Running>,
 ): Promise<void> {
   const failed = (error: unknown): void => {
@@ -46,7 +49,9 @@ export async function runServer(
   }
   process.on('uncaughtException', failed)
   process.on('unhandledRejection', failed)
-  process.on('SIGHUP', () => void reloader.reload().catch(failed))
+  const reload = async (): Promise<void> =>
+    reportResult((await reloader.reload()) ? EXIT.ok : EXIT.failed, logger)
+  process.on('SIGHUP', () => void reload().catch(failed))
   let stop: (cutOff: NodeJS.Timeout) => void = () => undefined
   const stopped = new Promise<NodeJS.Timeout>((resolve) => {
     stop = resolve
@@ -63,6 +68,7 @@ export async function runServer(
   // RocketMQ logs the same phrase, and start scripts wait for it.
   logger.info(running.facts, 'boot success')
   tellParent({ type: 'ready', pid: process.pid })
+  reportResult(EXIT.ok, logger)
   clearTimeout(await stopped)
   await running.drain?.(hurry)
   cutOffLater(logger, flush)
@@ -103,7 +109,13 @@ function giveUp(error: unknown, flush: () => void): void {
   const code = error instanceof BrokerError ? error.code : 'FAILED'
   tellParent({ type: 'failed', code, message: messageOf(error) })
   // The message to the parent is written by then.
-  setTimeout(() => leave(exitCodeOf(error), flush), PARENT_MS)
+  setTimeout(() => leave(serverExitCodeOf(error), flush), PARENT_MS)
+}
+
+/** systemd must retry a member whose directory is locked, for example by a backup. Elsewhere that refusal is final. */
+function serverExitCodeOf(error: unknown): number {
+  const isLocked = error instanceof BrokerError && hasCode(error.cause, 'EBUSY')
+  return isLocked && isJournalConnected() ? EXIT.failed : exitCodeOf(error)
 }
 
 function leave(code: number, flush: () => void): never {
