@@ -1,6 +1,6 @@
 /** What the commands share that work on the data directory of a stopped member. Each holds its lock meanwhile. */
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { chownSync, existsSync, mkdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import { nodeId } from '../../base/brand.ts'
 import type { BrokerConfig } from '../../config/config.ts'
@@ -17,11 +17,15 @@ import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
 import { installState } from '../../dledger/snapshot/state-install.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
 import { openLogger } from '../../observe/logger.ts'
+import { giveFilesTo, processUser } from '../../store/file-owners.ts'
 import { FolderLock } from '../../store/folder-lock.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { createPrivateFiles, restrictDataDirectory } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
+import { memberUser } from '../member-user.ts'
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 
 /** The limits with which members write their logs. */
 export const LOG_LIMITS = {
@@ -46,6 +50,7 @@ export async function withDirectory<T>(
   use: (directory: LockedDirectory) => Promise<T>,
 ): Promise<T> {
   createPrivateFiles()
+  using _ownership = keepOwnership(config.dataFolder)
   const lock = await FolderLock.take(config.dataFolder)
   try {
     // The member reports at its start what stays open.
@@ -55,6 +60,34 @@ export async function withDirectory<T>(
   } finally {
     await lock.release()
   }
+}
+
+/**
+ * Under root, gives the files of the directory to the member's user when the command ends, also by a signal or a
+ * timeout. The command cannot simply become that user, who may have no access to the backup file.
+ */
+function keepOwnership(directory: string): Disposable | undefined {
+  const user = memberUser(directory)
+  if (user.uid === processUser().uid) return undefined
+  const missing: string[] = []
+  for (let path = directory; !existsSync(path); path = dirname(path)) missing.push(path)
+  mkdirSync(directory, { recursive: true })
+  for (const path of missing) chownSync(path, user.uid, user.gid)
+  const finish = (): void => {
+    process.off('exit', finish)
+    try {
+      giveFilesTo(directory, user)
+    } finally {
+      for (const signal of SIGNALS) process.off(signal, interrupt)
+    }
+  }
+  const interrupt = (signal: NodeJS.Signals): void => {
+    finish()
+    process.kill(process.pid, signal)
+  }
+  process.on('exit', finish)
+  for (const signal of SIGNALS) process.on(signal, interrupt)
+  return { [Symbol.dispose]: finish }
 }
 
 /** As `withDirectory`, for a directory that must hold the member that the configuration names. */

@@ -16,6 +16,7 @@ import { processDescriptors } from '../../rpc/limits/file-descriptors.ts'
 import { type DiskSpace, diskSpace } from '../../store/disk-space.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { portOwner } from '../dev/port-check.ts'
+import { memberUser, ownershipFault } from '../member-user.ts'
 
 const PROBE_MS_MAX = 5_000
 const CALL_MS = 3_000
@@ -53,6 +54,8 @@ export interface Probes {
   nameServer(address: string): Promise<Probed<void>>
   /** The directory itself or, if it does not exist, its nearest ancestor that does. */
   existingDirectory(path: string): Promise<Probed<string>>
+  /** Describes the files in a data directory that the member's user cannot use, if there are any. */
+  ownership(directory: string): Promise<Probed<ReturnType<typeof ownershipFault>>>
   /** The durations of appends with fdatasync, in milliseconds and ascending. */
   syncTimes(directory: string): Promise<Probed<readonly number[]>>
   space(directory: string): Promise<Probed<DiskSpace & { readonly isInMemory: boolean }>>
@@ -74,6 +77,7 @@ export const SYSTEM_PROBES: Probes = {
   member: (address) => bounded((signal) => askMember(address, signal)),
   nameServer: (address) => bounded((signal) => askNameServer(address, signal)),
   existingDirectory: (path) => bounded(() => existingDirectory(path)),
+  ownership: (directory) => bounded(async () => ownershipFault(directory, memberUser(directory))),
   syncTimes: (directory) => bounded(() => syncTimes(directory)),
   space: (directory) =>
     bounded(async () => ({

@@ -25,6 +25,10 @@ export async function checkDisk(config: BrokerConfig, probes: Probes): Promise<F
     ]
   }
   const findings = [await checkSync(config, directory.value, probes)]
+  const ownership = await probes.ownership(dataFolder)
+  if (ownership.ok && ownership.value !== undefined) {
+    findings.push(about('directory', dataFolder).failure(ownership.value.message, ownership.value.advice))
+  }
   const space = await probes.space(directory.value)
   if (!space.ok)
     return [...findings, about('space', dataFolder).warning(space.reason, 'check the file system with df')]

@@ -1,6 +1,7 @@
 /** `broker -c FILE`: runs one member of a broker group until it is told to stop. */
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
+import { processUser } from '../../store/file-owners.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { detectMemoryLimit } from '../../store/memory-limit.ts'
 import { planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
@@ -24,6 +25,7 @@ import { logWarnings, printWarnings } from './config-warnings.ts'
 import { withImplicitFounding } from './implicit-founding.ts'
 import { Reloader } from './reloader.ts'
 import { runServer, tellParent } from './server-process.ts'
+import { ownershipFault } from '../member-user.ts'
 import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
@@ -107,6 +109,13 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })
   await runServer(log, reloader, async (failed) => {
+    const fault = ownershipFault(config.dataFolder, processUser())
+    if (fault !== undefined) {
+      logger.error(
+        { error: fault.message, remedy: fault.advice },
+        'the data directory has files of another user',
+      )
+    }
     const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
     const events: Omit<MemberEvents, 'stateReceived'> = {

@@ -55,6 +55,7 @@ const HEALTHY: Probes = {
   member: (address) => (address === 'vm1:8081' ? failed('ECONNREFUSED') : answer(address)),
   nameServer: () => ok(undefined),
   existingDirectory: (path) => ok(path),
+  ownership: () => ok(undefined),
   syncTimes: () => ok([1, 2, 3]),
   space: () => ok({ freeBytes: 50 * GIB, totalBytes: 100 * GIB, isInMemory: false }),
   descriptorLimit: () => 65_536,
