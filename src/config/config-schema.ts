@@ -89,6 +89,25 @@ const webConsole = section({
     ),
 })
 
+const PROXIES_EXPECTED = 'a list of up to 100 IP addresses or CIDR blocks, such as [10.0.0.5, 10.1.0.0/24]'
+const addressBlock = z.string({ error: PROXIES_EXPECTED }).refine(
+  (text) => {
+    const [, address = '', bits = '0'] = /^([\da-f.:]+)(?:\/(\d{1,3}))?$/i.exec(text) ?? []
+    return isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128)
+  },
+  { error: PROXIES_EXPECTED },
+)
+
+const proxyProtocol = section({
+  from: structured(
+    'CIDR list',
+    z.array(addressBlock, { error: PROXIES_EXPECTED }).max(100, { error: PROXIES_EXPECTED }),
+  )
+    .default([])
+    .describe('The load balancers whose connections begin with a PROXY protocol header, version 1 or 2.'),
+  optional: flag.default(false).describe('Also accept connections without a header from those addresses.'),
+})
+
 const log = section({
   segmentBytes: size(64 * MIB, 4096 * MIB)
     .default(DEFAULTS.log.segmentBytes)
@@ -181,6 +200,7 @@ export const brokerSchema = section({
   transport: choice(TRANSPORTS, TRANSPORTS.join(' or '))
     .default(DEFAULTS.transport)
     .describe('The gRPC server on the client port.'),
+  proxyProtocol: proxyProtocol.optional(),
   remoting: remoting.optional(),
   flushDiskType: ignored(['SYNC_FLUSH', 'ASYNC_FLUSH']),
   brokerRole: ignored(['SYNC_MASTER', 'ASYNC_MASTER', 'SLAVE']),
@@ -252,6 +272,7 @@ export const brokerSchema = section({
 /** The configuration of a name server as it is written. */
 export const namesrvSchema = section({
   listen: listenAddress.default(`127.0.0.1:${DEFAULTS.namesrvPort}`).describe('The bind address.'),
+  proxyProtocol: proxyProtocol.optional(),
   tls: namesrvTls.optional(),
   peerTls: namesrvPeerTls.prefault({}),
   logLevel,

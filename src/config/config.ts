@@ -229,6 +229,7 @@ export interface BrokerConfig {
   /** `isolate`: each client namespace has its own topics and consumer groups. */
   readonly namespaces: { readonly isolate: boolean }
   readonly transport: TransportName
+  readonly proxyProtocol?: ProxyProtocolConfig | undefined
   /** `undefined`: the member does not serve the Remoting protocol. */
   readonly remoting?: RemotingConfig | undefined
   readonly topics: { readonly autoCreate: boolean }
@@ -253,11 +254,20 @@ export interface BrokerConfig {
 export interface NamesrvConfig {
   /** Where it listens, `host:port`. */
   readonly listen: string
+  readonly proxyProtocol?: ProxyProtocolConfig | undefined
   /** Without `cert`, the name server speaks plaintext only. */
   readonly tls?: TlsFiles | undefined
   readonly peerTls: PeerTlsConfig
   readonly logLevel: LogLevel
   readonly logFile: string | undefined
+}
+
+/** The load balancers that name their clients with the PROXY protocol. */
+export interface ProxyProtocolConfig {
+  /** IP addresses and CIDR blocks. */
+  readonly from: readonly string[]
+  /** Whether these addresses may also connect without a header. */
+  readonly optional: boolean
 }
 
 /** What holds where a configuration says nothing. The addresses are those of the development cluster. */

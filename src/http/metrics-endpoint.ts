@@ -5,6 +5,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { messageOf } from '../base/errors.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import type { ProxyGate } from '../rpc/transport/proxy-gate.ts'
 import { type HttpListener, startHttpListener } from './listener/http-listener.ts'
 
 const MONITORING_PATHS: ReadonlySet<string> = new Set(['/metrics', '/livez', '/readyz'])
@@ -25,6 +26,7 @@ export interface EndpointExtras {
   readonly console?: RequestListener | undefined
   /** The current TLS settings; `undefined` while there is no certificate. */
   readonly tls?: () => ServerTls | undefined
+  readonly proxies?: ProxyGate
 }
 
 /**
@@ -42,6 +44,7 @@ export function startMetricsEndpoint(
   return startHttpListener({
     address,
     tls: extras.tls ?? (() => undefined),
+    proxies: extras.proxies,
     onRefused,
     poolOf: (request) => (MONITORING_PATHS.has(pathOf(request)) ? 'monitoring' : 'console'),
     handle(request, response) {

@@ -48,6 +48,7 @@ export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
     ...addressOf(config.listen.client),
     transport: await loadTransport(config.transport),
     tls: tls.clientPort,
+    proxyProtocol: config.proxyProtocol,
     methods: metered(methods, parts.requests, clock),
     otherProtocol: frontEnds.clientPortProtocol(),
     admit: admission(bare, rules, access),

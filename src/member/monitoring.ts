@@ -11,6 +11,7 @@ import type { HttpListener } from '../http/listener/http-listener.ts'
 import { startMetricsEndpoint } from '../http/metrics-endpoint.ts'
 import { DefectLog } from '../observe/defect-log.ts'
 import { addressOf } from '../routing/peer-link.ts'
+import { ProxyGate } from '../rpc/transport/proxy-gate.ts'
 import { openConsole, type ProcessParts } from './console.ts'
 import { bindEndpoint } from './listen-addresses.ts'
 
@@ -48,7 +49,11 @@ export class Monitoring {
       () => (typeof this.#source === 'string' ? undefined : this.#source.metrics()),
       () => (typeof this.#source === 'string' ? undefined : this.#source.refused()),
       () => (typeof this.#source === 'string' ? this.#source : this.#source.unready()),
-      { console: this.#console?.handle, tls: () => (tls.hasCertificate ? tls.clientPort : undefined) },
+      {
+        console: this.#console?.handle,
+        tls: () => (tls.hasCertificate ? tls.clientPort : undefined),
+        proxies: new ProxyGate(config.proxyProtocol, clock, logger),
+      },
     )
   }
 

@@ -37,7 +37,7 @@ export interface NameServer extends Pick<RpcServer, 'port' | 'close'>, AsyncDisp
 
 /** Listens and serves. Rejects with `BrokerError` CONFIG_INVALID when the address or a TLS file cannot be used. */
 export async function startNameServer(
-  config: Pick<NamesrvConfig, 'listen'> & SecurityConfig,
+  config: Pick<NamesrvConfig, 'listen' | 'proxyProtocol'> & SecurityConfig,
   dependencies: NameServerDependencies,
 ): Promise<NameServer> {
   const place = splitEndpoint(config.listen)
@@ -61,6 +61,7 @@ export async function startNameServer(
     requestBytesMax: REQUEST_BYTES_MAX,
     transport,
     tls: security.tls,
+    proxyProtocol: config.proxyProtocol,
     admit: security.admit,
     isEnforcing: () => security.isEnforcing,
   }).catch(async (error: unknown) => {

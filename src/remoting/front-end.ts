@@ -156,13 +156,14 @@ class RemotingFrontEnd implements FrontEnd {
   }
 
   async #bind(name: ListenerName, host: string, port: number, tls: ServerTls): Promise<number> {
-    const { access, overload, clock } = this.#core
+    const { config, access, overload, clock } = this.#core
     const listener = await startRpcServer({
       host,
       port,
       methods: [],
       otherProtocol: this.#server.protocol(name),
       tls,
+      proxyProtocol: config.proxyProtocol,
       isEnforcing: () => access.mode === 'enforce',
       budget: overload.budget,
       connectionLimit: overload.connections,

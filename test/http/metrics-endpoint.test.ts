@@ -50,7 +50,10 @@ test('a page that cannot be read is told, and the next one is served', async () 
 test('an address that is taken is refused with its name', async () => {
   const first = await startMetricsEndpoint({ host: '127.0.0.1', port: 0 }, () => '')
   await expect(startMetricsEndpoint({ host: '127.0.0.1', port: first.port }, () => '')).rejects.toMatchObject(
-    { code: 'CONFIG_INVALID', message: `cannot listen on 127.0.0.1:${first.port}` },
+    {
+      code: 'CONFIG_INVALID',
+      message: expect.stringContaining(`cannot listen on 127.0.0.1:${first.port} (listen EADDRINUSE`),
+    },
   )
   await first.close()
 })

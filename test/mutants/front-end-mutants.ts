@@ -2,6 +2,9 @@
 import { mutantsOf } from './mutant.ts'
 
 export const FRONT_END_MUTANTS = [
+  ...mutantsOf('rpc/transport/proxy-gate.ts', null, [
+    ['believes the PROXY header of any address', ' || !this.#trusted.check(from, familyOf(from))', ''],
+  ]),
   ...mutantsOf('routing/retry.ts', null, [
     ['repeats a request that met a defect', " || error.code === 'INTERNAL') return false", ') return false'],
     ['repeats a call that must not be repeated', '    if (!call.repeatable) throw error\n', ''],

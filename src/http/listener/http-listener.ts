@@ -2,8 +2,9 @@
 import { once } from 'node:events'
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { BrokerError } from '../../base/errors.ts'
+import { listenError } from '../../rpc/bind-address.ts'
 import { listenFirst, type ServerTls } from '../../rpc/transport/port-gate.ts'
+import { connectionKey, type ProxyGate } from '../../rpc/transport/proxy-gate.ts'
 import { ConnectionPools } from './connection-pools.ts'
 import { TlsTerminator } from './tls-terminator.ts'
 
@@ -15,6 +16,7 @@ const KEEP_ALIVE_MS = 15_000
 export interface HttpListenerOptions {
   readonly address: { readonly host: string; readonly port: number }
   readonly tls: () => ServerTls | undefined
+  readonly proxies?: ProxyGate | undefined
   /** Called for each connection that is closed because there are too many. */
   readonly onRefused: () => void
   readonly poolOf: (request: IncomingMessage) => 'monitoring' | 'console'
@@ -28,13 +30,15 @@ export interface HttpListener {
 
 /** Rejects with CONFIG_INVALID when the address cannot be used. */
 export async function startHttpListener(options: HttpListenerOptions): Promise<HttpListener> {
-  const { address, onRefused } = options
+  const { address, onRefused, proxies } = options
   const pools = new ConnectionPools(onRefused)
   // Node does not expose the TCP socket under a TLS socket, so it is found by its addresses.
   const accepted = new Map<string, Socket>()
-  const terminator = new TlsTerminator(options.tls, (socket) => http.emit('connection', socket))
+  const terminator = new TlsTerminator(options.tls, (socket) =>
+    http.emit('connection', proxies?.label(socket) ?? socket),
+  )
   const http = createHttpServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
-    const socket = accepted.get(keyOf(request.socket))
+    const socket = accepted.get(connectionKey(request.socket))
     if (socket === undefined || !pools.hasRoom(socket) || terminator.isOutdated(request.socket)) {
       request.socket.destroy()
       return
@@ -44,23 +48,26 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
   })
   http.timeout = IDLE_MS_MAX
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
-    const key = keyOf(socket)
+    const key = connectionKey(socket)
     const close = (): void => void socket.destroy()
     accepted.set(key, socket)
     socket.once('close', () => accepted.get(key) === socket && accepted.delete(key))
     socket.on('error', close).once('end', close).setTimeout(IDLE_MS_MAX, close)
     pools.accept(socket)
-    listenFirst(socket, (speech) => {
-      socket.off('end', close).setTimeout(0, close)
-      if (speech === 'tls') terminator.take(socket)
-      else http.emit('connection', socket)
-    })
+    const detect = (): void =>
+      listenFirst(socket, (speech) => {
+        socket.off('end', close).setTimeout(0, close)
+        if (speech === 'tls') terminator.take(socket)
+        else http.emit('connection', socket)
+      })
+    if (proxies === undefined) detect()
+    else proxies.take(socket, detect)
   })
   try {
     server.listen(address)
     await once(server, 'listening')
   } catch (cause) {
-    throw new BrokerError('CONFIG_INVALID', `cannot listen on ${address.host}:${address.port}`, { cause })
+    throw listenError(address, cause)
   }
   // A failed accept, for example for lack of descriptors, must not end the process.
   server.on('error', onRefused)
@@ -72,8 +79,4 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
         pools.closeAll()
       }),
   }
-}
-
-function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`
 }

@@ -54,18 +54,31 @@ export function detectProtocol(bytes: Buffer): DetectedProtocol | undefined {
 
 /** Calls `decided` once with the socket's protocol. If the socket ends first, its 'close' handler must clean up. */
 export function listenFirst(socket: Socket, decided: (protocol: DetectedProtocol) => void): void {
+  peek(socket, detectProtocol, (protocol, seen) => {
+    socket.unshift(seen)
+    decided(protocol)
+  })
+}
+
+/** Reads until `parse` has a result, which it must have after a bounded number of bytes. `done` gets all that were read. */
+export function peek<Result>(
+  socket: Socket,
+  parse: (bytes: Buffer) => Result | undefined,
+  done: (result: Result, seen: Buffer) => void,
+): void {
   let seen: Buffer = Buffer.alloc(0)
   const readable = (): void => {
     const chunk = socket.read() as Buffer | null
     if (chunk === null) return
     seen = seen.byteLength === 0 ? chunk : Buffer.concat([seen, chunk])
-    const protocol = detectProtocol(seen)
-    if (protocol === undefined) return
+    const result = parse(seen)
+    if (result === undefined) return
     socket.removeListener('readable', readable)
-    socket.unshift(seen)
-    decided(protocol)
+    done(result, seen)
   }
   socket.on('readable', readable)
+  // Bytes that an earlier `peek` has pushed back raise no new event.
+  if (socket.readableLength > 0) readable()
 }
 
 /** Sends an HTTP/1 error response and closes the socket. */

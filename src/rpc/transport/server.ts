@@ -7,9 +7,9 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { TLSSocket } from 'node:tls'
 import { once } from 'node:events'
 import { assert } from '../../base/assert.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT, REQUEST_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { listenError } from '../bind-address.ts'
 import { ByteBudget } from '../limits/byte-budget.ts'
 import { ConnectionLimit } from '../limits/connection-limit.ts'
 import { processDescriptors } from '../limits/file-descriptors.ts'
@@ -23,13 +23,14 @@ import {
   type DetectedProtocol,
   TlsGate,
 } from './port-gate.ts'
+import { connectionKey, ProxyGate, type TrustedProxies } from './proxy-gate.ts'
 import { builtinTransport } from './builtin-transport.ts'
 import type { Overflow, Transport, TransportConnection, TransportFactory } from './transport.ts'
 import type { Admit, Method } from '../service.ts'
 
 /** A connection beyond the limit is drained after this time, and closed after twice as long. */
 const OVERFLOW_MS = 2_000
-/** The timeout for each step of opening a connection: the first bytes, TLS, and the HTTP/2 settings. */
+/** The timeout for each step of opening a connection: the PROXY header with the first bytes, TLS, and the HTTP/2 settings. */
 const PREFACE_MS_MAX = 10_000
 /** The ping interval. A connection that has sent nothing since the previous ping is closed. */
 const PING_EVERY_MS = 30_000
@@ -64,6 +65,8 @@ export interface RpcServerOptions {
   readonly certificate?: KeyAndCertificate
   /** False makes the mode `required` where `tls` gives none. Default true. */
   readonly plaintext?: boolean
+  /** The load balancers whose connections begin with a PROXY header. Default: none. */
+  readonly proxyProtocol?: TrustedProxies | undefined
   /** Default: every call is `anonymous`. */
   readonly admit?: Admit
   /**
@@ -127,14 +130,15 @@ class PortServer implements RpcServer {
   readonly #silent = new Set<Socket>()
   readonly #sessions = new Set<TransportConnection>()
   readonly #others = new Set<OtherConnection>()
-  /** Keyed by `endsOf`, because TLS wraps a socket in another one. */
+  /** Keyed by `connectionKey`, because TLS wraps a socket in another one. */
   readonly #accepted = new Map<string, AcceptedConnection>()
   readonly #policy: AdmissionPolicy
   /** Counts overflow connections separately, because evicting one of them would free no slot. */
   readonly #overflowPolicy: AdmissionPolicy
   #tls: TlsGate | undefined
+  readonly #proxies: ProxyGate
   readonly #limit: ConnectionLimit
-  /** Connections beyond the limit, keyed by `endsOf`. */
+  /** Connections beyond the limit, keyed by `connectionKey`. */
   readonly #overflow = new Set<string>()
   #closing = false
   #stopPings: () => void = () => undefined
@@ -148,6 +152,7 @@ class PortServer implements RpcServer {
     this.#limit =
       options.connectionLimit ??
       new ConnectionLimit({ descriptors: processDescriptors(), clock, logger, connectionsMax, hasOverflow })
+    this.#proxies = new ProxyGate(options.proxyProtocol, clock, logger)
     this.prefaceMsMax = options.prefaceMsMax ?? PREFACE_MS_MAX
     const methods = new Map(options.methods.map((method) => [method.path, method]))
     assert(methods.size === options.methods.length, 'each path has one method')
@@ -186,8 +191,8 @@ class PortServer implements RpcServer {
       new TlsGate(
         tls,
         this.prefaceMsMax,
-        (socket) => this.#serve(socket),
-        (socket) => this.#serveOther(socket),
+        (socket) => this.#serve(this.#proxies.label(socket)),
+        (socket) => this.#serveOther(this.#proxies.label(socket)),
       )
     for (const connection of this.#accepted.values()) connection.review()
   }
@@ -208,7 +213,7 @@ class PortServer implements RpcServer {
       await once(this.#listener, 'listening')
     } catch (cause) {
       if (this.#options.sharesLimit !== true) this.#limit.stop()
-      throw new BrokerError('CONFIG_INVALID', `cannot listen on ${host}:${port}`, { cause })
+      throw listenError({ host, port }, cause)
     }
     this.#listener.on('error', (error) => this.logger.warn({ error: error.message }, 'accepting failed'))
     this.#pingLater()
@@ -255,10 +260,6 @@ class PortServer implements RpcServer {
     if (verdict === 'overflow') this.#keepBriefly(socket)
     this.#sockets.add(socket)
     this.#silent.add(socket)
-    const ends = endsOf(socket)
-    const policy = verdict === 'overflow' ? this.#overflowPolicy : this.#policy
-    const accepted = new AcceptedConnection(socket, policy, () => this.#limit.release(socket))
-    this.#accepted.set(ends, accepted)
     const disarm = this.clock.timer(this.prefaceMsMax, () => socket.destroy())
     const spoke = (): void => {
       this.#silent.delete(socket)
@@ -266,17 +267,27 @@ class PortServer implements RpcServer {
     }
     socket.once('close', () => {
       this.#sockets.delete(socket)
-      if (this.#accepted.get(ends) === accepted) this.#accepted.delete(ends)
       spoke()
     })
-    listenFirst(socket, (protocol) => {
-      spoke()
-      this.#route(socket, protocol)
+    this.#proxies.take(socket, () => {
+      this.#accept(socket, verdict === 'overflow' ? this.#overflowPolicy : this.#policy)
+      listenFirst(socket, (protocol) => {
+        spoke()
+        this.#route(socket, protocol)
+      })
     })
   }
 
+  /** Budgets are kept by source address, so they start when that is known. */
+  #accept(socket: Socket, policy: AdmissionPolicy): void {
+    const key = connectionKey(socket)
+    const accepted = new AcceptedConnection(socket, policy, () => this.#limit.release(socket))
+    this.#accepted.set(key, accepted)
+    socket.once('close', () => this.#accepted.get(key) === accepted && this.#accepted.delete(key))
+  }
+
   #keepBriefly(socket: Socket): void {
-    const ends = endsOf(socket)
+    const ends = connectionKey(socket)
     this.#overflow.add(ends)
     const disarm = this.clock.timer(2 * OVERFLOW_MS, () => socket.destroy())
     socket.once('close', () => {
@@ -286,7 +297,7 @@ class PortServer implements RpcServer {
   }
 
   #overflowOf(socket: Socket): Overflow | undefined {
-    if (!this.#overflow.has(endsOf(socket))) return undefined
+    if (!this.#overflow.has(connectionKey(socket))) return undefined
     const host = socket.remoteAddress
     return { paths: this.#options.statusPaths ?? new Set(), onOtherCall: () => this.#limit.redirect(host) }
   }
@@ -300,13 +311,13 @@ class PortServer implements RpcServer {
   }
 
   #serveOther(socket: Socket): void {
-    const accepted = this.#accepted.get(endsOf(socket))
+    const accepted = this.#accepted.get(connectionKey(socket))
     const serve = this.#options.otherProtocol
     if (
       serve === undefined ||
       accepted === undefined ||
       this.#closing ||
-      this.#overflow.has(endsOf(socket))
+      this.#overflow.has(connectionKey(socket))
     ) {
       socket.destroy()
       return
@@ -324,7 +335,7 @@ class PortServer implements RpcServer {
   }
 
   #serve(socket: Socket): void {
-    const accepted = this.#accepted.get(endsOf(socket))
+    const accepted = this.#accepted.get(connectionKey(socket))
     if (accepted === undefined) {
       socket.destroy()
       return
@@ -348,10 +359,6 @@ class PortServer implements RpcServer {
       this.#pingLater()
     })
   }
-}
-
-function endsOf({ remoteAddress, remotePort, localAddress }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress}`
 }
 
 async function whenClosed(socket: Socket): Promise<void> {

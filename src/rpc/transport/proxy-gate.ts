@@ -1,0 +1,92 @@
+/**
+ * Reads the PROXY header of connections from trusted load balancers, before TLS or any other protocol. The socket then
+ * reports the client as its `remoteAddress` and `remotePort`, so no later layer needs to know about the proxy.
+ */
+import { BlockList, isIP, Socket } from 'node:net'
+import type { Clock, Logger } from '../../base/ports.ts'
+import { RefusalLog } from '../limits/refusal-log.ts'
+import { peek } from './port-gate.ts'
+import { parseProxyHeader, type Source } from './proxy-header.ts'
+
+/** The time from the accept to the end of the header. */
+export const PROXY_HEADER_MS_MAX = 10_000
+
+/** The `proxyProtocol` section of a configuration. */
+export interface TrustedProxies {
+  readonly from: readonly string[]
+  readonly optional: boolean
+}
+
+/** One for each listener. */
+export class ProxyGate {
+  readonly #trusted = new BlockList()
+  readonly #clock: Clock
+  readonly #isOptional: boolean
+  readonly #refusals: RefusalLog
+  /** By `connectionKey`. */
+  readonly #sources = new Map<string, Source>()
+
+  constructor(config: TrustedProxies | undefined, clock: Clock, logger: Logger) {
+    for (const block of config?.from ?? []) {
+      const [address = '', bits] = block.split('/')
+      if (bits === undefined) this.#trusted.addAddress(address, familyOf(address))
+      else this.#trusted.addSubnet(address, Number(bits), familyOf(address))
+    }
+    this.#clock = clock
+    this.#isOptional = config?.optional === true
+    this.#refusals = new RefusalLog(clock, logger, 'PROXY protocol: connection refused')
+  }
+
+  /** Calls `identified` once the socket reports its client, or destroys the socket. */
+  take(socket: Socket, identified: () => void): void {
+    const from = (socket.remoteAddress ?? '').replace(/%.*/, '')
+    if (isIP(from) === 0 || !this.#trusted.check(from, familyOf(from))) return identified()
+    const disarm = this.#clock.timer(PROXY_HEADER_MS_MAX, () => socket.destroy())
+    socket.once('close', disarm)
+    peek(socket, parseProxyHeader, (header, seen) => {
+      disarm()
+      socket.off('close', disarm)
+      if (socket.destroyed) return
+      if (header.type === 'invalid') return this.#refuse(socket, header.reason)
+      if (header.type === 'absent' && !this.#isOptional) return this.#refuse(socket, 'the header is missing')
+      if (header.type === 'header' && header.source !== undefined) this.#record(socket, header.source)
+      socket.unshift(header.type === 'header' ? seen.subarray(header.bytes) : seen)
+      identified()
+    })
+  }
+
+  /** Makes a socket report the client of its connection. The TLS socket around a taken one needs this call. */
+  label(socket: Socket): Socket {
+    const source = this.#sources.get(connectionKey(socket))
+    if (source === undefined) return socket
+    return Object.defineProperties(socket, {
+      remoteAddress: { value: source.address },
+      remotePort: { value: source.port },
+    })
+  }
+
+  #record(socket: Socket, source: Source): void {
+    const key = connectionKey(socket)
+    this.#sources.set(key, source)
+    socket.once('close', () => this.#sources.get(key) === source && this.#sources.delete(key))
+    this.label(socket)
+  }
+
+  #refuse(socket: Socket, reason: string): void {
+    this.#refusals.add({ from: socket.remoteAddress, reason })
+    socket.destroy()
+  }
+}
+
+/**
+ * Identifies a TCP connection within its listener, also through a TLS socket, which does not expose the socket under
+ * it. It uses the real ends, because two PROXY headers can name the same source.
+ */
+export function connectionKey(socket: Socket): string {
+  const real = (property: string): string => String(Reflect.get(Socket.prototype, property, socket))
+  return `${real('remoteAddress')} ${real('remotePort')} ${socket.localAddress}`
+}
+
+function familyOf(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 4 ? 'ipv4' : 'ipv6'
+}
