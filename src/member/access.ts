@@ -120,6 +120,13 @@ export class MemberAccess {
     return notes
   }
 
+  /** See `MemberStatus.firstUser`. */
+  get firstUser(): 'stored' | 'pending' | '' {
+    const { config, directory } = this.#options
+    if (directory.hasEverHadUsers) return 'stored'
+    return config.auth.firstUserFile !== undefined && this.#firstUserFault === undefined ? 'pending' : ''
+  }
+
   metrics(): readonly Family[] {
     const { refusals, dropped } = this.control.audit
     return [

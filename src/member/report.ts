@@ -45,6 +45,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     nameServerFailures: parts.nameServerFailures.current,
     securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },
     peerTls: link.transport,
+    firstUser: parts.memberAccess.firstUser,
     securityNotes: [
       ...parts.memberAccess.notes(),
       ...tls.certificates.warnings,

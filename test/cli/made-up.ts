@@ -49,6 +49,7 @@ export function state(id: number, changes: Partial<MemberStatus> = {}): MemberSt
     retention: null,
     nameServerFailures: [],
     securityNotes: [],
+    firstUser: '',
     brokerGroups: [],
     catalog: null,
     logCondition: {

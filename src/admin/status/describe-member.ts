@@ -4,7 +4,7 @@ import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/
 import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { NEWEST_LEVEL } from '../../broker/machine/index.ts'
+import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/index.ts'
 import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
 import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
 import type { KnownMembers } from '../../dledger/membership/known-members.ts'
@@ -83,6 +83,7 @@ export interface MemberFacts {
   readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
   /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly string[]
+  readonly firstUser: 'stored' | 'pending' | ''
 }
 
 /** `summarize` makes the catalog summary, which only the leader of a joined group reports. */
@@ -148,6 +149,8 @@ export function describeMember(
     nameServerFailures: facts.nameServerFailures,
     securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,
+    // Older members can hold the level back for any length of time.
+    firstUser: broker.machine.level < ACCESS_LEVEL ? '' : facts.firstUser,
     ...(facts.classic && {
       remotingEndpoint: facts.classic.address,
       remotingConnections: facts.classic.connections,

@@ -1,7 +1,7 @@
 /** `status`: gathers, judges and shows the state of the cluster, once or again and again. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
-import { hasReached, waitForVerdict } from './status-wait.ts'
+import { obstacleTo, waitForVerdict } from './status-wait.ts'
 import { cliCommand, devCommand } from '../program-path.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -66,9 +66,10 @@ async function status(options: StatusOptions): Promise<number> {
       const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT
       const groups = await waitForVerdict(check, options.wait, timeoutMs, new RealClock())
       show(groups, options)
-      if (hasReached(groups, options.wait)) return EXIT.ok
-      note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s`)
-      return codeOf(groups)
+      const obstacle = obstacleTo(options.wait, groups)
+      if (obstacle === undefined) return EXIT.ok
+      note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s: ${obstacle}`)
+      return Math.max(codeOf(groups), EXIT.failed)
     }
     for (;;) {
       const groups = await check()

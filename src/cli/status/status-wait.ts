@@ -1,26 +1,60 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
-import { type GroupVerdict, type Verdict, VERDICTS, worstOf } from '../../admin/status/status-facts.ts'
+import { type GroupVerdict, type Verdict, VERDICTS } from '../../admin/status/status-facts.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const POLL_MS = 250
 
-/** Whether every group has the verdict `goal` or a better one. */
-export function hasReached(groups: readonly GroupVerdict[], goal: Verdict): boolean {
-  return VERDICTS.indexOf(worstOf(groups.map(({ verdict }) => verdict))) <= VERDICTS.indexOf(goal)
+/**
+ * Why a wait for `goal` continues; `undefined` when every group has that verdict or a better one. A wait for `healthy`
+ * also covers the setup of a new or upgraded group, which refuses some commands until then.
+ */
+export function obstacleTo(goal: Verdict, groups: readonly GroupVerdict[]): string | undefined {
+  if (groups.length === 0) return 'no broker group was found'
+  const worse = groups.find(({ verdict }) => VERDICTS.indexOf(verdict) > VERDICTS.indexOf(goal))
+  if (worse !== undefined) {
+    const { group, verdict, reasons, summary } = worse
+    return `${group || 'the cluster'} ${verdict === 'no leader' ? 'has' : 'is'} ${verdict} (${reasons[0] ?? summary})`
+  }
+  return goal === 'healthy' ? groups.flatMap((group) => pendingSetup(group) ?? [])[0] : undefined
 }
 
 /** Returns the first result of `check` that reaches `goal`, or the first that completes after `timeoutMs`. */
-export async function waitForVerdict(
+export function waitForVerdict(
   check: () => Promise<readonly GroupVerdict[]>,
   goal: Verdict,
   timeoutMs: number,
   clock: Pick<Clock, 'mono' | 'timer'>,
 ): Promise<readonly GroupVerdict[]> {
+  return pollUntil(check, (groups) => obstacleTo(goal, groups) === undefined, timeoutMs, clock)
+}
+
+/** Returns the first result of `check` that `isDone` accepts, or the first that completes after `timeoutMs`. */
+export async function pollUntil<Result>(
+  check: () => Promise<Result>,
+  isDone: (result: Result) => boolean,
+  timeoutMs: number,
+  clock: Pick<Clock, 'mono' | 'timer'>,
+): Promise<Result> {
   const deadline = clock.mono() + timeoutMs
   for (;;) {
-    const groups = await check()
+    const result = await check()
     const remainingMs = deadline - clock.mono()
-    if (hasReached(groups, goal) || remainingMs <= 0) return groups
+    if (isDone(result) || remainingMs <= 0) return result
     await new Promise<void>((resolve) => clock.timer(Math.min(POLL_MS, remainingMs), resolve))
   }
+}
+
+/** Only what the leader does by itself counts, so a group of mixed versions has nothing pending. */
+function pendingSetup({ group, members, leaderId }: GroupVerdict): string | undefined {
+  const states = members.flatMap(({ status }) => status ?? [])
+  const level = Math.min(...states.map(({ formatLevelKnown }) => formatLevelKnown))
+  if (states.some(({ formatLevel }) => formatLevel < level)) {
+    return `${group} has not reached format level ${level} yet`
+  }
+  // Only the leader's file is stored.
+  const isLeaderStoring = states.some(({ id, firstUser }) => id === leaderId && firstUser !== '')
+  if (isLeaderStoring && states.some(({ firstUser }) => firstUser === 'pending')) {
+    return `${group} has not stored its first user yet`
+  }
+  return undefined
 }

@@ -181,6 +181,11 @@ export interface MemberStatus {
   /** Where classic clients reach this member, and how many connections they have. Absent if it does not serve them. */
   readonly remotingEndpoint?: string
   readonly remotingConnections?: number
+  /**
+   * stored: the group has or had users. pending: it has none yet, and this member can store auth.firstUserFile.
+   * Otherwise empty, as from a member of an older version.
+   */
+  readonly firstUser: string
   /** The time of the group's last recorded backup. Absent if there is none. */
   readonly lastBackupMs?: number
   /** Absent until the member has followed the log for two minutes, and from a member of an older version. */

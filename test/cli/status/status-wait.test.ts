@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { GroupVerdict, Verdict } from '../../../src/admin/status/status-facts.ts'
 import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
-import { waitForVerdict } from '../../../src/cli/status/status-wait.ts'
+import { obstacleTo, waitForVerdict } from '../../../src/cli/status/status-wait.ts'
 import { up } from '../made-up.ts'
 
 /** Each check returns the next row, one verdict for each group. The last row repeats, and timers fire at once. */
@@ -39,4 +39,21 @@ test('a better verdict also ends the wait', async () => {
 test('a wait that times out returns the verdict at the deadline', async () => {
   const result = await wait('healthy', 1_100, ['no leader'], ['degraded'])
   expect(result).toMatchObject({ verdicts: ['degraded'], nowMs: 1_100 })
+})
+
+const NEW = { formatLevel: 9, formatLevelKnown: 9 }
+const STORED = { ...NEW, firstUser: 'stored' }
+const PENDING = { ...NEW, firstUser: 'pending' }
+
+test.each([
+  ['a member below the common format level', [NEW, NEW, { ...NEW, formatLevel: 1 }], 'format level 9'],
+  ['a leader that has not stored its first user', [PENDING, NEW, NEW], 'first user'],
+  ['a follower that has not applied the first user', [STORED, STORED, PENDING], 'first user'],
+  ['a leader without a first user to store', [NEW, PENDING, PENDING], undefined],
+  ['mixed versions', [9, 9, 8].map((formatLevelKnown) => ({ formatLevel: 8, formatLevelKnown })), undefined],
+  ['a finished setup', [STORED, STORED, STORED], undefined],
+])('the wait for a healthy group with %s', (_, states, expected) => {
+  const groups = [judgeGroup({ group: 'broker-0', members: states.map((state, at) => up(at + 1, state)) })]
+  expect(obstacleTo('healthy', groups)).toEqual(expected && expect.stringContaining(expected))
+  expect(obstacleTo('degraded', groups)).toBeUndefined()
 })
