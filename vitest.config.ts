@@ -35,7 +35,7 @@ const SLOW = [
   'raft/slow-disks',
   'remoting/{consumer/pull,server/server}',
   'rpc/{hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
-  'rpc/{tls/{authority,certificate},transport/{accepted-connection,request-refused,unary-call}}',
+  'rpc/{tls/{authority,certificate},transport/{accepted-connection,proxy-gate,request-refused,unary-call}}',
   'setup',
 ].map(testFile)
 
@@ -88,6 +88,7 @@ const CONCURRENT = integration([
   'renew',
   'rot',
   'securing',
+  'service',
   'status',
   'tls',
   'transaction',

@@ -140,7 +140,7 @@ async function restartEach(machines: Machines, run: Run): Promise<void> {
   const before = pids()
   await run(blocksUnder(GUIDE, 'Restart each member').join(''))
   expect(pids().filter((pid) => before.includes(pid))).toEqual([])
-  // The loop hides the exit code of its last wait. A name server is enough to find the group.
+  // A name server is enough to find the group.
   await run('dledger-cli status --wait healthy -e vm3:9876')
 }
 

@@ -2,6 +2,13 @@
 import { mutantsOf } from './mutant.ts'
 
 export const MEMBER_MUTANTS = [
+  ...mutantsOf('cli/cluster/rolling-restart.ts', null, [
+    [
+      'restarts the next member before the last one has stopped',
+      'status.uptimeMs < checkedMs - startedMs',
+      'true',
+    ],
+  ]),
   ...mutantsOf('dledger/log/log-index.ts', null, [
     [
       'remembers the configuration of a record that was cut',

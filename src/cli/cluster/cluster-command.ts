@@ -1,4 +1,4 @@
-/** `cluster join|list|sync`, and `drain` and `remove` from `drain-command.ts`. */
+/** `cluster join|list|sync`, and the verbs of `drain-command.ts` and `restart-command.ts`. */
 import type { Command } from 'commander'
 import type { BrokerGroupSummary } from '../../rpc/generated/cluster-types.ts'
 import { discoverMembers } from '../clients/member-discovery.ts'
@@ -14,6 +14,7 @@ import { callCluster } from './cluster-client.ts'
 import { addDrainCommands } from './drain-command.ts'
 import { groupList } from './extend-command.ts'
 import { joinGroups } from './join.ts'
+import { addRestartCommand } from './restart-command.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli cluster join -e vm1:8081,vm4:8081          join the groups of these members
@@ -35,7 +36,7 @@ interface SyncOptions extends ChangeOptions {
 
 /** Adds the command with its verbs. */
 export function addClusterCommand(program: Command): void {
-  const cluster = program.command('cluster').description('join, drain and remove broker groups')
+  const cluster = program.command('cluster').description('join, restart, drain and remove broker groups')
   cluster.addHelpText('before', EXAMPLES)
   withCommonOptions(cluster.command('join [GROUP...]'))
     .description('join the broker groups of the members in -e, or the named groups of the name servers in -n')
@@ -56,6 +57,7 @@ export function addClusterCommand(program: Command): void {
     .option(...DRY_RUN)
     .action(sync)
   addDrainCommands(cluster)
+  addRestartCommand(cluster)
 }
 
 async function join(names: readonly string[], options: JoinOptions): Promise<void> {
