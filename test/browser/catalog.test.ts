@@ -61,6 +61,9 @@ test('a user creates a topic, sends a message to it and edits it', async () => {
   await expect.poll(() => stat(page, 'Retention'), WAIT).toBe('1 h 30 min')
   expect(await stat(page, 'Messages')).toBe('1')
   await screenshot(page, 'topic')
+  await page.goto(`${app.cluster.url()}#/topics?sort=-size`)
+  await page.getByRole('row', { name: /^payments .* [1-9]\d+ B .*\/s/ }).waitFor()
+  await screenshot(page, 'topics')
 })
 
 test('an edit of a group keeps the settings that the user did not change', async () => {

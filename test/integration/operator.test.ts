@@ -63,6 +63,11 @@ test('a dead letter is listed, shown, traced and given back, and a group is set 
   expect(messages).toMatchObject([{ body: 'one', keys: ['k1'] }])
   const [{ messageId }] = messages as [{ readonly messageId: string }]
   expect(await json('trace', messageId)).toMatchObject({ groups: [{ group: 'shop', state: 'dead' }] })
+  expect(await json('message', 'search', 'orders', 'ne')).toMatchObject({
+    messages: [{ messageId }],
+    cursor: '',
+  })
+  expect((await run('topic', 'list')).text).toMatch(/^orders +NORMAL +1 +1 +[1-9]\d+ B /m)
   expect(await json('dlq', 'redrive', 'shop')).toEqual({ group: 'shop', moved: 1 })
   expect((await run('consume', 'orders', '-g', 'shop', '-n', '1')).text).toContain('one')
   const lag = async (): Promise<number[]> => {

@@ -75,7 +75,7 @@ class Member {
 test.each([1, 2])('the size of a queue is exact through trims and restarts (seed %i)', async (seed) => {
   const prng = new Prng(seed)
   const member = new Member()
-  const steps = [
+  const steps: (() => unknown)[] = [
     () => member.append(prng.below(12_000), prng),
     () => member.append(prng.below(200), prng),
     () => member.trim(member.minOffset + prng.below(10_000)),
