@@ -26,7 +26,7 @@ async function faultRules(): Promise<string[]> {
   return rules.flatMap((text) => text.match(/^7[789]:.*/gm) ?? [])
 }
 
-/** The hosts have no registry, so this is the manual's installation without registry access. The archive includes Node. */
+/** The hosts have no registry, so they get a copy of an installation, with Node. */
 async function install(): Promise<void> {
   const installed = await installPackage()
   const archive = ['--owner=0', '--group=0', '-cf', join(lab.share, 'dledger.tar'), 'bin', 'lib']
