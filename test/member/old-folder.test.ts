@@ -226,6 +226,24 @@ test('a directory of format level 9 opens with its leases, its automatic group a
   await closed(storage)
 })
 
+test('a directory of format level 10 opens with its settings, its purged topic and its digest', async () => {
+  useFolder('folder-11')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(10)
+  expect(machine.settings()).toEqual([
+    { scope: 'group', name: '', key: 'retention.bytes', value: 10 * 2 ** 30 },
+    { scope: 'group', name: '', key: 'topics.autoCreate', value: 1 },
+    { scope: 'topic', name: 'orders', key: 'quota.storedBytes', value: 2 ** 30 },
+    { scope: 'namespace', name: 'shop', key: 'quota.connections', value: 5 },
+  ])
+  const queues = machine.topic('classic')?.queues.map((queue) => machine.queue(queue))
+  expect(queues?.reduce((purged, queue) => purged + (queue?.minOffset ?? 0), 0)).toBe(2)
+  expect(machine.digests().applied).toEqual({ index: 150, digest: '1cbee79598a6d980' })
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
   // The refusal has released the directory and its tables.
