@@ -128,6 +128,59 @@ test('the configuration can be searched and filtered, and hides the files of sec
   expect(await page.getByRole('row', { name: /^listen\.metrics/ }).count()).toBe(0)
 })
 
+test('a setting and a quota can be set and removed', async () => {
+  const page = await app.open('#/settings', { user: ADMIN })
+  const hours = page.getByRole('row', { name: /retention\.hours/ })
+  await button(page, 'Edit retention.hours').click()
+  await page.getByLabel('Retention time').fill('90m')
+  await page.getByText('retention.hours is a duration of whole hours').waitFor()
+  await page.getByLabel('Retention time').fill('7d')
+  await submit(page, 'Save')
+  await hours.getByText('168h').waitFor()
+  await inspect(page, 'settings')
+  await button(page, 'Edit retention.hours').click()
+  await page.getByLabel('Use the file or default').check()
+  await submit(page, 'Save')
+  await hours.getByText('72h').waitFor()
+
+  await page.getByRole('link', { name: 'Quotas' }).click()
+  await button(page, 'Add quotas').click()
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Applies to').selectOption('namespace')
+  await dialog.getByLabel('Name', { exact: true }).fill('shop')
+  await dialog.getByLabel('Bytes per second').fill('10 MiB')
+  await inspect(page, 'quota-dialog')
+  await submit(page, 'Save')
+  await page.getByRole('row', { name: /^shop/ }).getByText('10MiB').waitFor()
+  await inspect(page, 'quotas')
+  await button(page, 'Delete').click()
+  await submit(page, 'Delete')
+  await page.getByText('No quota is set').waitFor()
+})
+
+test('a change that deletes messages shows them, and is sent only once the loss is accepted', async () => {
+  const page = await app.open('#/settings', { user: ADMIN })
+  const unread = [{ topic: 'orders', consumerGroup: 'billing', messages: 7 }]
+  const preview = {
+    deletedBytes: 1 << 30,
+    deletedMessages: 9,
+    unread,
+    rolledBackTransactions: 0,
+    warnings: [],
+  }
+  await page.route('**/dledger.v1.Settings/Preview', (route) => route.fulfill({ json: preview }))
+  await button(page, 'Edit retention.bytes').click()
+  await page.getByLabel('Retention size').fill('1TiB')
+  await button(page, 'Save').click()
+  await page.getByText('orders, consumer group billing: 7').waitFor()
+  await expect.poll(() => button(page, 'Save').isDisabled(), WAIT).toBe(true)
+  await inspect(page, 'settings-loss')
+  await page.getByLabel('Delete this data').check()
+  const sent = page.waitForRequest('**/dledger.v1.Settings/Change')
+  await submit(page, 'Save')
+  expect((await sent).postDataJSON()).toMatchObject({ acceptDataLoss: true })
+})
+
 test('where signing in is impossible, the page gives the reason and asks for no secret', async () => {
   const page = await app.open()
   await page.getByLabel('Secret key').waitFor()

@@ -73,6 +73,8 @@ function pages(): readonly (readonly [string, string, string | RegExp])[] {
     ['transactions', '#/transactions', 'refunds'],
     ['ledgers', '#/ledgers', 'audit-log'],
     ['ledger', '#/ledgers/audit-log', 'price.changed'],
+    ['settings', '#/settings', 'retention.hours'],
+    ['quotas', '#/quotas', 'No quota is set'],
     ['config', '#/config', 'enforce'],
     ['access', '#/access', 'support-desk'],
   ]

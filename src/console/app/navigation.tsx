@@ -4,12 +4,14 @@ import {
   BookText,
   Cable,
   Clock,
+  Gauge,
   Layers,
   LayoutDashboard,
   type LucideIcon,
   MailSearch,
   MailX,
   Network,
+  Settings,
   ShieldCheck,
   SlidersHorizontal,
   Users,
@@ -55,6 +57,8 @@ export function sections(): readonly Section[] {
     {
       title: t.administration,
       links: [
+        { id: 'settings', title: t.settings, icon: Settings },
+        { id: 'quotas', title: t.quotas, icon: Gauge },
         { id: 'config', title: t.config, icon: SlidersHorizontal },
         { id: 'access', title: t.access, icon: ShieldCheck },
       ],

@@ -11,6 +11,8 @@ import { LedgersPage } from '../pages/ledgers/ledgers-page.tsx'
 import { MessagesPage } from '../pages/messages/messages-page.tsx'
 import { OverviewPage } from '../pages/overview/overview-page.tsx'
 import { RaftPage } from '../pages/raft/raft-page.tsx'
+import { QuotasPage } from '../pages/settings/quotas-page.tsx'
+import { SettingsPage } from '../pages/settings/settings-page.tsx'
 import { TopicsPage } from '../pages/topics/topics-page.tsx'
 import { TransactionsPage } from '../pages/transactions/transactions-page.tsx'
 
@@ -25,6 +27,8 @@ export const PAGES = {
   delayed: DelayedPage,
   transactions: TransactionsPage,
   ledgers: LedgersPage,
+  settings: SettingsPage,
+  quotas: QuotasPage,
   config: ConfigPage,
   access: AccessPage,
 } satisfies Record<string, ComponentType<PageProps>>

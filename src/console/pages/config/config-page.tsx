@@ -35,6 +35,8 @@ const t = strings({
     value: 'Value',
     default: 'Default',
     changed: 'Changed',
+    setOnline: 'Set online',
+    setOnlineHint: 'The value was set under Settings, and overrides the file.',
     reloadable: 'Reloadable',
     reloadableHint: 'SIGHUP applies a change without a restart.',
     needsRestart: 'Restart needed',
@@ -53,6 +55,8 @@ const t = strings({
     value: '值',
     default: '默认值',
     changed: '已修改',
+    setOnline: '在线设置',
+    setOnlineHint: '该值在“设置”中设定，会覆盖配置文件。',
     reloadable: '可热加载',
     reloadableHint: '发送 SIGHUP 即可生效，无需重启。',
     needsRestart: '需要重启',
@@ -115,6 +119,7 @@ function About({ entry }: { readonly entry: ConfigEntry }): JSX.Element {
       <div class="row">
         <code class="config-key">{entry.key}</code>
         {!entry.isDefault && <Badge tone="info">{t.changed}</Badge>}
+        {entry.isSetOnline && <Badge title={t.setOnlineHint}>{t.setOnline}</Badge>}
         {entry.isReloadable && <Badge title={t.reloadableHint}>{t.reloadable}</Badge>}
         {entry.needsRestart && (
           <Badge tone="warn" title={t.needsRestartHint}>
