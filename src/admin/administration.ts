@@ -28,7 +28,7 @@ export interface AdministrationOptions {
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>
   readonly clock: Clock
-  /** For events about clients and settings. */
+  /** For events about clients. */
   readonly logger: Logger
 }
 
@@ -70,7 +70,7 @@ export class Administration {
       calls,
     )
     this.settings = new SettingsAdmin({
-      operations: new SettingsOperations(broker, logger),
+      operations: new SettingsOperations(broker),
       calls,
       serving: (index) => this.broker.serving(index),
     })

@@ -119,6 +119,7 @@ export interface BrokerEvents {
 
 export class Broker {
   readonly machine: BrokerMachine
+  readonly logger: Logger
   readonly settings: GroupSettings
   readonly log: DLedgerServer<Reply>
   readonly operations: Operations
@@ -168,6 +169,7 @@ export class Broker {
   constructor(options: BrokerOptions, events: BrokerEvents) {
     const { machine, clock, logger } = options
     this.machine = machine
+    this.logger = logger
     const settings = new GroupSettings(options.configured, machine)
     this.settings = settings
     this.users = new UserWatch(machine.users)

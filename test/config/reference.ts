@@ -4,6 +4,7 @@ import { BROKER_CONF_MEMBER_KEYS } from '../../src/config/broker-conf-members.ts
 import { type ConfigKey, configKeys } from '../../src/config/config-keys.ts'
 import { brokerSchema, namesrvSchema } from '../../src/config/config-schema.ts'
 import { table, withGenerated } from '../support/generated-tables.ts'
+import { SETTINGS } from '../../src/base/attributes/settings.ts'
 
 export const REFERENCE_PATH = 'docs/reference/configuration.md'
 
@@ -41,7 +42,7 @@ function namesrvKeys(memberKeys: readonly ConfigKey[]): string {
 }
 
 function nameText({ name, reloadable }: ConfigKey): string {
-  return `\`${name}\`${reloadable ? ' ●' : ''}`
+  return `\`${name}\`${reloadable ? ' ●' : ''}${SETTINGS.has(name) ? ' ◆' : ''}`
 }
 
 function brokerConfTable(): string {

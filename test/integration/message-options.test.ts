@@ -5,6 +5,7 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
+import { cli } from './programs.ts'
 
 const DELAY = 3
 const MINUTE_MS = 60_000
@@ -51,6 +52,24 @@ test('a message may be due in 40 days, waits and can be recalled; one that is du
   await sleep(2_000)
   expect([...consumer.bodies()]).toEqual([])
   expect(await producer.recallMessage('later', farthest)).toMatchObject({ messageId: expect.any(String) })
+})
+
+test('config set overrides the file on every member without a restart, until config unset', async ({
+  onTestFinished,
+}) => {
+  const config = async (...args: string[]): Promise<string> =>
+    (await cli('config', ...args, '-e', follower.endpoint)).text
+  const producer = await startProducer(follower.endpoint, 'later')
+  onTestFinished(() => producer.shutdown())
+  expect(await config('set', 'messages.delayMsMax', '1h', 'topics.autoCreate=no')).toMatch(
+    /messages.delayMsMax +1h +set/,
+  )
+  await expect(sendIn(producer, DAY_MS)).rejects.toThrow('40012')
+  expect((await cli('produce', 'unknown', 'x', '-e', follower.endpoint)).text).toContain('does not exist')
+  expect(await config('unset', 'messages.delayMsMax', 'topics.autoCreate')).toMatch(
+    /topics.autoCreate +true +file/,
+  )
+  await sendIn(producer, DAY_MS)
 })
 
 async function sendIn(producer: Producer, delayMs: number): Promise<string> {

@@ -16,6 +16,7 @@ import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { REQUEST_MUTANTS } from './request-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
+import { SETTINGS_MUTANTS } from './settings-mutants.ts'
 import { STATE_MUTANTS } from './state-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FRONT_END_MUTANTS,
   ...FILTER_MUTANTS,
   ...SERVICE_MUTANTS,
+  ...SETTINGS_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...REQUEST_MUTANTS,

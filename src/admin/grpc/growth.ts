@@ -28,7 +28,7 @@ export function openGrowth(core: Core): MemberGrowth {
     catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,
     progress: broker.placementProgress,
-    settings: new SettingsOperations(broker, logger),
+    settings: new SettingsOperations(broker),
     facts: () => groupFacts(facts(), ledgers),
     restoredStateMs: () => readRestoredStateTime(core.storage.disk),
   })

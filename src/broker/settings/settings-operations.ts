@@ -3,7 +3,6 @@ import { deletesData, settingName, settingText } from '../../base/attributes/set
 import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { Logger } from '../../base/ports.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -35,11 +34,9 @@ export function unconfirmed({
 /** Every operation throws NOT_LEADER on a follower. The caller has checked keys and bounds (`checkChange`). */
 export class SettingsOperations {
   readonly #broker: Broker
-  readonly #logger: Logger
 
-  constructor(broker: Broker, logger: Logger) {
+  constructor(broker: Broker) {
     this.#broker = broker
-    this.#logger = logger
   }
 
   /** Every key of the broker group, and the other settings that are set. */
@@ -92,7 +89,7 @@ export class SettingsOperations {
     const { index, reply } = await this.#broker.log.propose(command)
     expectReply(reply, 'done')
     const shown = changes.map((one) => `${settingName(one)}: ${one.value ?? 'unset'}`)
-    this.#logger.info({ changes: shown }, 'settings changed')
+    this.#broker.logger.info({ changes: shown }, 'settings changed')
     return index
   }
 

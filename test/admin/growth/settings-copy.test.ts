@@ -14,7 +14,7 @@ const OF_NAMESPACE = { scope: 'namespace', name: 'n', key: 'quota.connections', 
 
 function set(world: World, group: string, ...changes: SettingChange[]): Promise<unknown> {
   const { sim } = world.at(group)
-  return world.finish(new SettingsOperations(sim.broker, sim.logger).change(requestKey(), changes, false))
+  return world.finish(new SettingsOperations(sim.broker).change(requestKey(), changes, false))
 }
 
 const settingsOf = (world: World, group: string) => world.at(group).sim.broker.machine.settings()

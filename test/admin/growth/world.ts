@@ -152,7 +152,7 @@ export class World {
       catalog: sim.admin,
       changes: broker.clusterChanges,
       progress: broker.placementProgress,
-      settings: new SettingsOperations(broker, sim.logger),
+      settings: new SettingsOperations(broker),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
       facts: () => ({
         own,

@@ -18,6 +18,7 @@ import {
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
 import { LiveData } from '../../../src/broker/retention/live-data.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { readSnapshot } from '../../../src/dledger/snapshot/snapshot-frames.ts'
 import { EntryReader } from '../../../src/ledger-service/entry-reader.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
@@ -374,4 +375,20 @@ describe('a purge', () => {
     expect(await world.take('client')).toEqual(['c'])
     expect(world.sim.broker.machine.faults()).toEqual([])
   })
+})
+
+test('the preview of a shorter retention counts the compacted messages that it would expire', async () => {
+  const sim = await start()
+  await fill(sim, 't', 10)
+  await fill(sim, 'noisy', 3 * SEGMENT_MESSAGES)
+  await sim.finish(sim.broker.retention.purge.run('noisy'))
+  sim.clock.advance(2 * HOUR_MS)
+  await compact(sim)
+  await fill(sim, 't', 1)
+  const settings = new SettingsOperations(sim.broker)
+  const shorter = [{ scope: 'group', name: '', key: 'retention.hours', value: 1 }] as const
+  expect(await sim.finish(settings.preview(shorter))).toMatchObject({ deletedBytes: 0, deletedMessages: 10 })
+  await sim.finish(settings.change(requestKey(), shorter, true))
+  await sim.run(20_000, 1_000)
+  expect(sim.broker.machine.queue(1)?.minOffset).toBe(10)
 })

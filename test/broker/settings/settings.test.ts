@@ -17,7 +17,7 @@ function group(key: GroupSettingKey, value?: number): SettingChange[] {
 }
 
 function operationsOf(sim: SimBroker): SettingsOperations {
-  return new SettingsOperations(sim.broker, sim.logger)
+  return new SettingsOperations(sim.broker)
 }
 
 function change(

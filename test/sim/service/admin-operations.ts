@@ -1,5 +1,6 @@
 /** The explorer's administrative and ledger operations, with their weights. */
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
+import type { SettingChange } from '../../../src/base/attributes/settings.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
@@ -16,6 +17,7 @@ import {
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
 import type { LedgerCommand } from '../../../src/broker/machine/ledger/commands.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import type { Service } from './member.ts'
 import type { Operation, Scratch } from './scratch.ts'
 import { LOG_SHAPE } from './settings.ts'
@@ -142,6 +144,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       for (let n = 0; n < 8; n++) await broker.log.propose(encodeCommand(commandOf(userChange(scratch))))
     },
   ],
+  changeSettings: [2, changeSettings],
   changeBrokerGroup: [1, changeBrokerGroup],
   setPlacement: [
     1,
@@ -176,6 +179,23 @@ async function compact({ broker }: Service, { prng }: Scratch): Promise<void> {
   const { floor } = await compaction.plan(request)
   if (broker.machine.movedBytes < LOG_SHAPE.segmentBytes)
     await compaction.step({ ...request, target: floor + 1 })
+}
+
+/** A shorter retention is only previewed, because the clients' checks rely on the configured one. */
+async function changeSettings({ broker }: Service, scratch: Scratch): Promise<void> {
+  const { prng } = scratch
+  const settings = new SettingsOperations(broker)
+  const group = { scope: 'group', name: '' } as const
+  const quota = { key: 'quota.bytesPerSecond', value: prng.pick([undefined, 1 << 30]) }
+  const change = prng.pick<SettingChange>([
+    { ...group, key: 'retention.awayBytes', value: prng.pick([undefined, 0, LOG_SHAPE.segmentBytes]) },
+    { ...group, key: 'transactions.checkIntervalMs', value: prng.pick([undefined, 4000]) },
+    { scope: 'topic', name: scratch.anyTopic(), ...quota },
+    { scope: 'user', name: prng.pick(['alice', 'bob']), ...quota },
+    { scope: 'namespace', name: 'n', ...quota },
+  ])
+  await settings.change(scratch.key(), [change], false)
+  await settings.preview([{ ...group, key: 'retention.bytes', value: LOG_SHAPE.segmentBytes }])
 }
 
 function policyOf({ prng }: Scratch): PolicyUpdate {

@@ -1,0 +1,18 @@
+/** Bugs of the settings that are changed through the log. */
+import { mutantsOf } from './mutant.ts'
+
+export const SETTINGS_MUTANTS = [
+  ...mutantsOf('broker/machine/catalog/topic-lifecycle.ts', null, [
+    ['keeps the quotas of a deleted topic', "settings.unsetAll('topic',", "settings.unsetAll('namespace',"],
+  ]),
+  ...mutantsOf('broker/settings/group-settings.ts', null, [
+    ['never notices a changed setting', 'this.#version !== this.#view.settingsVersion', 'this.#version < 0'],
+  ]),
+  ...mutantsOf('admin/growth/leader-steps.ts', null, [
+    [
+      'cannot copy settings when one would delete messages',
+      "deletes && key.startsWith('retention.')",
+      "deletes && key === ''",
+    ],
+  ]),
+]
