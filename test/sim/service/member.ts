@@ -29,7 +29,7 @@ import type { Scheduler } from '../scheduler.ts'
 import type { Serve } from '../member-environment.ts'
 import type { Tally } from '../tally.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
-import { RAFT_TIMES, type ServiceSettings } from './settings.ts'
+import { RELEASED_LEVEL, RAFT_TIMES, type ServiceSettings } from './settings.ts'
 import type { Watchdog } from './watchdog.ts'
 
 /** The operations that have latency on a healthy disk, besides reads. A write only reaches the page cache. */
@@ -298,7 +298,7 @@ export class ServiceMember {
         groupIdleMs: GROUP_IDLE_MS,
         diskReserveBytes: 0,
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
-        peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : NEWEST_LEVEL - 1) },
+        peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : RELEASED_LEVEL) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskGuard.space) },
         states,
         relay: {

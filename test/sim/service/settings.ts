@@ -38,6 +38,9 @@ export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, write
 /** The default election timeout, 450 to 900 ms, in a third as many ticks. */
 export const RAFT_TIMES = { tickMs: 75, heartbeatTicks: 2, electionTicksMin: 6, electionTicksMax: 12 }
 
+/** The format level of the previous release, from which a seed with `upgrade` or `lostBytes` starts. */
+export const RELEASED_LEVEL = 8
+
 export const HOUR_MS = 3_600_000
 
 /** The retention time of the seeds that have no size limit. */
