@@ -65,7 +65,11 @@ async function replayIn(scratch: string, { frames, point }: BackupSource): Promi
     const { logger } = openLogger({ level: 'error', file: undefined, fields: {} })
     const kv = await LevelKv.open(join(folder, 'tables'))
     const spare = { disk: new NodeDisk(folder), kv, clock: new RealClock(), logger, limits: LOG_LIMITS }
-    return await replaySnapshot(frames('Restoring'), spare, point?.last.digest).finally(() => kv.close())
+    try {
+      return await replaySnapshot(frames('Restoring'), spare, point?.last.digest)
+    } finally {
+      await kv.close()
+    }
   } finally {
     remove()
   }
