@@ -84,6 +84,7 @@ const CONCURRENT = integration([
   'operator',
   'push',
   'query',
+  'quotas',
   'recovery',
   'renew',
   'rot',

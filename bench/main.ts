@@ -40,6 +40,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'classic-failover',
     'failed sends and pauses of Java clients (--jars DIR --subjects default,alias,stable,apache --faults transfer,restart,kill)',
   ],
+  ['quotas', 'the rate of a tenant beside one that offers ten times its quota (--seconds 5 --rounds 3)'],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   [

@@ -28,6 +28,7 @@ const TYPE_MODULES = {
   'dledger/v1/monitor.proto': 'monitor-types.ts',
   'dledger/v1/namesrv.proto': 'namesrv-types.ts',
   'dledger/v1/query.proto': 'query-types.ts',
+  'dledger/v1/quotas.proto': 'quotas-types.ts',
   'dledger/v1/settings.proto': 'settings-types.ts',
   'dledger/v1/snapshots.proto': 'snapshot-types.ts',
   'dledger/v1/storage.proto': 'storage-types.ts',

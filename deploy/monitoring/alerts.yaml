@@ -207,6 +207,14 @@ groups:
           summary: Broker group {{ $labels.group }} has used 80% of its limit on {{ $labels.resource }}.
           runbook_url: docs/operating/runbook.md#limit-nearly-reached
 
+      - alert: DledgerQuotaExceeded
+        expr: sum by (cluster, group, scope, name, quota) (rate(rocketmq_dledger_quota_refusals_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Broker group {{ $labels.group }} keeps refusing sends of {{ $labels.scope }} {{ $labels.name }} over its quota {{ $labels.quota }}.
+          runbook_url: docs/operating/runbook.md#quota-exceeded
+
       - alert: DledgerCertificateExpiring
         expr: rocketmq_dledger_tls_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

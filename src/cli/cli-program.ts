@@ -16,6 +16,7 @@ import { addMemberCommand } from './commands/member-command.ts'
 import { addMessageCommand } from './commands/message-command.ts'
 import { addOffsetCommand } from './commands/offset-command.ts'
 import { addProduceCommand } from './commands/produce-command.ts'
+import { addQuotaCommand } from './commands/quota-command.ts'
 import { addSharedOptions } from './run-cli.ts'
 import { addSnapshotCommand } from './commands/snapshot-command.ts'
 import { addEventsCommand } from './status/events-command.ts'
@@ -72,6 +73,7 @@ export function cliProgram(): Command {
   addConfigCommand(program)
   addUserCommand(program)
   addAclCommand(program)
+  addQuotaCommand(program)
   addClientCommand(program)
   addImportCommand(program)
   addCompletionCommand(program)

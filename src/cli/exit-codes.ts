@@ -42,6 +42,15 @@ export class UsageError extends BrokerError {
   }
 }
 
+/** Runs a check of the command line, and reports its refusal as a `UsageError`. */
+export function asUsage<Value>(check: () => Value): Value {
+  try {
+    return check()
+  } catch (error) {
+    throw error instanceof BrokerError ? new UsageError(error.message) : error
+  }
+}
+
 /** The code with which a program ends after this error. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof InvariantError) return EXIT.invariant

@@ -20,6 +20,8 @@ import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { Links } from '../routing/groups/links.ts'
 import type { TopicRouteCache } from '../routing/groups/topic-routes.ts'
 import type { ForwardedCalls } from './forwarded-calls.ts'
+import type { QuotaExchange } from './quotas/quota-exchange.ts'
+import type { Quotas } from './quotas/quotas.ts'
 
 /** A member that reopens, for example after a state transfer, gets a new core and new front ends. */
 export interface Core {
@@ -55,6 +57,9 @@ export interface Core {
   readonly overload: Overload
   /** The leader's memory-based admission of writes. The broker applies it to sends. */
   readonly memory: { admit(messages: number): BrokerError | null }
+  /** A front end has each write of a client admitted here, after access control and before it forwards the write. */
+  readonly quotas: Quotas
+  readonly quotaExchange: QuotaExchange
   readonly requests: RequestMeter
 }
 

@@ -47,6 +47,8 @@ export interface AppendStreamOptions {
   readonly term: () => number
   /** Resolves at the next change of leadership, or after `ms`. */
   readonly leaderChange: (ms: number) => Promise<void>
+  /** Charges a request to the caller's quotas. Throws BUSY if it exceeds one. */
+  readonly charge?: ((append: CutAppend) => void) | undefined
   /** Admits and counts a request's bytes. Throws BUSY if the member is over its limits. */
   readonly enter: (bytes: number) => void
   readonly leave: (bytes: number) => void
@@ -129,6 +131,7 @@ export class AppendStream {
       const cut = cutAppend(bytes)
       if (cut.ledger !== '') this.#ledger = cut.ledger
       if (this.#ledger === '') throw new BrokerError('BAD_REQUEST', 'the first request must name a ledger')
+      this.#options.charge?.(cut)
       this.#options.enter(bytes.byteLength)
       bufferPool.hold(bytes)
       return { cut: { ...cut, ledger: this.#ledger }, dueMono, outcome: undefined, mayBeAppended: false }

@@ -6,6 +6,7 @@ import type { FrontEnd } from '../core/front-end.ts'
 import { membersHandlers } from '../core/members-handlers.ts'
 import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import { ledgerRules } from './access-rules.ts'
+import { AppendQuotas } from './append-quotas.ts'
 import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
 import { APPEND_PATHS } from './cut-append.ts'
 import { EntryMover } from './entry-mover.ts'
@@ -31,11 +32,13 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     room: broker.room,
   })
   broker.retention.moveLedgersBy(new EntryMover(shared))
+  const quotas = new AppendQuotas(core.quotas, access)
   const service = new LedgerService({
     ...shared,
     leaderPart,
     members: membersHandlers(core.admin.members),
     budget,
+    quotas,
     cluster: ledgerCluster(core.cluster, core.calls, leaderPart),
     leadership: () => broker.log.role,
   })
@@ -55,7 +58,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
   return {
     grpc: {
       names: [SERVICE],
-      methods: clusterWide(allGroups.methods(), transfer, core),
+      methods: clusterWide(quotas.before(allGroups.methods()), transfer, core),
       rules: ledgerRules(),
       checks: { exempt: new Set(APPEND_PATHS) },
     },

@@ -34,6 +34,7 @@ import { callsOf, codecOf } from '../rpc/protos.ts'
 import type { BidiStream, CallContext, Flow, Method } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
 import { type TypedHandlers, unaryMethod } from '../rpc/typed-service.ts'
+import type { AppendQuotas } from './append-quotas.ts'
 import { type AppendOutcome, AppendStream, type RemoteAppends } from './append-stream.ts'
 import { bodyOf, cutAppend } from './cut-append.ts'
 import { EntryReader } from './entry-reader.ts'
@@ -68,6 +69,8 @@ export interface LedgerServiceOptions {
   readonly clock: Clock
   /** Streamed appends and log reads are charged to this budget. Without it, reads are limited by count only. */
   readonly budget?: ByteBudget
+  /** For streams. A unary append is admitted before its broker group is chosen, and so before this service. */
+  readonly quotas?: AppendQuotas
   /** The leader and term, as known to this member. */
   readonly leadership: () => { readonly leader: number; readonly term: number }
   /** Calls back at the end of this turn of the event loop. */
@@ -123,7 +126,7 @@ export class LedgerService {
           return {
             type: 'bidi',
             path,
-            handle: (context, stream) => this.#appendStream(stream, remoteOf?.(context)),
+            handle: (context, stream) => this.#appendStream(context, stream, remoteOf?.(context)),
           }
         case 'Read':
           return {
@@ -181,10 +184,11 @@ export class LedgerService {
     return appends.encode(appendResponse(await this.#ask(context, request, cut.key !== null)))
   }
 
-  #appendStream(stream: BidiStream, remote: RemoteAppends | undefined): Promise<void> {
-    const { clock, cluster, schedule, budget } = this.#options
+  #appendStream(context: CallContext, stream: BidiStream, remote: RemoteAppends | undefined): Promise<void> {
+    const { clock, cluster, schedule, budget, quotas } = this.#options
     const streaming = new AppendStream(stream, {
       remote,
+      charge: quotas?.ofCall(context),
       askOnce: (request, remainingMs, term) => this.#askOnce(request, remainingMs, term),
       term: () => this.#options.leadership().term,
       leaderChange: async (ms) => {

@@ -19,6 +19,8 @@ import { sentCount } from '../broker/machine/index.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Core, MemberProcess } from '../core/core.ts'
 import { answerLookUps } from '../core/member-look-ups.ts'
+import { QuotaExchange } from '../core/quotas/quota-exchange.ts'
+import { Quotas } from '../core/quotas/quotas.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { Scrub } from '../dledger/repair/scrub.ts'
@@ -232,6 +234,19 @@ export async function assemble(
   const takeovers = new LiteTakeovers(links, (taken) => admin.clients.liteTaken(taken), logger)
   answerLookUps(links, admin.broker)
 
+  const quotas = new Quotas({
+    view: machine,
+    storedBytes: (name) => {
+      const topic = machine.topic(name)
+      return topic === undefined ? 0 : broker.usage.storedBytes(topic.id)
+    },
+    members: () => Math.max(1, members.members.length),
+    clock,
+    logger: logger.child({ part: 'quotas' }),
+  })
+  const leaderId = (): number => cluster.leaderId()
+  const quotaExchange = new QuotaExchange({ quotas, ownId, members: memberIds, leaderId, calls, clock })
+
   const queries = await MemberQueries.open({
     dataFolder: config.dataFolder,
     rebuilds: storage.rebuilds,
@@ -272,6 +287,8 @@ export async function assemble(
     forwarded,
     overload,
     memory: memoryLimit.group,
+    quotas,
+    quotaExchange,
     requests: new RequestMeter(),
 
     link,

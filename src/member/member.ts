@@ -109,6 +109,7 @@ class Member implements RunningMember {
     })
     parts.admin.clients.start()
     parts.countLimits.start()
+    parts.quotaExchange.start()
     parts.forecaster.start()
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
@@ -146,6 +147,7 @@ class Member implements RunningMember {
     parts.monitoring.detach('the member is stopping, or reopening to install or rebuild its state')
     this.#stop.abort()
     parts.countLimits.stop()
+    parts.quotaExchange.stop()
     parts.forecaster.stop()
     link.stopRepairs()
     await this.#scrubbing

@@ -2,6 +2,7 @@
 import { MetricsPage } from '../admin/metrics/metrics-page.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
+import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import type { MemberParts } from './assemble.ts'
 
@@ -39,6 +40,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...broker.unreadable.warnings,
       ...parts.forecaster.warnings(),
       ...parts.monitoring.defects.warnings(),
+      ...quotaWarnings(parts.quotas, access.mode !== 'off'),
       // The counts are replicated, so one member reports them.
       ...(broker.log.leading ? parts.countLimits.warnings() : []),
     ],
@@ -69,6 +71,7 @@ export function metricsPage(parts: MemberParts): MetricsPage {
       ...parts.memoryLimit.metrics(),
       ...parts.monitoring.defects.metrics(),
       ...parts.countLimits.metrics(),
+      ...quotaMetrics(parts.quotas, parts.quotaExchange.lastRound),
       ...parts.forecaster.metrics(),
       ...parts.tls.metrics(),
       ...parts.memberAccess.metrics(),

@@ -22,22 +22,28 @@ import { isolateNamespaces, watchNamespaces } from './namespace/namespaces.ts'
 import { SharedNames } from './namespace/shared-names.ts'
 import { Proxy } from './proxy.ts'
 import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
+import { admitRoutedSend } from './send/send-quotas.ts'
 import { localClients } from './session/local-clients.ts'
 
 export function proxyFrontEnd(core: Core): FrontEnd {
-  const { config, broker, access, cluster, links, routes, clock, logger } = core
+  const { config, broker, access, cluster, links, routes, quotas, clock, logger } = core
   const context = leaderContextOf(core)
   const proxy = new Proxy({
     groups: { links, routes },
     consumerGroupPeers: broker.names.peers,
     access,
+    quotas,
     cluster,
     context,
     logger: logger.child({ part: 'proxy' }),
   })
   const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
   core.calls.serve(CLIENT_CALL, ({ head, request }, signal) => runHere(head, request, signal))
-  serveForwarded(core.forwarded, access, runHere)
+  serveForwarded(core.forwarded, access, (head, request, signal, from) =>
+    head.method === 'sendMessage' && quotas.isAnySet && broker.log.leading
+      ? admitRoutedSend(core, from, request, signal).then(() => runHere(head, request, signal))
+      : runHere(head, request, signal),
+  )
   const relay = checkRelayOf(core, proxy)
   const sharedNames = new SharedNames(clock, logger.child({ part: 'namespaces' }))
   return {

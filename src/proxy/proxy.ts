@@ -7,6 +7,7 @@ import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX }
 import { broken } from '../base/assert.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
 import type { Logger } from '../base/ports.ts'
+import type { WriteQuotas } from '../core/quotas/quotas.ts'
 import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMethod } from '../rpc/service.ts'
 import { readsLite } from '../broker/catalog/topic-rules.ts'
 import { Admission } from '../routing/admission.ts'
@@ -37,6 +38,7 @@ import { RequestKeys } from '../routing/request-keys.ts'
 import { type ClusterAccess, GroupRouters } from '../routing/groups/group-routers.ts'
 import { type RoutedCall, Router } from '../routing/router.ts'
 import { messageGroupsOf } from './send/send-order.ts'
+import { writeOf } from './send/send-quotas.ts'
 import { Heartbeats } from './session/heartbeats.ts'
 import { notTaken, OK, statusOf } from './status.ts'
 import { statusReply } from './status-reply.ts'
@@ -67,6 +69,7 @@ export interface ProxyOptions {
   /** The other broker groups. Without it, the proxy serves only the local group. */
   readonly groups?: ClusterAccess
   readonly consumerGroupPeers?: ConsumerGroupPeers | undefined
+  readonly quotas?: WriteQuotas
   readonly requestsMax?: number
   readonly requestBytesMax?: number
   readonly receiversMax?: number
@@ -263,10 +266,13 @@ export class Proxy {
 
   /** Returns the leader's response, or `unreached`, if given, when no leader is reachable in time. */
   #atLeader(method: LeaderMethod, unreached?: Uint8Array): UnaryMethod {
+    const quotas = method === 'sendMessage' ? this.#options.quotas : undefined
     return async (context, request) => {
       try {
         const caller = this.#access.identify(context)
         if (method === 'heartbeat') this.#recordHeartbeat(caller)
+        if (quotas?.isAnySet === true)
+          quotas.admit(writeOf(request, caller.principal?.name, context.connection))
         return await this.#ask(context, caller, method, request)
       } catch (error) {
         if (unreached !== undefined && isRetryable(error)) return unreached

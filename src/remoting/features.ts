@@ -52,6 +52,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   const producer: ProducerOptions = {
     broker,
     clients,
+    quotas: core.quotas,
     links,
     groupClients: () => clusterClients(AbortSignal.timeout(READ_MS)),
     clock,

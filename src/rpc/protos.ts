@@ -43,6 +43,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
     'dledger/v1/ledger.proto',
     'dledger/v1/members.proto',
     'dledger/v1/query.proto',
+    'dledger/v1/quotas.proto',
     'dledger/v1/snapshots.proto',
     'dledger/v1/clients.proto',
     'dledger/v1/storage.proto',

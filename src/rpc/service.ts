@@ -57,6 +57,11 @@ export interface ForwardedCaller {
   readonly proof: string
 }
 
+export interface CallConnection {
+  /** Calls `listener` once when the connection closes, or at once if it is closed. */
+  onClose(listener: () => void): void
+}
+
 /** A handler's view of its call. All values are computed on demand. */
 export interface CallContext {
   /** The value of a metadata entry by its lower-case name; the first one when there are several. */
@@ -74,7 +79,7 @@ export interface CallContext {
   /** The certificate of the client, only if the configured CA has verified it. */
   readonly clientCertificate?: X509Certificate | undefined
   /** The same object for all calls of one connection: the key of a `WeakMap` that caches per connection. */
-  readonly connection?: object
+  readonly connection?: CallConnection
   /**
    * Present if a member forwarded the call on a caller's behalf. The method must then act on its own broker group alone.
    * No client can set it.

@@ -16,6 +16,13 @@ export const REQUEST_MUTANTS = [
       '',
     ],
   ]),
+  ...mutantsOf('core/quotas/quota.ts', null, [
+    ['gives every member the whole rate of a quota', 'allowance ?? limit / members', 'limit'],
+    ['keeps the connections beyond a quota', '.slice(this.#allowance)', '.slice(Infinity)'],
+  ]),
+  ...mutantsOf('core/quotas/quotas.ts', null, [
+    ['charges a send again in the broker group that stores it', 'isCharged ? quotas', 'false ? quotas'],
+  ]),
   ...mutantsOf('proxy/session/telemetry.ts', null, [
     ['forgets settings that it could not push', 'else this.#retryLater()', ''],
   ]),

@@ -24,9 +24,10 @@ import type { TransactionsCalls } from '../../rpc/generated/transactions-types.t
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { visibleCoverage } from '../cluster/merge.ts'
 import { monitorRules, statusFor } from './monitor-service.ts'
+import { quotasRules } from './quotas-service.ts'
 import { settingsRules } from './settings-service.ts'
 
-/** The rules of Admin, Members, Monitor, Clients, Query, Storage, Transactions, Snapshots, Access and Settings. */
+/** The rules of Admin, Members, Monitor, Clients, Query, Quotas, Storage, Transactions, Snapshots, Access and Settings. */
 export function administrationRules(view: Pick<MachineView, 'topicById'>): AccessRules {
   return new Map([
     ...adminRules(),
@@ -34,6 +35,7 @@ export function administrationRules(view: Pick<MachineView, 'topicById'>): Acces
     ...monitorRules(),
     ...clientsRules(),
     ...queryRules(),
+    ...quotasRules(),
     ...storageRules(),
     ...transactionsRules(view),
     ...accessRules(),

@@ -16,6 +16,7 @@ import { openGrowth } from './growth.ts'
 import { membersMethods } from './members-service.ts'
 import { MemberMonitor } from './monitor.ts'
 import { queryMethods } from './query-service.ts'
+import { quotasMethods } from './quotas-service.ts'
 import { settingsMethods, withSettings } from './settings-service.ts'
 import { snapshotMethods } from './snapshot-service.ts'
 import { storageMethods } from './storage-service.ts'
@@ -29,6 +30,7 @@ const SERVICES = [
   'Members',
   'Snapshots',
   'Query',
+  'Quotas',
   'Clients',
   'Storage',
   'Transactions',
@@ -62,6 +64,7 @@ export function adminFrontEnd(core: Core): FrontEnd {
       names: SERVICES.map((name) => `dledger.v1.${name}`),
       methods: [
         ...clusterWide(ownGroup, administrationOperations(), core),
+        ...quotasMethods(core),
         ...growth.methods,
         ...monitor.methods,
         ...backupMethods(core),

@@ -167,7 +167,7 @@ export const QUOTA_SETTINGS = {
     ...QUOTA,
     kind: 'count',
     label: { en: 'Connections', zh: '连接数' },
-    help: { en: 'The most client connections that may be open.', zh: '最多可同时打开的客户端连接数。' },
+    help: { en: 'The most open connections that may send.', zh: '最多可同时用于发送的连接数。' },
   },
   'quota.storedBytes': {
     ...QUOTA,

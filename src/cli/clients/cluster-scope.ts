@@ -15,6 +15,7 @@ const COMMANDS = [
   'config',
   'user',
   'acl',
+  'quota',
   'message',
   'trace',
   'log',

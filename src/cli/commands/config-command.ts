@@ -12,7 +12,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { SettingEntry, SettingsPreview, UnreadMessages } from '../../rpc/generated/settings-types.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 import { callSettings, changeSettings, listSettings } from '../clients/settings-client.ts'
-import { UsageError } from '../exit-codes.ts'
+import { asUsage, UsageError } from '../exit-codes.ts'
 import { isConfirmed } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { binaryText, countText } from '../output/format.ts'
@@ -154,12 +154,4 @@ function previewText(preview: SettingsPreview): string {
 function checkKeys(keys: readonly string[]): readonly string[] {
   for (const key of keys) asUsage(() => definitionOf({ ...GROUP, key }))
   return keys
-}
-
-function asUsage<Value>(check: () => Value): Value {
-  try {
-    return check()
-  } catch (error) {
-    throw error instanceof BrokerError ? new UsageError(error.message) : error
-  }
 }

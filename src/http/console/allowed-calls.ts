@@ -64,6 +64,7 @@ const METHODS: { readonly [Service in keyof Services]: readonly (keyof Services[
     'BrowseMessages',
     'TraceMessage',
   ],
+  'dledger.v1.Quotas': ['List'],
   'dledger.v1.Settings': ['List', 'Preview', 'Change'],
   'dledger.v1.Transactions': ['List', 'Show', 'End'],
 }

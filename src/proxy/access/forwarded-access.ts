@@ -50,18 +50,25 @@ const CONTACT_RULE: AccessRule = {
   },
 }
 
+/** Runs an authorized call from a member of the broker group `from`. */
+type RunForwarded = (...call: [...Parameters<RunHere>, from: string]) => ReturnType<RunHere>
+
 /** Throws a refusal instead of encoding it: only the forwarding member knows if an earlier attempt took effect. */
-export function serveForwarded(forwarded: ForwardedCalls, control: AccessControl, runHere: RunHere): void {
+export function serveForwarded(
+  forwarded: ForwardedCalls,
+  control: AccessControl,
+  runHere: RunForwarded,
+): void {
   const access = new CallerAccess(control)
   const gates = gatesOf(control)
   const refuse = (refusal: AccessRefusal): Promise<never> => Promise.reject(forwarded.errorOf(refusal))
   forwarded.serveClientCalls((group, caller, head, request, signal) => {
     const gate = control.mode === 'off' ? undefined : gates.get(head.method)
-    if (gate === undefined) return runHere(head, request, signal)
+    if (gate === undefined) return runHere(head, request, signal, group)
     const context = forwarded.contextOf(group, caller, signal)
     const principal = gate.caller(context)
     if (principal instanceof AccessRefusal) {
-      return gate.refuses(context, principal) ? refuse(principal) : runHere(head, request, signal)
+      return gate.refuses(context, principal) ? refuse(principal) : runHere(head, request, signal, group)
     }
     const violation = leaderCallViolation(head.method, request)
     if (violation !== undefined) return Promise.reject(violation)
@@ -72,7 +79,7 @@ export function serveForwarded(forwarded: ForwardedCalls, control: AccessControl
     if (refusal !== undefined && gate.refuses(context, refusal)) return refuse(refusal)
     const { clientId, language, clientVersion, userAgent } = head
     const client = { clientId, language, clientVersion, userAgent, principal }
-    return runHere(access.confine(head, client, request), request, signal)
+    return runHere(access.confine(head, client, request), request, signal, group)
   })
 }
 

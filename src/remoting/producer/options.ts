@@ -5,6 +5,7 @@ import type { NameResolver } from '../../broker/catalog/name-resolver.ts'
 import type { ClassicOperations } from '../../broker/classic/classic-operations.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { WriteQuotas } from '../../core/quotas/quotas.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import type { ClassicClients } from '../session/classic-clients.ts'
 
@@ -19,6 +20,7 @@ export interface ProducerOptions {
     storeTime(): number
   }
   readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
+  readonly quotas: WriteQuotas
   readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'calls'>
   /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
   readonly groupClients: () => GroupClients | undefined

@@ -19,6 +19,7 @@ import { PropertyScan } from '../message/property-scan.ts'
 import { offsetMessageId } from '../message/record.ts'
 import type { ProducerOptions } from './options.ts'
 import { fieldNames, sendHeaderOf } from './send-header.ts'
+import { writeOf } from './send-quotas.ts'
 
 /** A responder waits 3 s by default. */
 const PUSH_MS = 2_000
@@ -77,7 +78,7 @@ export function replyHandlers(options: ProducerOptions): Handler[] {
   }))
 }
 
-async function reply(options: ProducerOptions, { peer }: EntryCall, command: Command): Promise<Reply> {
+async function reply(options: ProducerOptions, call: EntryCall, command: Command): Promise<Reply> {
   const header = sendHeaderOf(command)
   const { body } = command
   const properties = Buffer.from(header.properties)
@@ -90,6 +91,8 @@ async function reply(options: ProducerOptions, { peer }: EntryCall, command: Com
   }
   const clientId = new PropertyScan(properties).text('REPLY_TO_CLIENT')
   if (clientId === undefined) return illegal('the reply lacks the property REPLY_TO_CLIENT')
+  if (options.quotas.isAnySet) options.quotas.admit(writeOf(call, command))
+  const { peer } = call
   const storeAddress = options.storeAddress()
   const fields = {
     ...header,

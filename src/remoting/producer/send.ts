@@ -28,6 +28,7 @@ import type { ProducerOptions } from './options.ts'
 import { classicRecallHandle } from './recall.ts'
 import { withOwnedRequester } from './reply.ts'
 import { fieldNames, type SendHeader, sendHeaderOf } from './send-header.ts'
+import { writeOf } from './send-quotas.ts'
 import { TopicCreation } from './topic-creation.ts'
 
 const SEND_CODES = [RequestCode.SEND_MESSAGE, RequestCode.SEND_MESSAGE_V2, RequestCode.SEND_BATCH_MESSAGE]
@@ -41,6 +42,7 @@ export function sendHandlers(options: ProducerOptions): Handler[] {
       at: 'entry',
       permissions: sendPermissions,
       handle(call, command) {
+        if (options.quotas.isAnySet) options.quotas.admit(writeOf(call, command))
         const names = fieldNames(command)
         options.clients.noteSend(
           call,

@@ -48,7 +48,7 @@ export class GrpcJsCall implements CallContext, Evictable {
   readonly deadlineMono: number
   readonly isTls: boolean
   readonly clientCertificate: X509Certificate | undefined
-  readonly connection: object
+  readonly connection: Ends
   readonly #options: TransportOptions
   readonly #method: Method
   readonly #call: ServerInterceptingCallInterface

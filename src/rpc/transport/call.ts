@@ -101,7 +101,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return this.#ends.clientCertificate
   }
 
-  get connection(): object {
+  get connection(): Ends {
     return this.#ends
   }
 

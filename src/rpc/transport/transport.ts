@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ByteBudget } from '../limits/byte-budget.ts'
-import type { CallContext, GrpcFailure, Method } from '../service.ts'
+import type { CallConnection, CallContext, GrpcFailure, Method } from '../service.ts'
 
 /** Further calls wait in the client. */
 export const CALLS_PER_CONNECTION_MAX = 2048
@@ -75,7 +75,7 @@ export interface Overflow {
 }
 
 /** The two ends of a connection. See `CallContext`. */
-export interface Ends {
+export interface Ends extends CallConnection {
   readonly peer: string
   readonly localAddress: string
   readonly isTls?: boolean
@@ -90,6 +90,7 @@ export function endsOf(socket: Socket): Ends {
     clientCertificate: isTls && socket.authorized ? socket.getPeerX509Certificate() : undefined,
     peer: `${hostText(socket.remoteAddress)}:${socket.remotePort ?? 0}`,
     localAddress: `${hostText(socket.localAddress)}:${socket.localPort ?? 0}`,
+    onClose: (listener) => (socket.destroyed ? listener() : void socket.once('close', listener)),
   }
 }
 

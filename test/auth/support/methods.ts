@@ -228,6 +228,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['GetHistory', ['Get Cluster:*'], {}],
       ['ListEvents', ['Get Cluster:*'], {}],
     ),
+    ...service('dledger.v1.Quotas', ['List', 'superUser', {}]),
     ...service(
       'dledger.v1.Cluster',
       ['Inventory', 'superUser', { salt: 'sixteen-characters' }],

@@ -1,5 +1,5 @@
-/** What `dledger.v1.Monitor` reports about the death of a leader. */
-import { expect } from 'vitest'
+/** What `dledger.v1.Monitor` and `dledger.v1.Quotas` report about the death of a leader. */
+import { expect, vi } from 'vitest'
 import type { Answer } from './caller.ts'
 import type { Story } from './story.ts'
 
@@ -26,5 +26,26 @@ const failover: Story = {
   },
 }
 
+const quotas: Story = {
+  claim: 'a survivor lists a quota, and warns that the use of the dead leader is missing',
+  covers: ['dledger.v1.Quotas/List'],
+  act: async (calls, { leader }) => {
+    const quota = { scope: 'namespace', name: 'limited', key: 'quota.connections' }
+    // A new group takes a moment to reach the format level of quotas.
+    await vi.waitFor(
+      () => calls.ask('dledger.v1.Settings/Change', { changes: [{ ...quota, value: 5 }] }),
+      POLL,
+    )
+    return async (after) => {
+      await expect
+        .poll(() => after.ask('dledger.v1.Quotas/List', {}), POLL)
+        .toMatchObject({
+          quotas: [{ ...quota, limit: 5 }],
+          warnings: [expect.stringContaining(`member ${leader.id} `)],
+        })
+    }
+  },
+}
+
 /** They come before the stories that change the members. */
-export const MONITOR_STORIES: readonly Story[] = [failover]
+export const MONITOR_STORIES: readonly Story[] = [failover, quotas]

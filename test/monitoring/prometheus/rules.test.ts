@@ -61,6 +61,13 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
     [of('resource_used', 1, ', resource="topics"'), '7999x30', '8000x30'],
     [of('resource_max', 1, ', resource="topics"'), '10000x30', '10000x30'],
   ],
+  DledgerQuotaExceeded: [
+    [
+      of('quota_refusals_total', 1, ', scope="user", name="shop", quota="connections"'),
+      '0x27 50x2',
+      '0+5x30',
+    ],
+  ],
   DledgerCertificateExpiring: [[of('tls_expiry_timestamp_seconds'), '1300000x30', '1200000x30']],
   DledgerCertificateReloadFailed: [[of('tls_reload_failed'), '0x29 1', '1x30']],
   DledgerConsumerLag: [[`rocketmq_consumer_lag_latency_milliseconds${CONSUMER}`, '5000x30', '0+60000x30']],

@@ -59,6 +59,7 @@ class Group {
           return commandOf({ code: 0 })
         },
       },
+      quotas: { isAnySet: false, admit: () => undefined },
       links: {
         directory: { groups: links } as unknown as ProducerOptions['links']['directory'],
         isAvailable: () => true,
