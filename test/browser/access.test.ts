@@ -152,6 +152,7 @@ test('a setting and a quota can be set and removed', async () => {
   await inspect(page, 'quota-dialog')
   await submit(page, 'Save')
   await page.getByRole('row', { name: /^shop/ }).getByText('10MiB').waitFor()
+  await page.getByRole('row', { name: /^shop/ }).getByText('0 B used').waitFor()
   await inspect(page, 'quotas')
   await button(page, 'Delete').click()
   await submit(page, 'Delete')

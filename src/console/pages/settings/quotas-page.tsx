@@ -4,6 +4,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { keysOf, parseSetting, settingText } from '../../../base/attributes/setting-values.ts'
 import { QUOTA_SETTINGS, type SettingChange } from '../../../base/attributes/settings.ts'
+import type { QuotaUse } from '../../../rpc/generated/quotas-types.ts'
 import type { SettingEntry } from '../../../rpc/generated/settings-types.ts'
 import {
   Badge,
@@ -28,6 +29,7 @@ import {
 } from '../../kit/index.ts'
 import { CoverageNotice } from '../access/changes.tsx'
 import { changeSettings, faultOf, labelOf, SettingField } from './changes.tsx'
+import { QuotaUseLine } from './quota-use.tsx'
 import { t } from './strings.ts'
 
 const SCOPES = ['user', 'namespace', 'topic'] as const
@@ -42,6 +44,7 @@ interface Subject {
 /** The route `#/quotas`. */
 export function QuotasPage(): JSX.Element {
   const list = useQuery((signal) => rpc('dledger.v1.Settings/List', {}, signal), [])
+  const uses = useQuery((signal) => rpc('dledger.v1.Quotas/List', {}, signal), []).data?.quotas ?? []
   const [edited, setEdited] = useState<Subject | undefined>(undefined)
   const columns: Column<Subject>[] = [
     {
@@ -56,7 +59,7 @@ export function QuotasPage(): JSX.Element {
       sort: ({ scope }) => scope,
       render: ({ scope }) => <Badge>{t[scope]}</Badge>,
     },
-    ...Object.keys(QUOTA_SETTINGS).map(quotaColumn),
+    ...Object.keys(QUOTA_SETTINGS).map((key) => quotaColumn(key, uses)),
     {
       key: 'actions',
       title: common.actions,
@@ -104,9 +107,9 @@ export function QuotasPage(): JSX.Element {
   )
 }
 
-function quotaColumn(key: string): Column<Subject> {
+function quotaColumn(key: string, uses: readonly QuotaUse[]): Column<Subject> {
   const copies = ({ entries }: Subject): SettingEntry[] => entries.filter((entry) => entry.key === key)
-  const render = (subject: Subject): JSX.Element | JSX.Element[] =>
+  const limits = (subject: Subject): JSX.Element | JSX.Element[] =>
     copies(subject).length === 0 ? (
       <span class="muted">–</span>
     ) : (
@@ -117,6 +120,16 @@ function quotaColumn(key: string): Column<Subject> {
         </div>
       ))
     )
+  const render = (subject: Subject): JSX.Element => (
+    <>
+      {limits(subject)}
+      {uses
+        .filter((use) => use.key === key && use.scope === subject.scope && use.name === subject.name)
+        .map((use) => (
+          <QuotaUseLine key={use.brokerGroup} use={use} />
+        ))}
+    </>
+  )
   return {
     key,
     title: labelOf(key),
