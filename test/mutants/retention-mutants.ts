@@ -24,6 +24,7 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
   ]),
   ...mutantsOf('broker/retention/retention.ts', null, [
     ['completes an interrupted compaction as retention', 'if (view.isCompacting) {', 'if (view.level < 0) {'],
+    ['counts the copies of a compaction toward the size', ' - view.copiedBytesFrom(position) >', ' >'],
     [
       'keeps compacted messages beyond their time',
       'if (this.#hasCompacted) await',

@@ -179,8 +179,11 @@ export class StateView implements MachineView {
   }
 
   get isCompacting(): boolean {
-    const { floor, rising, compaction } = this.state
-    return rising > floor && rising === compaction.position
+    return this.state.isCompacting
+  }
+
+  copiedBytesFrom(position: number): number {
+    return this.state.compaction.copiedBytesFrom(position)
   }
 
   get movedCount(): number {

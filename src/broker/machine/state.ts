@@ -172,6 +172,10 @@ export class MachineState {
     return this.#arrived
   }
 
+  get isCompacting(): boolean {
+    return this.rising > this.floor && this.rising === this.compaction.position
+  }
+
   /** Records that topics, groups or settings were created, changed or deleted. */
   markCatalogChanged(): void {
     this.#catalogChanged = true

@@ -254,6 +254,8 @@ export interface MachineView {
   readonly compactedTo: LogPosition
   /** The floor is rising for a compaction, so no message below it expires. */
   readonly isCompacting: boolean
+  /** What compactions copied into the segments from `position` on, whether or not it is still needed. */
+  copiedBytesFrom(position: number): number
   /** The lowest log position that another machine in this log needs. The floor never passes it. */
   readonly neededByPart: LogPosition | undefined
   /** The approximate number of bytes that this other machine needs, anywhere in the log. */

@@ -340,7 +340,8 @@ export class Retention {
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const bytesMax = config.bytes === undefined ? Number.POSITIVE_INFINITY : this.#bytesMax(config.bytes)
     const exceedsRetention = async (position: number): Promise<boolean> => {
-      if (end - position > bytesMax) return true
+      // A compaction's copies do not count, because they would push other messages out of the log early.
+      if (end - position - view.copiedBytesFrom(position) > bytesMax) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
       return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
     }
@@ -353,12 +354,14 @@ export class Retention {
   /**
    * The size limit of the log. It is at least twice the data that is retained regardless of age, so that at most half
    * of what is deleted must be re-appended; after a configuration change, that data can exceed its admission limit.
-   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log. So are
-   * all copies after a compaction, which would otherwise hasten the expiry of the messages that it kept.
+   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log.
    */
   #bytesMax(configured: number): number {
-    const { movedBytes } = this.#options.view
-    const budgeted = this.#hasCompacted ? 0 : Math.min(movedBytes, this.#budgetBytes)
+    const { view } = this.#options
+    // What a compaction moved is already left out of the size of the log.
+    const compacted = this.#hasCompacted ? view.copiedBytesFrom(view.floors.position) : 0
+    const movedBytes = Math.max(0, view.movedBytes - compacted)
+    const budgeted = Math.min(movedBytes, this.#budgetBytes)
     return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
   }
 

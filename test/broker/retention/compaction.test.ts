@@ -17,6 +17,8 @@ import {
   encodeAppendBody,
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
+import { MessageIndex } from '../../../src/broker/query/message-index.ts'
+import { Queries } from '../../../src/broker/query/queries.ts'
 import { LiveData } from '../../../src/broker/retention/live-data.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { readSnapshot } from '../../../src/dledger/snapshot/snapshot-frames.ts'
@@ -36,6 +38,7 @@ import {
 } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
+import { storedFor } from '../../support/stored.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const SEGMENT_BYTES = 1 << 17
@@ -49,6 +52,7 @@ const OPTIONS = {
   diskReserveBytes: RESERVE_BYTES,
   retention: { hours: 3, bytes: undefined, awayBytes: 0, graceHours: 0 },
 }
+const TEN_SEGMENTS = { retention: { ...OPTIONS.retention, bytes: 10 * SEGMENT_BYTES } }
 const REQUEST = { ignoreLagging: false }
 
 let serial = 0
@@ -61,6 +65,14 @@ async function fill(sim: SimBroker, topic: string, count: number): Promise<strin
     await send(sim, ...bodies.slice(at, at + 200).map((body) => message(topic, body, '', storedAtMs)))
   }
   return bodies
+}
+
+/** Sends messages until the log ends after this many segments, and returns their number. */
+async function fillTo(sim: SimBroker, topic: string, segments: number): Promise<number> {
+  let count = 0
+  while (sim.broker.log.retained.span.end < segments * SEGMENT_BYTES)
+    count += (await fill(sim, topic, 100)).length
+  return count
 }
 
 async function send(sim: SimBroker, ...requests: readonly SendRequest[]): Promise<void> {
@@ -174,6 +186,14 @@ async function compact(sim: SimBroker): Promise<number> {
   return freedBytes
 }
 
+/** Runs a whole compaction, and returns what it appended, in segments. */
+async function compactAndMeasure(sim: SimBroker): Promise<number> {
+  const { retained } = sim.broker.log
+  const { end } = retained.span
+  await compact(sim)
+  return (retained.span.end - end) / SEGMENT_BYTES
+}
+
 async function restoreBackupOf(sim: SimBroker): Promise<SimBroker> {
   await sim.broker.close()
   const { clock } = sim
@@ -192,9 +212,9 @@ async function restoreBackupOf(sim: SimBroker): Promise<SimBroker> {
   return SimBroker.start({ ...OPTIONS, after })
 }
 
-function crash(sim: SimBroker): Promise<SimBroker> {
+function crash(sim: SimBroker, options: SimBrokerOptions = {}): Promise<SimBroker> {
   sim.crash(new Prng(1))
-  return SimBroker.start({ ...OPTIONS, after: sim })
+  return SimBroker.start({ ...OPTIONS, ...options, after: sim })
 }
 
 function logBytes(sim: SimBroker): number {
@@ -272,6 +292,39 @@ describe('a compaction', () => {
     expect(sim.broker.machine.movedCount).toBe(0)
   })
 
+  test('leaves a moved message to be found by id and key, in an index that is built afterwards', async () => {
+    const sim = await start()
+    const stored = storedFor({ messageId: 'id', keys: ['key'] }, {}, 'body')
+    new DataView(stored.buffer, stored.byteOffset).setBigUint64(40, BigInt(sim.broker.storeTime()))
+    await send(sim, { ...message('t', ''), messages: [stored], bytes: stored.byteLength })
+    await fillTo(sim, 'noisy', 2.5)
+    await sim.finish(sim.broker.retention.purge.run('noisy'))
+    await compact(sim)
+    const after = await crash(sim)
+    const { machine: view, reader } = after.broker
+    expect(view.movedCount).toBe(1)
+    const index = await MessageIndex.open({
+      view,
+      reader,
+      applied: () => view.appliedIndex,
+      clock: after.clock,
+      logger: new QuietLogger(),
+      kv: new SimKv(),
+      recreate: () => Promise.resolve(new SimKv()),
+    })
+    const stop = new AbortController()
+    const running = index.run(stop.signal)
+    const queries = new Queries({ view, reader, index })
+    const query = { topic: 't', key: 'key', beginMs: 0, endMs: Number.POSITIVE_INFINITY, messagesMax: 9 }
+    const found = [{ topic: 't', offset: 0 }]
+    expect(await after.finish(queries.byId('id', null, stop.signal))).toMatchObject(found)
+    expect(await after.finish(queries.byKey(query, stop.signal))).toMatchObject(found)
+    const { stored: read = [] } = (await after.finish(queries.at('t', 0, 0))) ?? {}
+    expect([...read]).toEqual([...stored])
+    stop.abort()
+    await after.finish(running)
+  })
+
   test('never takes the newest segment', async () => {
     const sim = await start()
     const step = sim.finish(sim.broker.retention.compaction.step({ ...REQUEST, target: 1 }))
@@ -319,6 +372,44 @@ describe('a compaction', () => {
     await fill(sim, 'noisy', 2 * SEGMENT_MESSAGES)
     await sim.run(30_000, 1_000)
     expect([messageCount(sim, 't'), sim.broker.machine.faults()]).toEqual([0, []])
+  })
+
+  test('does not make the size limit take messages that it did not move early', async () => {
+    const sim = await start(TEN_SEGMENTS)
+    await fillTo(sim, 't', 3)
+    await fillTo(sim, 'noisy', 6)
+    await sim.finish(sim.admin.createTopic('unread', MESSAGE_TYPE_NORMAL, 1))
+    await sim.finish(sim.broker.retention.purge.run('noisy'))
+    const unread = await fillTo(sim, 'unread', 9)
+    const copiedSegments = await compactAndMeasure(sim)
+    // Without the compaction, the log would end at 14.5 segments, and so keep segments 5 and later.
+    await fillTo(sim, 'noisy', 14.5 + copiedSegments)
+    await sim.run(30_000, 1_000)
+    expect(messageCount(sim, 'unread')).toBe(unread)
+    await fillTo(sim, 'noisy', 16.5 + copiedSegments)
+    const after = await crash(sim, TEN_SEGMENTS)
+    await after.run(30_000, 1_000)
+    expect(after.broker.machine.floors.position).toBe(7 * SEGMENT_BYTES)
+    // The limit is exact again once the copies are deleted.
+    await fillTo(after, 'noisy', 25.5)
+    await after.run(30_000, 1_000)
+    expect(after.broker.machine.floors.position).toBe(16 * SEGMENT_BYTES)
+  })
+
+  test('does not make the purge of a moved topic expire the other moved messages', async () => {
+    const sim = await start(TEN_SEGMENTS)
+    await sim.finish(sim.admin.createTopic('large', MESSAGE_TYPE_NORMAL, 1))
+    await fillTo(sim, 'large', 4)
+    await fillTo(sim, 'noisy', 5)
+    const unread = await fill(sim, 't', 10)
+    await fillTo(sim, 'noisy', 6)
+    await sim.finish(sim.broker.retention.purge.run('noisy'))
+    await fillTo(sim, 'large', 9)
+    const copiedSegments = await compactAndMeasure(sim)
+    await fillTo(sim, 'noisy', 13.5 + copiedSegments)
+    await sim.finish(sim.broker.retention.purge.run('large'))
+    await sim.run(30_000, 1_000)
+    expect(await drain(sim, 't')).toEqual(unread)
   })
 })
 

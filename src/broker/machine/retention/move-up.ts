@@ -20,6 +20,10 @@ export function moveUp(state: MachineState, command: MoveUp, bodyPosition: numbe
     moveItem(state, item, position as LogPosition)
     position += item.stored.byteLength
   }
+  if (state.isCompacting) {
+    // A compaction raises the floor by one segment.
+    state.compaction.addCopies(state.rows, bodyPosition, position - bodyPosition, state.rising - state.floor)
+  }
   return DONE
 }
 

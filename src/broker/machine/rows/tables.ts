@@ -34,7 +34,7 @@
  *    81 automatic group    u32 group id                         a group that a client created, and its last use
  *    83 lease              name                                 a deadline in led time
  *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
- *    86 compaction         nothing                              the target of the latest compaction
+ *    86 compaction         nothing                              the latest compaction, and the copies
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
  *
  * Every value starts with a u8 version.
