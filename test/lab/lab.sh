@@ -8,7 +8,7 @@ mode=$1 directory=$2 cgroup=$3 base=$4 checkout=$5
 shift 5
 arguments=("$directory" "$cgroup" "$base" "$checkout")
 
-DISK_SIZE=1100M
+DISK_SIZE=750M # About 200 MiB more than the reserve of a member.
 # The hosts share the kernel, so they must not set its clock, load modules or reach its devices and logs.
 DROPPED=-sys_time,-sys_module,-sys_rawio,-syslog,-wake_alarm,-audit_read,-audit_control
 

@@ -5,10 +5,13 @@ import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { CHECKOUT, installPackage } from '../integration/installed-package.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
-import { CHECKOUT_PATH, HOSTS, Lab, SERVERS, SHARE_PATH } from './lab.ts'
+import { addressOf, CHECKOUT_PATH, HOSTS, Lab, SERVERS, SHARE_PATH } from './lab.ts'
 
 const GUIDE = 'docs/operating/vm-guide.md'
 const DRILLS = 'docs/operating/drills.md'
+const BACKUPS = 'docs/operating/backups.md'
+const RECOVERY = 'docs/operating/recovery.md'
+const RETENTION = 'docs/operating/retention.md'
 const WAIT = { timeout: 180_000, interval: 1_000 }
 const HEALTHY = 'dledger-cli status --wait healthy --timeout 3m'
 const [PROFILE = ''] = blocksUnder(GUIDE, '3. Check the group')
@@ -42,6 +45,8 @@ beforeAll(async () => {
     'workstation',
     blocksUnder(GUIDE, '2. Generate the files and start the group').join(''),
   )
+  // The disks are small, and only whole segments can be freed.
+  await lab.run('workstation', "echo 'log: { segmentBytes: 64MiB }' | tee -a conf/vm?/member.yaml")
   const steps = printed.split('\n').filter((line) => line.startsWith('    '))
   await lab.run('workstation', steps.join('\n')).catch(async (error: unknown) => {
     console.error(await lab.logs())
@@ -92,7 +97,54 @@ test('the chaos tests take the directory of init', async () => {
     'workstation',
     `node ${CHECKOUT_PATH}/dist-jepsen/jepsen-like/main.js ${options}`,
   )
-  expect(output).toMatch(/isolate vm\d/)
+  expect(output).toMatch(/^ {2}isolate-leader +1 times/m)
   expect(output).toMatch(/^[1-9]\d* passed, 0 failed/m)
   expect(await faultRules()).toEqual([])
+})
+
+test('the group returns after a power cut, although the network comes up late', async () => {
+  await operate('dledger-cli topic create power\ndledger-cli produce power "before the power cut"')
+  // With its own name on a real address, a server cannot listen until it has that address.
+  for (const host of SERVERS) await lab.asRoot(host, `sed -i 's/^127.0.1.1/${addressOf(host)}/' /etc/hosts`)
+  await Promise.all(SERVERS.map((host) => lab.powerOff(host)))
+  await Promise.all(SERVERS.map((host) => lab.boot(host, 'offline')))
+  for (const host of SERVERS) {
+    const restarts = (): Promise<string> =>
+      lab.asRoot(host, 'systemctl show --value --property NRestarts dledger-broker')
+    await vi.waitFor(async () => expect(Number(await restarts())).toBeGreaterThan(0), WAIT)
+    await lab.connect(host)
+  }
+  await operate(HEALTHY)
+  expect(await operate('dledger-cli consume power --group readers -n 1 --timeout 2m')).toContain(
+    'before the power cut',
+  )
+})
+
+test('the group is restored from an incremental backup after all disks are lost', async () => {
+  const [backUp = ''] = blocksUnder(BACKUPS, '# Backups')
+  await operate('sudo install -d -o admin /srv/backups\ndledger-cli topic create kept')
+  await operate(`dledger-cli produce kept "in the full backup"\n${backUp}`)
+  expect(await operate(`dledger-cli produce kept "in the increment"\n${backUp}`)).toContain('incremental')
+  for (const host of SERVERS)
+    await lab.asRoot(host, 'systemctl stop dledger-broker\nfind /var/lib/dledger -mindepth 1 -delete')
+  await operate(blocksUnder(RECOVERY, 'Restore').at(-1) ?? '')
+  await operate(HEALTHY)
+  const restored = await operate('dledger-cli consume kept --group readers -n 2 --timeout 2m')
+  expect(restored).toContain('in the full backup')
+  expect(restored).toContain('in the increment')
+})
+
+test('full disks are freed without a restart, and other topics keep their messages', async () => {
+  await operate(
+    'dledger-cli topic create unread\ndledger-cli produce unread "still here"\ndledger-cli topic create noisy',
+  )
+  await expect(operate('dledger-cli produce noisy --size 2000000 --count 500 --timeout 5m')).rejects.toThrow(
+    /disk/i,
+  )
+  const [free = ''] = blocksUnder(RETENTION, 'Freeing space')
+  await operate(free.replace('purge noisy', 'purge noisy --yes'))
+  await operate(`${HEALTHY}\ndledger-cli produce unread "sends are back"`)
+  expect(await operate('dledger-cli consume unread --group readers -n 2 --timeout 2m')).toContain(
+    'still here',
+  )
 })
