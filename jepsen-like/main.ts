@@ -81,6 +81,8 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   // The clients' namespace cannot reach a Maven repository.
   if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
   const isElsewhere = options.nodes !== ''
+  // The mark must be set before the environment of the run is copied.
+  markChildren()
   const remote = isElsewhere ? await readNodes(options.nodes).catch(refuse) : undefined
   const why = isElsewhere ? 'the group runs elsewhere' : noNamespaces()
   if (why !== '' && !isElsewhere)
@@ -89,7 +91,6 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   const folder = newFolder(options)
   const nodesFile = why === '' || isElsewhere ? join(folder, 'nodes') : ''
   const stopReaper = startReaper(isElsewhere ? nodesFile : '')
-  markChildren()
   process.on('exit', () => {
     if (isElsewhere && existsSync(nodesFile)) healNow(nodesFile)
     // The summary ends with the same line; a run that failed before has none.
