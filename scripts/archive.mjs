@@ -52,11 +52,12 @@ const ownership = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u+rw,go=
 execFileSync('tar', ['-C', stage, ...ownership, '-czf', archive, name], { stdio: 'inherit' })
 console.log(archive)
 
-/** `exec` keeps the process id, so signals from systemd reach Node. */
+/** `exec` keeps the process id, so signals from systemd reach Node. The scripts that `drill` runs need Node on the PATH. */
 function launcher(script) {
   return `#!/bin/sh
 self=$(readlink -f "$0")
 root=\${self%/bin/*}
+export PATH="$PATH:$root/node"
 exec "$root/node/node" "$root/lib/node_modules/dledger/${script}" "$@"
 `
 }
