@@ -90,6 +90,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
         return { type: 'done' }
       case 'deadLetter':
         return this.#deadLetter(command.groupId, command.queue, command.items)
+      case 'redriveSelected':
       case 'compact':
       case 'purge':
       case 'purgeTimers':
