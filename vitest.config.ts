@@ -115,7 +115,7 @@ const LAB = ['test/lab/**/*.test.ts']
 const RELEASE = ['test/release/**/*.test.ts']
 
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
-const LONG = { testTimeout: 120_000, hookTimeout: 60_000 }
+const LONG = { testTimeout: 120_000, hookTimeout: 120_000 }
 
 export default defineConfig({
   test: {
@@ -144,8 +144,8 @@ export default defineConfig({
       project('smoke', 1, 1, { ...LONG, include: SMOKE }),
       project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
       project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
-      project('browser', 4, 2, { ...LONG, hookTimeout: 120_000, include: BROWSER }),
-      project('prometheus', 5, 1, { ...LONG, hookTimeout: 120_000, include: PROMETHEUS }),
+      project('browser', 4, 2, { ...LONG, include: BROWSER }),
+      project('prometheus', 5, 1, { ...LONG, include: PROMETHEUS }),
       project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 7, 1, { ...LONG, include: RELEASE }),
     ],

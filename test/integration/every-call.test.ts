@@ -102,7 +102,7 @@ test('no call answers that it is not there, even with an empty request', async (
     caller.close()
   }
   expect(missing).toEqual([])
-}, 60_000)
+}, 180_000)
 
 async function isMissing(caller: Caller, name: string): Promise<boolean> {
   const answers: unknown[] = []

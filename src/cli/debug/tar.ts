@@ -8,7 +8,7 @@ import { posix } from 'node:path'
 import { assert } from '../../base/assert.ts'
 
 const BLOCK_BYTES = 512
-const NAME_BYTES_MAX = 100
+const TAR_NAME_BYTES_MAX = 100
 const DIRECTORY_BYTES_MAX = 155
 
 /** `files` maps relative paths to contents. The files are readable by their owner only. */
@@ -23,7 +23,7 @@ export function tarArchive(files: ReadonlyMap<string, string>, modified: Date): 
 
 function header(path: string, size: number, modified: Date): Buffer {
   const { dir, base } = posix.parse(path)
-  assert(Buffer.byteLength(base) <= NAME_BYTES_MAX, 'a file name fits a tar header')
+  assert(Buffer.byteLength(base) <= TAR_NAME_BYTES_MAX, 'a file name fits a tar header')
   assert(Buffer.byteLength(dir) <= DIRECTORY_BYTES_MAX, 'a directory fits a tar header')
   const block = Buffer.alloc(BLOCK_BYTES)
   const writeOctal = (value: number, at: number, digits: number): void =>
