@@ -61,6 +61,9 @@ const settings: Story = {
     return async (after) => {
       const list = await after.ask(`${SETTINGS}/List`, { scope: 'group' })
       expect(list.settings).toContainEqual(expect.objectContaining({ ...changes[0], source: 'set' }))
+      await after.ask(`${SETTINGS}/Change`, { changes: [{ scope: 'group', key: 'retention.hours' }] })
+      const { settings: unset } = await after.ask(`${SETTINGS}/List`, { scope: 'group' })
+      expect(unset).toContainEqual(expect.objectContaining({ key: 'retention.hours', source: 'default' }))
     }
   },
 }
@@ -70,7 +73,8 @@ const metrics: Story = {
   covers: [`${ADMIN}/GetMetrics`],
   act: async () => async (after) => {
     const { text } = await after.ask(`${ADMIN}/GetMetrics`, {})
-    expect(text).toMatch(/^process_resident_memory_bytes.* \d+$/m)
+    const { id } = await after.ask(`${ADMIN}/DescribeMember`, {})
+    expect(text).toMatch(new RegExp(`^process_resident_memory_bytes\\{.*peer_id="${id}".* \\d+$`, 'm'))
   },
 }
 
