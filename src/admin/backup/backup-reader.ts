@@ -23,7 +23,7 @@ export interface RestorePoint {
   readonly last: LogPoint & { readonly digest?: string }
 }
 
-/** The times that one chain can restore. Both ends are included. */
+/** Times that can be restored without a gap. Both ends are included. */
 export interface TimeRange {
   readonly firstMs: number
   readonly lastMs: number
@@ -47,11 +47,13 @@ export async function choosePoint(directory: BackupDirectory, choice: PointChoic
 
 /** The times that can be restored, oldest first. */
 export function timeRanges(directory: BackupDirectory): TimeRange[] {
-  const ranges = new Map<string, TimeRange>()
-  for (const { chain, savedAtMs } of directory.complete) {
-    ranges.set(chain, { firstMs: ranges.get(chain)?.firstMs ?? savedAtMs, lastMs: savedAtMs })
+  const ranges: TimeRange[] = []
+  const { complete } = directory
+  for (const [at, backup] of complete.entries()) {
+    const continued = continues(backup, complete[at - 1]) ? ranges.pop() : undefined
+    ranges.push({ firstMs: continued?.firstMs ?? backup.savedAtMs, lastMs: backup.savedAtMs })
   }
-  return [...ranges.values()]
+  return ranges
 }
 
 /** Every record is verified on the way. Throws DATA_DAMAGED. */
@@ -94,24 +96,30 @@ export async function* framesAt(
   yield { type: 'end', rows, logBytes, ...(peers && { peers }) }
 }
 
-/** The newest backup up to `timeMs`, extended by the entries of its chain up to the first one that is later. */
+/** The newest backup up to `timeMs`, extended by the entries of the next backup up to the first one that is later. */
 async function pointAt(directory: BackupDirectory, timeMs: number): Promise<RestorePoint> {
   const { complete } = directory
-  const backup = complete.findLast(({ savedAtMs }) => savedAtMs <= timeMs)
-  const newest = complete.findLast(({ chain }) => chain === backup?.chain)
-  if (backup === undefined || newest === undefined || newest.savedAtMs < timeMs) {
+  const at = complete.findLastIndex(({ savedAtMs }) => savedAtMs <= timeMs)
+  const backup = complete[at]
+  const next = backup?.savedAtMs === timeMs ? backup : complete[at + 1]
+  if (backup === undefined || next === undefined || !continues(next, backup)) {
     const ranges = timeRanges(directory).map(({ firstMs, lastMs }) => `${iso(firstMs)} to ${iso(lastMs)}`)
     const message = `${directory.path} cannot restore ${iso(timeMs)}; it covers ${ranges.join(', ') || 'no time'}`
     throw new BrokerError('BAD_REQUEST', message)
   }
   let last: RestorePoint['last'] = backup.last
-  for await (const records of recordsBetween(directory, backup, backup.last, newest.last)) {
+  for await (const records of recordsBetween(directory, backup, backup.last, next.last)) {
     for (const record of records) {
       if ((stampOf(record) ?? 0) > timeMs) return { backup, timeMs, last }
       last = pointOf(record.header)
     }
   }
   return { backup, timeMs, last }
+}
+
+/** Whether `backup` has all entries after `earlier`. A copy of a directory can lack the backups between them. */
+function continues(backup: Backup, earlier: Backup | undefined): boolean {
+  return backup.chain === earlier?.chain && backup.base.index <= earlier.last.index
 }
 
 /** The records after `after` up to `last`, in runs that lie within one segment. */
