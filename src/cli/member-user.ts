@@ -1,8 +1,10 @@
 /** Which user runs the member of a data directory, for commands that an operator may run as root. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, normalize } from 'node:path'
-import { processUser, unusableFiles, type User } from '../store/file-owners.ts'
+import { giveFilesTo, type IsOwnEntry, processUser, unusableFiles, type User } from '../store/file-owners.ts'
 import { BROKER_UNIT } from './init/deployment.ts'
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 
 /**
  * For root: the owner of the directory, or of its nearest existing ancestor. If that is root too, as on a new disk, the
@@ -15,6 +17,25 @@ export function memberUser(directory: string): User {
   while (!existsSync(existing)) existing = dirname(existing)
   const { uid, gid } = statSync(existing)
   return uid === 0 ? (unitUser(directory) ?? own) : { uid, gid }
+}
+
+/** Gives root's files to `user` at the disposal, or when a signal or a timeout ends the process before it. */
+export function giveFilesAtEnd(directory: string, user: User, isOwn?: IsOwnEntry): Disposable {
+  const finish = (): void => {
+    process.off('exit', finish)
+    try {
+      giveFilesTo(directory, user, isOwn)
+    } finally {
+      for (const signal of SIGNALS) process.off(signal, interrupt)
+    }
+  }
+  const interrupt = (signal: NodeJS.Signals): void => {
+    finish()
+    process.kill(process.pid, signal)
+  }
+  process.on('exit', finish)
+  for (const signal of SIGNALS) process.on(signal, interrupt)
+  return { [Symbol.dispose]: finish }
 }
 
 /** Describes the files of the directory that `user` cannot use, and the repair; `undefined` if there are none. */

@@ -29,9 +29,12 @@ export function unusableFiles(directory: string, user: User): OwnedFile[] {
   })
 }
 
+/** Tells the top-level entries of a directory that a program writes from those of the operator. */
+export type IsOwnEntry = (name: string) => boolean
+
 /** Gives root's files in the store to `user`. Synchronous, so that it can run while the process exits. */
-export function giveFilesTo(directory: string, user: User): void {
-  for (const { path, stats } of storeFiles(directory, user)) {
+export function giveFilesTo(directory: string, user: User, isOwn?: IsOwnEntry): void {
+  for (const { path, stats } of storeFiles(directory, user, isOwn)) {
     // A hard link may be another name of a file outside the directory.
     if (stats.uid === 0 && (stats.isDirectory() || stats.nlink === 1)) {
       try {
@@ -48,12 +51,16 @@ export function processUser(): User {
   return { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0, groups: process.getgroups?.() ?? [] }
 }
 
-function storeFiles(directory: string, user: User): OwnedFile[] {
+function storeFiles(
+  directory: string,
+  user: User,
+  isOwn: IsOwnEntry = (name) => STORE_ENTRY.test(name),
+): OwnedFile[] {
   // The trailing dot makes `lchown` act on the directory even if its path is a symbolic link.
   const path = `${directory}/.`
   const stats = orNothing(() => lstatSync(path))
   if (stats === undefined) return []
-  const names = namesIn(directory).filter((name) => STORE_ENTRY.test(name))
+  const names = namesIn(directory).filter(isOwn)
   return [{ path, stats }, ...names.flatMap((name) => treeOf(join(directory, name), user, true))]
 }
 

@@ -162,6 +162,11 @@ export async function groupPaths(root: string): Promise<string[]> {
   return paths
 }
 
+/** Whether a backup writes the entry of a group's directory that has this name. */
+export function isBackupEntry(name: string): boolean {
+  return name === LOCK || isDataName(name) || manifestIdOf(name) !== undefined
+}
+
 /** Runs `change` as the only writer of a group's directory, which is created if needed. Throws BUSY otherwise. */
 export async function withBackupLock<T>(path: string, change: () => Promise<T>): Promise<T> {
   await makeDirectoryDurably(path)

@@ -2,9 +2,15 @@
 import { once } from 'node:events'
 import { createReadStream, rmSync } from 'node:fs'
 import { open, rm, stat } from 'node:fs/promises'
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { type Command, Option } from 'commander'
-import { BackupDirectory, groupPath, groupPaths } from '../../admin/backup/backup-directory.ts'
+import {
+  BackupDirectory,
+  groupPath,
+  groupPaths,
+  isBackupEntry,
+  withBackupLock,
+} from '../../admin/backup/backup-directory.ts'
 import {
   choosePoint,
   framesAt,
@@ -19,7 +25,9 @@ import {
   type SnapshotManifest,
 } from '../../dledger/snapshot/snapshot-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
+import { processUser } from '../../store/file-owners.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
+import { giveFilesAtEnd, memberUser } from '../member-user.ts'
 import { timeOption } from '../options/time-option.ts'
 import { bytesProgressText, progressFor } from '../output/progress.ts'
 
@@ -101,6 +109,18 @@ export async function readDirectories(root: string, group: string | undefined): 
     )
   }
   return Promise.all(paths.map((path) => BackupDirectory.read(path).catch(failed(path, 'read'))))
+}
+
+/**
+ * Runs `change` as the only writer of a group's directory. What root writes goes to the owner of that directory or of the
+ * backup directory, whose scheduled backups could not read it otherwise.
+ */
+export function changeBackups<T>(path: string, change: () => Promise<T>): Promise<T> {
+  return withBackupLock(path, async () => {
+    const owner = [path, dirname(path)].map(memberUser).find(({ uid }) => uid !== processUser().uid)
+    using _ownership = owner && giveFilesAtEnd(path, owner, isBackupEntry)
+    return await change()
+  })
 }
 
 /** Writes a backup to standard output, or to a file that appears complete, durable and verified, or not at all. */

@@ -1,12 +1,7 @@
 /** `snapshot backup|list|prune`: incremental backups of every broker group of a cluster in a directory. */
 import { basename } from 'node:path'
 import type { Command } from 'commander'
-import {
-  BackupDirectory,
-  groupPath,
-  type Pruned,
-  withBackupLock,
-} from '../../admin/backup/backup-directory.ts'
+import { BackupDirectory, groupPath, type Pruned } from '../../admin/backup/backup-directory.ts'
 import { timeRanges } from '../../admin/backup/backup-reader.ts'
 import { type AddedBackup, addBackup, type CopySource } from '../../admin/backup/backup-writer.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -22,7 +17,7 @@ import { sentenceOf } from '../output/error-text.ts'
 import { bytesText, countText } from '../output/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
-import { failed, type OutputOptions, readDirectories, withProgress } from './backup-io.ts'
+import { changeBackups, failed, type OutputOptions, readDirectories, withProgress } from './backup-io.ts'
 import { explainOlderMember, listBackupGroups, receiveBackup, recordBackup } from './snapshot-client.ts'
 
 const KEEP_HELP = 'delete what is not needed to restore this long before the newest backup, such as 7d'
@@ -69,7 +64,7 @@ async function backUp(root: string, options: BackupOptions): Promise<void> {
     const result = { group: group.name }
     results.push(result)
     try {
-      await withBackupLock(path, async () => {
+      await changeBackups(path, async () => {
         const added = await backUpGroup(path, group, options)
         const { id, savedAtMs, last } = added.backup
         const { copiedBytes, fullReason, recorded } = added
@@ -177,7 +172,7 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
 async function prune(root: string, options: DirectoryOptions & { readonly keep: number }): Promise<void> {
   const groups: object[] = []
   for (const { path } of await readDirectories(root, options.brokerGroup)) {
-    const pruning = withBackupLock(path, async () => (await BackupDirectory.read(path)).prune(options.keep))
+    const pruning = changeBackups(path, async () => (await BackupDirectory.read(path)).prune(options.keep))
     const pruned = await pruning.catch(failed(path, 'written'))
     groups.push({ group: basename(path), pruned })
     if (options.json !== true) say(prunedText(basename(path), pruned))

@@ -17,15 +17,13 @@ import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
 import { installState } from '../../dledger/snapshot/state-install.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
 import { openLogger } from '../../observe/logger.ts'
-import { giveFilesTo, processUser } from '../../store/file-owners.ts'
+import { processUser } from '../../store/file-owners.ts'
 import { FolderLock } from '../../store/folder-lock.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { createPrivateFiles, restrictDataDirectory } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import { memberUser } from '../member-user.ts'
-
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
+import { giveFilesAtEnd, memberUser } from '../member-user.ts'
 
 /** The limits with which members write their logs. */
 export const LOG_LIMITS = {
@@ -63,8 +61,8 @@ export async function withDirectory<T>(
 }
 
 /**
- * Under root, gives the files of the directory to the member's user when the command ends, also by a signal or a
- * timeout. The command cannot simply become that user, who may have no access to the backup file.
+ * Under root, gives the files of the directory to the member's user when the command ends. The command cannot simply
+ * become that user, who may have no access to the backup file.
  */
 function keepOwnership(directory: string): Disposable | undefined {
   const user = memberUser(directory)
@@ -73,21 +71,7 @@ function keepOwnership(directory: string): Disposable | undefined {
   for (let path = directory; !existsSync(path); path = dirname(path)) missing.push(path)
   mkdirSync(directory, { recursive: true })
   for (const path of missing) chownSync(path, user.uid, user.gid)
-  const finish = (): void => {
-    process.off('exit', finish)
-    try {
-      giveFilesTo(directory, user)
-    } finally {
-      for (const signal of SIGNALS) process.off(signal, interrupt)
-    }
-  }
-  const interrupt = (signal: NodeJS.Signals): void => {
-    finish()
-    process.kill(process.pid, signal)
-  }
-  process.on('exit', finish)
-  for (const signal of SIGNALS) process.on(signal, interrupt)
-  return { [Symbol.dispose]: finish }
+  return giveFilesAtEnd(directory, user)
 }
 
 /** As `withDirectory`, for a directory that must hold the member that the configuration names. */

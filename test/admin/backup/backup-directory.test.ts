@@ -1,5 +1,7 @@
 /** Incremental backups of a simulated broker in a real directory: what is copied, restored, pruned and refused. */
 import {
+  chownSync,
+  cpSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,11 +15,17 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { BackupDirectory, groupPath, withBackupLock } from '../../../src/admin/backup/backup-directory.ts'
-import { choosePoint, framesAt, type PointChoice } from '../../../src/admin/backup/backup-reader.ts'
+import {
+  choosePoint,
+  framesAt,
+  type PointChoice,
+  timeRanges,
+} from '../../../src/admin/backup/backup-reader.ts'
 import { type AddedBackup, addBackup, type CopySource } from '../../../src/admin/backup/backup-writer.ts'
 import { copyCommitted } from '../../../src/admin/backup/snapshot-online.ts'
 import { replaySnapshot } from '../../../src/admin/backup/snapshot-replay.ts'
 import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
+import { changeBackups } from '../../../src/cli/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
 import { readSnapshot } from '../../../src/dledger/snapshot/snapshot-frames.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
@@ -180,6 +188,64 @@ test('another cluster id, another history and a gap each start a new chain', asy
   expect((await addBackup(path, sourceOf(sim, 'new'))).fullReason).toMatch(/cluster id has changed to new/)
   expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
   expect(await delivered({ backup: first.backup.id })).toEqual([...names(20), 'first history'])
+})
+
+test('a copy that has missed pruned backups restores the times on both sides of the gap', async () => {
+  const original = join(path, 'original')
+  const next = async (): Promise<number> => {
+    await fill()
+    await sim.run(12_000, 500)
+    const { backup } = await withBackupLock(original, () => addBackup(original, sourceOf(sim)))
+    await (await BackupDirectory.read(original)).prune(1)
+    return backup.savedAtMs
+  }
+  const [first, second] = [await next(), await next()]
+  cpSync(original, path, { recursive: true })
+  for (let round = 0; round < 10; round++) await next()
+  const [third, fourth] = [await next(), await next()]
+  cpSync(original, path, { recursive: true })
+  for (const time of [second - 1, second, third, fourth - 1]) await replayed({ time })
+  await expect(replayed({ time: third - 1 })).rejects.toThrow(/cannot restore .* it covers/)
+  expect(timeRanges(await BackupDirectory.read(path))).toEqual([
+    { firstMs: first, lastMs: second },
+    { firstMs: third, lastMs: fourth },
+  ])
+})
+
+test('the backups before, during and after a compaction restore what it kept', async () => {
+  sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: { hours: 1_000, awayBytes: 0 } })
+  for (const topic of ['t', 'noisy']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 0)))
+  await sim.send('t', names(20))
+  for (let n = 0; n < 24; n++) await sim.send('noisy', ['x'.repeat(16_000)])
+  const added = [await backUp()]
+  const { purge, compaction } = sim.broker.retention
+  await sim.finish(purge.run('noisy'))
+  const { target } = await sim.finish(compaction.plan({ ignoreLagging: false }))
+  for (let start = 0; start < target; added.push(await backUp())) {
+    start = await sim.finish(compaction.step({ ignoreLagging: false, target }))
+  }
+  await sim.send('noisy', ['x'.repeat(16_000)])
+  added.push(await backUp())
+  expect(added.at(-1)?.backup).toMatchObject({ chain: added[0]?.backup.id, base: { end: target } })
+  for (const { backup } of added) expect(await delivered({ backup: backup.id })).toEqual(names(20))
+  await (await BackupDirectory.read(path)).prune(0)
+  expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+  expect(await delivered()).toEqual(names(20))
+})
+
+test.runIf(process.geteuid?.() === 0)('a backup by root belongs to the owner of the directory', async () => {
+  const owners = (root: string): Set<number> =>
+    new Set(readdirSync(root, { recursive: true }).map((name) => statSync(join(root, String(name))).uid))
+  chownSync(path, 4_242, 4_242)
+  for (const [root, uid] of [
+    [path, 4_242],
+    [join(path, 'new'), 0],
+  ] as const) {
+    const group = groupPath(root, 'g')
+    await changeBackups(group, () => addBackup(group, sourceOf(sim)))
+    expect(owners(root)).toEqual(new Set([uid]))
+  }
 })
 
 test('a backup that breaks off leaves nothing behind', async () => {
