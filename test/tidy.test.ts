@@ -108,6 +108,7 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'con
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/', 'test/browser uses the pages in Chromium'],
   ...[
+    'admin/cluster/quotas.ts',
     'admin/grpc/cluster-wide.ts',
     'admin/grpc/front-end.ts',
     'admin/grpc/growth.ts',
