@@ -82,7 +82,7 @@ export class DiskForecaster {
       bytesPerMs,
       ageMs: Math.max(1, clock.wall() - (this.#oldest?.stampMs ?? clock.wall())),
       retentionMs: hours * HOUR_MS,
-      retentionBytes: bytes,
+      retentionBytes: bytes === undefined ? undefined : bytes + broker.machine.copiedBytesFrom(start),
       graceMs: broker.grace.remainingMs,
     })
     const isFilling = fullInMs <= Number.MAX_SAFE_INTEGER

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { DiskForecaster, type LogOutlook, timeUntilFull } from '../../../src/admin/status/disk-forecast.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { exposition } from '../../../src/observe/prometheus.ts'
+import { QuietLogger } from '../../support/manual-clock.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 
 /** A log at its steady size: 1,000 ms of 1 byte per ms. */
@@ -63,4 +64,32 @@ test('a member warns once it knows that its disk fills soon, until retention pre
   retention = { ...retention, bytes: 500_000 }
   expect(forecaster.warnings()).toEqual([])
   expect(await exposition(forecaster.metrics(), {})).toMatch(/until_full_seconds\S* \+Inf$/m)
+})
+
+test("retention.bytes does not cap a log whose compaction's copies take it beyond the disk", async () => {
+  const sim = await SimBroker.start({ segmentBytes: 1 << 17 })
+  const { broker, clock } = sim
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  const write = async (count: number): Promise<void> => {
+    for (let left = count; left > 0; left--) {
+      await sim.send('t', [`${clock.mono()}`.padEnd(10_000, '.')])
+      await sim.run(10_000, 1_000)
+    }
+  }
+  await write(15)
+  await sim.finish(broker.retention.compaction.step({ ignoreLagging: false, target: 1 }))
+  const retention = { ...CONFIG_DEFAULTS.retention, bytes: 500_000 }
+  const forecaster = new DiskForecaster({
+    broker,
+    retention: () => retention,
+    clock,
+    logger: new QuietLogger(),
+  })
+  forecaster.start()
+  await write(15)
+  const { start, end } = broker.log.retained.span
+  const freeBytes = broker.diskGuard.space.reserveBytes + 550_000 - (end - start)
+  sim.disk.space = async () => ({ freeBytes, totalBytes: 2 ** 40 })
+  await sim.run(2_000, 1_000)
+  expect(forecaster.warnings()).toEqual([expect.stringContaining('full within 6 hours')])
 })
