@@ -103,4 +103,5 @@ test('a change that times out says that its outcome is unknown, and a read does 
   })
   const read = await cli('--timeout', '300ms', 'ledger', 'read', 'l', '-e', silent)
   expect(read).toEqual({ code: 1, text: 'error: timed out after 0.3 s\n' })
+  expect(await cli('message', 'search', 't', 'text', '-e', silent, '--timeout', '300ms')).toEqual(read)
 })
