@@ -8,6 +8,7 @@ import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
 import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
 import { ApacheAdmin } from '../../src/proxy/admin/service.ts'
 import { GroupCluster } from '../../src/routing/group-cluster.ts'
+import { Quotas } from '../../src/core/quotas/quotas.ts'
 import { ledgerFrontEnd } from '../../src/ledger-service/front-end.ts'
 import { MemberChanges } from '../../src/admin/member-changes.ts'
 import { QueryAdmin } from '../../src/admin/query-admin.ts'
@@ -68,6 +69,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     access: new World({ mode: 'off' }).control,
     overload: { budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger) },
     memory: { admit: () => null },
+    quotas: new Quotas({ view: broker.machine, storedBytes: () => 0, members: () => 1, clock, logger }),
     clock,
     logger,
   })
