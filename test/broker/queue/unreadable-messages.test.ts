@@ -3,6 +3,7 @@
  * counted, logged and reported, and a data directory in that state recovers.
  */
 import { describe, expect, test } from 'vitest'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { logPosition, nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { bodyText, message, requestKey, type SimBrokerOptions } from '../../support/sim-broker.ts'
@@ -50,7 +51,7 @@ function expectReported({ sim }: RetentionWorld, count = 3): void {
   expect(sim.logger.phrases).toContain(LOST)
 }
 
-describe.each([8, 9])('at level %i', (level) => {
+describe.each([8, NEWEST_LEVEL])('at level %i', (level) => {
   test.each([
     ['without a filter', false, parseFilter('tag', '*')],
     ['with an SQL filter', false, parseFilter('sql', 'colour IS NULL')],
@@ -99,13 +100,16 @@ test('retention finds them without any consumer', async () => {
   expectReported(world)
 })
 
-test.each([8, 9])('the leader finds them at level %i although the floor stands still', async (level) => {
-  const world = await start()
-  await damage(world, level === 8 ? AT_LEVEL_8 : {})
-  await world.retain()
-  expect(world.machine.floor).toBe(SEGMENT_BYTES)
-  expectReported(world)
-})
+test.each([8, NEWEST_LEVEL])(
+  'the leader finds them at level %i although the floor stands still',
+  async (level) => {
+    const world = await start()
+    await damage(world, level === 8 ? AT_LEVEL_8 : {})
+    await world.retain()
+    expect(world.machine.floor).toBe(SEGMENT_BYTES)
+    expectReported(world)
+  },
+)
 
 test('they are a problem for ten minutes after the latest new one, and then a warning', async () => {
   const world = await start()
