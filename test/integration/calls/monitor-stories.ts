@@ -43,6 +43,8 @@ const quotas: Story = {
           quotas: [{ ...quota, limit: 5 }],
           warnings: [expect.stringContaining(`member ${leader.id} `)],
         })
+      const { settings } = await after.ask('dledger.v1.Settings/List', { scope: 'namespace' })
+      expect(settings).toContainEqual(expect.objectContaining({ ...quota, value: 5 }))
     }
   },
 }
