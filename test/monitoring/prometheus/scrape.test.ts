@@ -24,6 +24,7 @@ beforeAll(async () => {
   members = cluster.joined.groups.flatMap((group) => group.members)
   prometheus = await Prometheus.start(members.map(instanceOf))
   await seedDemo(cluster)
+  await cluster.cli('quota', 'set', 'namespace', 'staging', '--connections', '50')
   const stop = await startTraffic(cluster)
   try {
     for (let scrape = 0; scrape < 3; scrape++) await nextScrape()
