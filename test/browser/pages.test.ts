@@ -27,6 +27,7 @@ beforeAll(async () => {
   messageId = (await seedDemo(app.cluster)).messageId
   await app.cluster.createUser('support-desk', { 'Topic:*': ['Get', 'List'], 'Group:*': ['Get', 'List'] })
   await app.cluster.createUser('checkout', { 'Topic:orders': ['Pub'], 'Topic:payments': ['Pub'] })
+  await app.cluster.cli('quota', 'set', 'user', 'checkout', '--messages', '1000')
   if (!IS_SAVING) return
   stopTraffic = await startTraffic(app.cluster)
   await sleep(TRAFFIC_MS)
@@ -74,7 +75,7 @@ function pages(): readonly (readonly [string, string, string | RegExp])[] {
     ['ledgers', '#/ledgers', 'audit-log'],
     ['ledger', '#/ledgers/audit-log', 'price.changed'],
     ['settings', '#/settings', 'retention.hours'],
-    ['quotas', '#/quotas', 'No quota is set'],
+    ['quotas', '#/quotas', 'checkout'],
     ['config', '#/config', 'enforce'],
     ['access', '#/access', 'support-desk'],
   ]
