@@ -7,6 +7,7 @@ import { z } from 'zod'
 import { LAST_BACKUP_KEY } from '../../base/attributes/settings.ts'
 import type { Logger } from '../../base/ports.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
+import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
 import { encodeCommand } from '../../broker/machine/index.ts'
 import { OPERATIONS_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
@@ -16,7 +17,6 @@ import type { Calls } from '../../routing/calls/calls.ts'
 import { EMPTY, json } from '../../routing/calls/codecs.ts'
 
 const CALL_MS_MAX = 10_000
-const REQUEST_KEY_BYTES = 16
 
 const RECORD: Call<number, void> = {
   name: 'recordBackup',
