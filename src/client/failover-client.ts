@@ -66,12 +66,14 @@ export class FailoverClient<Calls extends CallTypes> {
   ): Promise<T> {
     let last: BrokerError | undefined
     let outcome: Outcome = 'none'
+    let refusals = 0
     for (let tried = 0; tried < this.addresses.length; tried++) {
       const at = (this.#preferred + tried) % this.addresses.length
       const address = this.addresses[at] ?? ''
       try {
         const answer = await attempt(this.#client(address))
         const fault = faultOf(answer)
+        if (fault?.outcome === 'none') refusals++
         if (fault !== undefined) throw fault
         this.#preferred = at
         return answer
@@ -84,12 +86,13 @@ export class FailoverClient<Calls extends CallTypes> {
         if (error.outcome === 'unknown' && !isTlsFailure) outcome = 'unknown'
       }
     }
-    throw this.#nobody(last, outcome, options.timeoutMs)
+    const summary = refusals === this.addresses.length ? 'every member refused' : 'no member could answer'
+    throw this.#nobody(summary, last, outcome, options.timeoutMs)
   }
 
   /** Rule: the outcome is unknown once that of any attempt was: an earlier one may still take effect. */
-  #nobody(last: BrokerError | undefined, outcome: Outcome, waitedMs: number): BrokerError {
-    const why = `no member could answer (asked ${this.addresses.join(', ')}): ${last === undefined ? '' : describeError(last, waitedMs)}`
+  #nobody(summary: string, last: BrokerError | undefined, outcome: Outcome, waitedMs: number): BrokerError {
+    const why = `${summary} (asked ${this.addresses.join(', ')}): ${last === undefined ? '' : describeError(last, waitedMs)}`
     return new BrokerError(last?.code ?? 'CLOSED', why, { outcome, cause: last })
   }
 

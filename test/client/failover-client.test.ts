@@ -99,3 +99,14 @@ test('an answer that tells of a leader out of reach sends the call, and those af
   expect(await client.call('Ask', { what: 'x' }, ONCE, faultOf)).toEqual({ by: 'b' })
   expect(asked).toEqual(['a', 'b', 'b'])
 })
+
+test('a call that every member refuses in its answer is not reported as unanswered', async () => {
+  const full = () => new BrokerError('CLOSED', 'the disk is full', { outcome: 'none' })
+  await expect(clientOf(new Map()).client.call('Ask', { what: 'x' }, ONCE, full)).rejects.toMatchObject({
+    code: 'CLOSED',
+    outcome: 'none',
+    message: 'every member refused (asked a, b, c): the disk is full',
+  })
+  const { client } = clientOf(new Map([['a', 'CLOSED']]), { a: 'none' })
+  await expect(client.call('Ask', { what: 'x' }, ONCE, full)).rejects.toThrow('no member could answer')
+})

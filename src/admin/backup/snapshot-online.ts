@@ -126,7 +126,7 @@ async function discontinuity(
 ): Promise<string | undefined> {
   if (clusterId !== identity.clusterId) return `the cluster id has changed to ${identity.clusterId}`
   if (index < base.index)
-    return `retention has deleted entries ${index + 1} to ${base.index} since the last backup`
+    return `retention or a compaction has deleted entries ${index + 1} to ${base.index} since the last backup`
   const otherHistory = `the log has another history than the last backup at entry ${index}`
   if (index > appliedIndex) return otherHistory
   if (index === base.index) return chain === base.chain ? undefined : otherHistory

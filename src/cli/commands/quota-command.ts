@@ -1,6 +1,6 @@
 /** `quota set|unset|list`: limits on what a user, a namespace or a topic may send. */
 import { Argument, type Command } from 'commander'
-import { definitionOf, keysOf, parseSetting, settingText } from '../../base/attributes/setting-values.ts'
+import { keysOf, parseSetting, settingText } from '../../base/attributes/setting-values.ts'
 import { QUOTA_SETTINGS, type QuotaKey, SETTINGS, type SettingScope } from '../../base/attributes/settings.ts'
 import type { QuotaList, QuotasCalls, QuotaUse } from '../../rpc/generated/quotas-types.ts'
 import { brokerGroupColumn, emptyText, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
@@ -54,25 +54,32 @@ export function addQuotaCommand(program: Command): void {
   verb('list', 'list the quotas with their current use and refusals', ['[SCOPE]', '[NAME]']).action(list)
 }
 
+/** Throws for a flag that does not apply to the scope, and returns those that do, as text. */
+function checkFlags(scope: SettingScope, options: Flags<unknown>): string {
+  const valid = FLAGS.filter(({ key }) => QUOTA_SETTINGS[key].scopes.some((one) => one === scope))
+  const text = listText(valid.map(({ flag }) => `--${flag}`))
+  const wrong = FLAGS.find((one) => options[one.flag] !== undefined && !valid.includes(one))
+  if (wrong === undefined) return text
+  throw new UsageError(`--${wrong.flag} does not apply to a ${scope}; the flags are ${text}`)
+}
+
 async function set(scope: SettingScope, name: string, options: Flags<string>): Promise<void> {
+  const flags = checkFlags(scope, options)
   const changes = FLAGS.flatMap(({ flag, key }) => {
     const text = options[flag]
     return text === undefined
       ? []
       : { scope, name, key, value: asUsage(() => parseSetting({ scope, key }, text)) }
   })
-  if (changes.length === 0) {
-    const flags = FLAGS.filter(({ key }) => QUOTA_SETTINGS[key].scopes.some((one) => one === scope))
-    throw new UsageError(`give at least one of ${listText(flags.map(({ flag }) => `--${flag}`))}`)
-  }
+  if (changes.length === 0) throw new UsageError(`give at least one of ${flags}`)
   await changeSettings(options, changes)
   const limits = changes.map(({ key, value }) => `${labelOf(key)} ${settingText(key, value)}`)
   say(options.json ? JSON.stringify({ set: changes }) : `Limited ${scope} ${name}: ${limits.join(', ')}.`)
 }
 
 async function unset(scope: SettingScope, name: string, options: Flags<true>): Promise<void> {
+  checkFlags(scope, options)
   const named = FLAGS.filter(({ flag }) => options[flag]).map(({ key }) => key)
-  for (const key of named) asUsage(() => definitionOf({ scope, key }))
   const changes = (named.length > 0 ? named : keysOf(scope)).map((key) => ({
     scope,
     name,

@@ -184,7 +184,7 @@ test('another cluster id, another history and a gap each start a new chain', asy
   expect((await backUp()).fullReason).toMatch(/another history/)
   for (let round = 0; round < 8; round++) await fill()
   await sim.run(25_000, 500)
-  expect((await backUp()).fullReason).toMatch(/retention has deleted entries/)
+  expect((await backUp()).fullReason).toMatch(/retention or a compaction has deleted entries/)
   expect((await addBackup(path, sourceOf(sim, 'new'))).fullReason).toMatch(/cluster id has changed to new/)
   expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
   expect(await delivered({ backup: first.backup.id })).toEqual([...names(20), 'first history'])
