@@ -126,7 +126,10 @@ test('the group is restored from an incremental backup after all disks are lost'
   await operate(`dledger-cli produce kept "in the full backup"\n${backUp}`)
   expect(await operate(`dledger-cli produce kept "in the increment"\n${backUp}`)).toContain('incremental')
   for (const host of SERVERS)
-    await lab.asRoot(host, 'systemctl stop dledger-broker\nfind /var/lib/dledger -mindepth 1 -delete')
+    await lab.asRoot(
+      host,
+      'systemctl stop dledger-broker\nfind /var/lib/dledger -mindepth 1 -delete\nchown root: /var/lib/dledger',
+    )
   await operate(blocksUnder(RECOVERY, 'Restore').at(-1) ?? '')
   await operate(HEALTHY)
   const restored = await operate('dledger-cli consume kept --group readers -n 2 --timeout 2m')
