@@ -302,6 +302,16 @@ test('an unreadable manifest stops pruning but not backups', async () => {
   expect(await delivered()).toEqual(names(20))
 })
 
+test('pruning keeps the last complete backup before the kept period, even if a damaged one is newer', async () => {
+  const first = await backUp()
+  await sim.send('t', ['later'])
+  await backUp()
+  truncateSync(newestFile('.records'), 1)
+  await backUp()
+  expect(await (await BackupDirectory.read(path)).prune(1)).toMatchObject({ backups: 0 })
+  expect(await delivered({ backup: first.backup.id })).toEqual(names(20))
+})
+
 test('a directory has one writer, and a group name cannot leave it', async () => {
   const nested = withBackupLock(path, () => withBackupLock(path, () => Promise.resolve()))
   await expect(nested).rejects.toMatchObject({ code: 'BUSY' })

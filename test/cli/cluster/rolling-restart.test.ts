@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
 import { commandTemplate } from '../../../src/cli/cluster/command-template.ts'
 import { planRestart, restartMembers, type RestartPorts } from '../../../src/cli/cluster/rolling-restart.ts'
-import { down, up } from '../made-up.ts'
+import { down, state, up } from '../made-up.ts'
 
 const DOWN_MS = 3_000
 
@@ -13,6 +13,7 @@ function cluster(...names: readonly string[]) {
     nowMs: 0,
     events: [] as string[],
     leaders: new Map(names.map((name) => [name, 1])),
+    learnerId: 0,
     stopsAt: new Map<string, number>(),
     onRun: (command: string): unknown => world.stopsAt.set(command, world.nowMs + 1_000),
   }
@@ -21,7 +22,10 @@ function cluster(...names: readonly string[]) {
     if (sinceMs >= 0 && sinceMs < DOWN_MS) return down(id)
     const leaderId = world.leaders.get(group) ?? 0
     const uptimeMs = sinceMs < 0 ? 60_000 + world.nowMs : sinceMs - DOWN_MS
-    return up(id, { group, leaderId, role: id === leaderId ? 'leader' : 'follower', uptimeMs })
+    const members = state(id).members.map((one) =>
+      one.id === world.learnerId ? { ...one, role: 'learner' } : one,
+    )
+    return up(id, { group, leaderId, role: id === leaderId ? 'leader' : 'follower', uptimeMs, members })
   }
   const ports: RestartPorts = {
     clock: {
@@ -64,6 +68,14 @@ test('a member that becomes the leader meanwhile goes last', async () => {
   world.onRun = (command) => [stop(command), command === 'a2' && world.leaders.set('a', 3)]
   await restart()
   expect(world.events).toEqual(['a2', 'a1', 'a to 1', 'a3'])
+})
+
+test('the leadership moves to a voter, not to a learner', async () => {
+  const { world, options, restart } = cluster('a')
+  world.learnerId = 2
+  options.allowsDowntime = true
+  await restart()
+  expect(world.events).toEqual(['a2', 'a3', 'a to 3', 'a1'])
 })
 
 test('a command that fails ends the restart, and the error says how far it got', async () => {

@@ -137,6 +137,13 @@ test('the burst is one second of the quota, and the refusal is retriable and nam
   expect(group.admitted(2, 500, { user: 'bob' })).toBe(500)
 })
 
+test('an idle quota saves up no more than its burst', async () => {
+  const group = new Group('user ann messagesPerSecond 100')
+  expect(group.admitted(2, 500)).toBe(100)
+  await group.run(10)
+  expect(group.admitted(2, 500)).toBe(100)
+})
+
 test.each([
   ['one follower', () => [0, 1_000, 0]],
   ['all members', () => [1_000, 1_000, 1_000]],

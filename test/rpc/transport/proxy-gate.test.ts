@@ -132,6 +132,14 @@ describe('a listener', () => {
     expect(await exchange(server.port, V2, REQUEST)).toBe('127.0.0.1 127.0.0.1')
   })
 
+  test.each([
+    ['127.0.0.0/31', '192.0.2.7'],
+    ['127.0.0.2/31', '127.0.0.1'],
+  ])('that trusts the subnet %s sees the source %s', async (subnet, source) => {
+    await using server = await serve([], { otherProtocol, proxyProtocol: { from: [subnet], optional: true } })
+    expect(await exchange(server.port, V2, REQUEST)).toBe(`${source} ${source}`)
+  })
+
   test('refuses a proxy without a header, unless the header is optional', async () => {
     const logger = keepingLogger()
     await using strict = await serve([], { otherProtocol, logger, proxyProtocol: TRUSTED })

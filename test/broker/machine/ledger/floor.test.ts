@@ -24,3 +24,15 @@ test('no floor passes what a ledger still holds, and it may when that was trimme
   raise(harness, end)
   expect(harness.machine.floors).toEqual({ position: end, rising: end })
 })
+
+test('a compaction does not start while a ledger holds an entry below its target', () => {
+  const harness = new LedgerHarness()
+  harness.append(harness.create('audit'), ['first'])
+  const { end } = harness
+  const compact = encodeCommand({ type: 'compact', position: end })
+  expect(harness.applyAny([compact])).toEqual([{ type: 'changedMeanwhile' }])
+  expect(harness.machine.floors).toEqual({ position: 0, rising: 0 })
+  harness.one({ type: 'trimLedger', name: 'audit', firstIndex: 2 })
+  expect(harness.applyAny([compact])).toEqual([{ type: 'done' }])
+  expect(harness.machine.floors).toEqual({ position: 0, rising: end })
+})
