@@ -154,6 +154,11 @@ export const ADMIN_MUTANTS = [
   ]),
   ...mutantsOf('admin/backup/backup-directory.ts', null, [
     [
+      'prunes a complete backup in favor of a damaged one',
+      'complete.findLast(({ savedAtMs })',
+      'backups.findLast(({ savedAtMs })',
+    ],
+    [
       'prunes a log file that a kept backup needs',
       'file.last > base.index &&',
       'file.first > last.index - 2 &&',

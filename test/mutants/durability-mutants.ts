@@ -24,6 +24,7 @@ export const DURABILITY_MUTANTS = [
     ['gives one group the whole move budget', 'bytes: bytes / open.length', 'bytes'],
   ]),
   ...mutantsOf('broker/machine/retention/floor.ts', null, [
+    ['starts a compaction below the entries of a ledger', ' || !isFree)', ')'],
     ['does not count what retention removes unconsumed', '    countTrimmed(state, queue, min)\n', ''],
   ]),
   ...mutantsOf('broker/machine/state.ts', null, [

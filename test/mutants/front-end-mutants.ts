@@ -3,6 +3,7 @@ import { mutantsOf } from './mutant.ts'
 
 export const FRONT_END_MUTANTS = [
   ...mutantsOf('rpc/transport/proxy-gate.ts', null, [
+    ['ignores the prefix length of a trusted subnet', 'address, Number(bits),', 'address, 0,'],
     ['believes the PROXY header of any address', ' || !this.#trusted.check(from, familyOf(from))', ''],
   ]),
   ...mutantsOf('routing/retry.ts', null, [

@@ -3,6 +3,7 @@ import { mutantsOf } from './mutant.ts'
 
 export const MEMBER_MUTANTS = [
   ...mutantsOf('cli/cluster/rolling-restart.ts', null, [
+    ['hands the leadership to a learner before a restart', " && ['voter', ''].includes(role)", ''],
     [
       'restarts the next member before the last one has stopped',
       'status.uptimeMs < checkedMs - startedMs',

@@ -17,6 +17,11 @@ export const REQUEST_MUTANTS = [
     ],
   ]),
   ...mutantsOf('core/quotas/quota.ts', null, [
+    [
+      'lets an idle quota save up without limit',
+      'Math.min(this.#burst, this.#tokens + refill)',
+      'this.#tokens + refill',
+    ],
     ['gives every member the whole rate of a quota', 'allowance ?? limit / members', 'limit'],
     ['keeps the connections beyond a quota', '.slice(this.#allowance)', '.slice(Infinity)'],
   ]),
