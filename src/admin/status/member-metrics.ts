@@ -233,6 +233,11 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       broker.retention.givenUp,
     ),
     counter(
+      'purged_messages_total',
+      'Messages that topic purges deleted.',
+      broker.retention.purge.purgedMessages,
+    ),
+    counter(
       'unreadable_messages_total',
       'Messages that were skipped because their bytes were deleted before they expired.',
       broker.unreadable.count,

@@ -32,9 +32,15 @@ export interface TopicPurgeOptions {
 
 export class TopicPurge {
   readonly #options: TopicPurgeOptions
+  #purgedMessages = 0
 
   constructor(options: TopicPurgeOptions) {
     this.#options = options
+  }
+
+  /** The queued and delayed messages of the purges that this member completed as leader. */
+  get purgedMessages(): number {
+    return this.#purgedMessages
   }
 
   /** What `run` would delete now. Throws TOPIC_NOT_FOUND. */
@@ -59,6 +65,7 @@ export class TopicPurge {
       for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
         await proposeUntilFinished(log, { type: 'purge', queues: queues.slice(at, at + QUEUES_PER_COMMAND) })
       }
+      this.#purgedMessages += counts.messages + counts.delayedMessages
       logger.warn({ topic: name, ...counts }, 'topic purged')
       return counts
     })

@@ -427,7 +427,7 @@ describe('a purge', () => {
     const counts = { messages: 11, delayedMessages: 0, openTransactions: 0 }
     expect(await sim.finish(retention.purge.preview('noisy'))).toEqual(counts)
     expect(await sim.finish(retention.purge.run('noisy'))).toEqual(counts)
-    expect(machine.inFlightInAll).toBe(0)
+    expect([machine.inFlightInAll, retention.purge.purgedMessages]).toEqual([0, 11])
     const next = await fill(sim, 'noisy', 1)
     expect(await drain(sim, 'noisy')).toEqual(next)
     expect([await drain(sim, 't'), await drain(sim, '%DLQ%g')]).toEqual([others, dead])
@@ -451,6 +451,7 @@ describe('a purge', () => {
     await send(sim, delayed('later', 'gone', dueMs), delayed('other', 'kept', dueMs), half('half', 'open'))
     expect(await sim.finish(purge.run('later'))).toMatchObject({ delayedMessages: 1 })
     expect(await sim.finish(purge.run('half'))).toMatchObject({ openTransactions: 1 })
+    expect(purge.purgedMessages).toBe(1)
     await sim.run(2 * MINUTE_MS, 10_000)
     expect([await drain(sim, 'later'), await drain(sim, 'other')]).toEqual([[], ['kept']])
     expect(sim.broker.machine.transactionCounts.open).toBe(1)
