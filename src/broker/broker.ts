@@ -40,6 +40,7 @@ import { LiteCleanup } from './lite/lite-cleanup.ts'
 import { LiteOperations } from './lite/lite-operations.ts'
 import { type BrokerMachine, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
+import { OPERATIONS_LEVEL } from './machine/levels.ts'
 import type { LiteTaken } from './machine/view.ts'
 import { MessageReader } from './queue/message-reader.ts'
 import { UnreadableMessages } from './queue/unreadable-messages.ts'
@@ -230,6 +231,7 @@ export class Broker {
       ownId: options.id,
       own: this.diskGuard,
       spaces: options.peerSpaces,
+      isUpgraded: () => machine.level >= OPERATIONS_LEVEL,
       voters: () => log.status.configuration.configuration.voters,
       clock,
     })

@@ -27,11 +27,16 @@ export function onTransfer(core: Core, to: NodeId | 0): void {
   if (target !== 0) leading.transfer = { to: target, isOwn: false, sinceTick: core.ticks, isSent: false }
 }
 
-/** The responsive voter with the highest match index (the first on a tie); 0 if no voter responds. */
+/**
+ * The responsive voter with the highest match index (the first on a tie); 0 if no voter responds. Voters that are fit and
+ * have caught up come first.
+ */
 export function bestTarget(core: Core, leading: Leading): NodeId | 0 {
+  const { voters } = core.membership.current
+  const fit = voters.filter((voter) => !isUnfit(core, voter) && isCaughtUp(core, leading, voter))
   let best: NodeId | 0 = 0
   let bestIndex = -1
-  for (const voter of core.membership.current.voters) {
+  for (const voter of fit.length > 0 ? fit : voters) {
     const progress = leading.progress.get(voter)
     if (progress === undefined || progress.matchIndex <= bestIndex) continue
     if (!leading.rounds.isRecent(progress.heardRound)) continue
@@ -54,9 +59,8 @@ export function tickTransfer(core: Core, leading: Leading): void {
 /** Looks for a caught-up preferred voter once per election timeout, unless a membership change is in progress. */
 function handToPreferred(core: Core, leading: Leading): void {
   const { priorities, electionTicksMax } = core.options
-  const isUnfit = (voter: NodeId): boolean => core.unfit?.has(voter) === true
-  if ((priorities === undefined && !isUnfit(core.id)) || core.ticks < leading.preferAtTick) return
-  const rank = (voter: NodeId): number => (isUnfit(voter) ? -Infinity : (priorities?.get(voter) ?? 0))
+  if ((priorities === undefined && !isUnfit(core, core.id)) || core.ticks < leading.preferAtTick) return
+  const rank = (voter: NodeId): number => (isUnfit(core, voter) ? -Infinity : (priorities?.get(voter) ?? 0))
   leading.preferAtTick = core.ticks + electionTicksMax
   const { latest, current } = core.membership
   if (isJoint(current) || latest.index > core.commitIndex) return
@@ -84,7 +88,11 @@ export function onTimeoutNow(core: Core, from: NodeId, message: TimeoutNow): voi
   const isWanted = message.term === core.term && core.role === 'follower' && core.leader === from
   const isReady = !core.isStopping && !core.isBehind && !core.isDiskStalled(core.options.electionTicksMin)
   if (!isWanted || !core.isVoter || !isReady) return
-  startTransferVote(core)
+  if (!isUnfit(core, core.id)) startTransferVote(core)
+}
+
+function isUnfit(core: Core, voter: NodeId): boolean {
+  return core.unfit?.has(voter) === true
 }
 
 function refusal(core: Core, leading: Leading, target: NodeId | 0): string | null {

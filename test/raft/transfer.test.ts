@@ -258,6 +258,16 @@ describe('a voter that is unfit to lead', () => {
     expect(successor(preferring(1), 1, 3)).toBe(2)
   })
 
+  test('is the target of a handover without a named one only if no other has caught up', () => {
+    const target = (...unfit: readonly number[]): number => {
+      const node = leading()
+      node.step({ type: 'tick', unfit: new Set(unfit.map(nodeId)) })
+      transfer(node)
+      return node.status.transferTo
+    }
+    expect([target(2), target(3), target(2, 3)]).toEqual([3, 2, 2])
+  })
+
   test('keeps leading if no voter is fit', () => {
     expect(successor(preferring(2), 1, 2, 3)).toBe(0)
   })

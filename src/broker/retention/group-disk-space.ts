@@ -47,6 +47,8 @@ export interface GroupDiskSpaceOptions {
   readonly own: DiskGuard
   readonly spaces: PeerSpaces
   readonly voters: () => readonly NodeId[]
+  /** Whether every member is known to consider disk space when it hands over. */
+  readonly isUpgraded: () => boolean
   readonly clock: Clock
 }
 
@@ -89,9 +91,13 @@ export class GroupDiskSpace {
     return this.#spared
   }
 
-  /** The leader if it lacks its reserve, and the other members unless they are known to have space. */
+  /**
+   * The leader if it lacks its reserve, and the other members unless they are known to have space. A follower leaves the
+   * choice to its leader, unless that may run an earlier version, which would return every handover by priority alone.
+   */
   get unfitToLead(): ReadonlySet<NodeId> {
-    return this.#unfitToLead ?? new Set(this.#options.spaces.peers())
+    const { ownId, own, spaces, isUpgraded } = this.#options
+    return this.#unfitToLead ?? new Set([...spaces.peers(), ...(own.low && !isUpgraded() ? [ownId] : [])])
   }
 
   spares(peer: NodeId): boolean {

@@ -46,6 +46,7 @@ beforeEach(async () => {
       },
     },
     voters: () => [ONE, TWO, THREE],
+    isUpgraded: () => true,
     clock,
   })
   space.start()
