@@ -40,7 +40,7 @@ const SLOW = [
 ].map(testFile)
 
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
-const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{planned-stop,seed,status}}'].map(testFile)
+const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{disk-space,planned-stop,seed,status}}'].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
 const SMOKE = integration(['command-line', 'metrics', 'topics'])

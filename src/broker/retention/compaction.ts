@@ -95,7 +95,7 @@ export class Compaction {
 
   /**
    * Compacts the oldest segment unless the log starts at `target`, and returns the start of the log once the segment is
-   * deleted. A call during a step joins it. Throws DISK_FULL, LIMIT_REACHED, CONDITION_FAILED, and as `propose` does.
+   * deleted. A call during a step joins it. Throws BUSY, DISK_FULL, LIMIT_REACHED, CONDITION_FAILED, and as `propose` does.
    */
   async step(request: CompactionRequest & { readonly target: number }): Promise<number> {
     this.#stepping ??= this.#step(request).finally(() => {
@@ -135,8 +135,16 @@ export class Compaction {
   async #admit(request: CompactionRequest, start: number, end: LogPosition): Promise<void> {
     const bound = this.#bound(request)
     if (end > bound.end) {
-      const reason = bound.limit === 'laggingMember' ? 'a member lacks it' : 'it is still being written'
-      throw new BrokerError('CONDITION_FAILED', `the oldest segment is not compacted, because ${reason}`)
+      // Retryable, because a new leader does not know what a member has until it answers.
+      if (bound.limit === 'laggingMember')
+        throw new BrokerError(
+          'BUSY',
+          'a member may lack the oldest segment: wait for it, or add --ignore-lagging',
+        )
+      throw new BrokerError(
+        'CONDITION_FAILED',
+        'the oldest segment is not compacted, because it is still being written',
+      )
     }
     const [{ bytes, newPointers } = { bytes: 0, newPointers: 0 }] = await this.#costs(start, end)
     if (newPointers > Math.max(0, this.#pointerRoom)) {
