@@ -1,9 +1,11 @@
 /**
  * Reads the PROXY header of connections from trusted load balancers, before TLS or any other protocol. The socket then
  * reports the client as its `remoteAddress` and `remotePort`, so no later layer needs to know about the proxy.
+ * Rule: a proxied connection never reports a loopback address, which the console and policies may trust.
  */
 import { BlockList, isIP, Socket } from 'node:net'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { isLoopback } from '../bind-address.ts'
 import { RefusalLog } from '../limits/refusal-log.ts'
 import { peek } from './port-gate.ts'
 import { parseProxyHeader, type Source } from './proxy-header.ts'
@@ -49,7 +51,9 @@ export class ProxyGate {
       if (socket.destroyed) return
       if (header.type === 'invalid') return this.#refuse(socket, header.reason)
       if (header.type === 'absent' && !this.#isOptional) return this.#refuse(socket, 'the header is missing')
-      if (header.type === 'header' && header.source !== undefined) this.#record(socket, header.source)
+      if (header.type === 'header') {
+        this.#record(socket, clientOf(header.source, { address: from, port: socket.remotePort ?? 0 }))
+      }
       socket.unshift(header.type === 'header' ? seen.subarray(header.bytes) : seen)
       identified()
     })
@@ -85,6 +89,12 @@ export class ProxyGate {
 export function connectionKey(socket: Socket): string {
   const real = (property: string): string => String(Reflect.get(Socket.prototype, property, socket))
   return `${real('remoteAddress')} ${real('remotePort')} ${socket.localAddress}`
+}
+
+/** A client on the proxy's host, or one that it does not name, gets the proxy's address, or else the unspecified one. */
+function clientOf(named: Source | undefined, proxy: Source): Source {
+  if (named !== undefined && !isLoopback(named.address)) return named
+  return isLoopback(proxy.address) ? { address: '0.0.0.0', port: proxy.port } : proxy
 }
 
 function familyOf(address: string): 'ipv4' | 'ipv6' {

@@ -6,6 +6,7 @@ import { connect as connectTls } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parseNamesrvConfig } from '../../../src/config/config-file.ts'
 import { TRANSPORTS } from '../../../src/config/config.ts'
+import { exposureRefusal, visitOf } from '../../../src/http/console/exposure.ts'
 import { startHttpListener } from '../../../src/http/listener/http-listener.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
@@ -116,6 +117,35 @@ describe('a listener', () => {
     const secured = await proxied(server.port, V1, [])
     expect(await exchange(server.port, V1, REQUEST)).toBe('192.0.2.7 192.0.2.7')
     expect(await answerTo(secured, REQUEST)).toBe('192.0.2.7 192.0.2.7')
+  })
+
+  test.each([
+    ["a client on the proxy's host", v1('TCP4 127.0.0.1 10.0.0.1 4321 8081')],
+    ['the same over IPv6', v1('TCP6 ::1 ::1 4321 8081')],
+    ['the same as a mapped address', v1('TCP6 ::ffff:127.0.0.1 ::1 4321 8081')],
+    ['a client that the proxy does not name', v1('UNKNOWN')],
+    ["a client of the proxy's Unix socket", v2('21 31 0000')],
+  ])('does not take a proxied connection for a local one: %s', async (_, header) => {
+    await using server = await serve([], { otherProtocol, certificate, proxyProtocol: TRUSTED })
+    expect(await exchange(server.port, header, REQUEST)).toBe('0.0.0.0 0.0.0.0')
+    expect(await answerTo(await proxied(server.port, header, []), REQUEST)).toBe('0.0.0.0 0.0.0.0')
+  })
+
+  test('serves the console of a member without access control to no proxied connection', async () => {
+    const policy = { isEnforcing: false, requiresTls: false, hosts: [] }
+    const listener = await startHttpListener({
+      address: { host: '127.0.0.1', port: 0 },
+      proxies: new ProxyGate({ ...TRUSTED, optional: true }, clock, keepingLogger()),
+      tls: () => undefined,
+      onRefused: () => undefined,
+      poolOf: () => 'console',
+      handle: (request, response) => response.end(exposureRefusal(visitOf(request), policy) ?? 'served'),
+    })
+    onTestFinished(() => listener.close())
+    const get = Buffer.from('GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n')
+    expect(await exchange(listener.port, get)).toMatch(/served$/)
+    const header = v1('TCP4 127.0.0.1 127.0.0.1 4321 5557')
+    expect(await exchange(listener.port, header, get)).toContain('only on its own machine')
   })
 
   test('reads only one header', async () => {
