@@ -4,7 +4,8 @@
  */
 import { isRejoinReason } from '../../broker/groups/directory-watch.ts'
 import { isSupersededReason } from '../../dledger/membership/cluster-lineage.ts'
-import type { MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
+import type { PeerStatus } from '../../rpc/generated/admin-types.ts'
+import { nameServerFindings } from './name-server-findings.ts'
 import { type Finding, type GroupFacts, type MemberFacts, memberName, runbook } from './status-facts.ts'
 import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
 import { denialFinding } from './status-security.ts'
@@ -39,7 +40,7 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: str
 /** Problems that do not affect the verdict of the group. */
 export function warningsOf(facts: GroupFacts): Finding[] {
   const fenced = (facts.superseded ?? []).filter((member) => member.status?.role === 'refused')
-  const nameServers = nameServerWarnings(facts.members)
+  const nameServers = nameServerFindings(facts.members.flatMap(({ status }) => status ?? []))
   const reported = facts.members.flatMap(({ status }) => status?.nameServerFailures ?? [])
   const endpoints = (facts.failedEndpoints ?? [])
     .filter(({ endpoint }) => !reported.some(({ address }) => address === endpoint))
@@ -217,41 +218,6 @@ function supersededFinding(member: MemberFacts): Finding {
     reason: `${memberName(member)} belongs to cluster "${member.status?.clusterId}", which a recovery has superseded, and ${state}`,
     advice: `stop the process at ${member.endpoint} and disable its service (${runbook('fenced-member')})`,
   }
-}
-
-function nameServerWarnings(members: readonly MemberFacts[]): Finding[] {
-  const failures = members.flatMap(({ id, status }) =>
-    (status?.nameServerFailures ?? []).map((failure) => ({ id, ...failure })),
-  )
-  return [...new Set(failures.map(({ address }) => address))].sort().map((address) => {
-    const own = failures.filter((failure) => failure.address === address)
-    const who = `member${own.length === 1 ? '' : 's'} ${own.map(({ id }) => id).join(', ')}`
-    const error = own[0]?.error ?? ''
-    return {
-      reason: `${who} cannot register with name server ${address}: ${error}`,
-      advice: /certificate|TLS|SSL/.test(error)
-        ? `correct peerTls.mode or the certificates of name server ${address} and of the members (${runbook('peer-tls-fails')})`
-        : isNameServerRunning(address, members)
-          ? `restore the network from ${who} to name server ${address}, which the other members reach (${runbook('network-partition')})`
-          : `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
-    }
-  })
-}
-
-/**
- * Whether a name server at which some members fail is running: another member reports no failure. That member may only
- * not have tried yet, so a refused connection outweighs it, unless the refused member is cut off from a running peer too.
- */
-function isNameServerRunning(address: string, members: readonly MemberFacts[]): boolean {
-  const states = members.flatMap(({ status }) => status ?? [])
-  const errorAt = ({ nameServerFailures }: MemberStatus): string | undefined =>
-    nameServerFailures.find((failure) => failure.address === address)?.error
-  const isCutOff = (state: MemberStatus): boolean =>
-    states.some(({ id }) => id !== state.id && !isConnected(state, id))
-  return (
-    states.some((state) => errorAt(state) === undefined) &&
-    states.every((state) => errorAt(state)?.startsWith('connection refused') !== true || isCutOff(state))
-  )
 }
 
 function upgradeWarnings(member: MemberFacts): Finding[] {

@@ -1,5 +1,6 @@
 /** `doctor -e`: checks running members through what they report. Contacts only the given addresses. */
 import { isIP } from 'node:net'
+import { nameServerFinding } from '../../admin/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkResolution, resolveAll } from './address-checks.ts'
@@ -15,6 +16,7 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
     Promise.all(endpoints.map(async (endpoint) => ({ endpoint, answer: await probes.member(endpoint) }))),
   ])
   const answers = asked.flatMap(({ answer }) => (answer.ok ? [answer.value] : []))
+  const statuses = answers.map(({ status }) => status)
   const advice =
     'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host'
   return [
@@ -23,18 +25,19 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
       .map(([host, address]) => checkResolution(host, address)),
     ...asked.flatMap(({ endpoint, answer }) =>
       answer.ok
-        ? checkMember(endpoint, answer.value.status)
+        ? checkMember(endpoint, answer.value.status, statuses)
         : about('member', endpoint).failure(
             answer.reason,
             answer.access === undefined ? advice : ACCESS_ADVICE,
           ),
     ),
-    ...(answers.length === endpoints.length ? unchecked(answers.map(({ status }) => status)) : []),
+    ...(answers.length === endpoints.length ? unchecked(statuses) : []),
     ...(answers.length > 0 ? checkClocks(answers, false) : []),
   ]
 }
 
-function checkMember(endpoint: string, status: MemberStatus): Finding[] {
+function checkMember(endpoint: string, status: MemberStatus, all: readonly MemberStatus[]): Finding[] {
+  const group = all.filter((other) => other.clusterId === status.clusterId && other.group === status.group)
   const name = `member ${status.id}`
   const finding = about('member', endpoint)
   const log = {
@@ -57,7 +60,7 @@ function checkMember(endpoint: string, status: MemberStatus): Finding[] {
     ...status.nameServerFailures.map(({ address, error }) =>
       about('nameServer', address).failure(
         `${name} cannot register: ${error}`,
-        'start the name server, or correct "nameServers" and the firewall',
+        nameServerFinding(address, group).advice,
       ),
     ),
     checkSpace(name, status.diskFreeBytes, log),

@@ -1,5 +1,7 @@
 /** `doctor -c`: checks the host of one member, before or after it starts. Contacts only addresses in its configuration. */
+import { nameServerFinding } from '../../admin/status/name-server-findings.ts'
 import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
@@ -30,20 +32,21 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     Promise.all(
       nameServers
         .filter(resolves)
-        .map(async (address) => checkNameServer(address, await probes.nameServer(address))),
+        .map(async (address) => ({ address, answer: await probes.nameServer(address) })),
     ),
   ])
   const running =
     self?.ok === true && self.value.status.id === config.id && self.value.status.group === config.group
       ? self.value.status
       : undefined
+  const peerStates = peers.flatMap(({ answer }) => answer?.status ?? [])
   const refusal = self?.ok === false && self.access !== undefined ? self : undefined
   return [
     ...checkNames(config, addresses),
     ...(await checkPorts(config, addresses, (running ?? refusal) !== undefined, probes)),
     ...(refusal === undefined ? [] : [unreachable('member', listen.client, `member ${config.id}`, refusal)]),
     ...peers.flatMap(({ findings }) => findings),
-    ...registries,
+    ...registries.map(({ address, answer }) => checkNameServer(address, answer, running, peerStates)),
     ...(members.length > 1
       ? checkClocks(
           peers.flatMap(({ answer }) => answer ?? []),
@@ -97,10 +100,18 @@ async function checkPeer(
   }
 }
 
-function checkNameServer(address: string, answer: Probed<void>): Finding {
-  return answer.ok
-    ? about('nameServer', address).ok('answers')
-    : unreachable('nameServer', address, 'the name server', answer)
+/** If the running member fails there too, the other members show whether the name server is down. */
+function checkNameServer(
+  address: string,
+  answer: Probed<void>,
+  running: MemberStatus | undefined,
+  peers: readonly MemberStatus[],
+): Finding {
+  if (answer.ok) return about('nameServer', address).ok('answers')
+  const finding = unreachable('nameServer', address, 'the name server', answer)
+  const isMemberFailing = running?.nameServerFailures.some((failure) => failure.address === address) === true
+  if (!isMemberFailing || answer.access !== undefined) return finding
+  return { ...finding, advice: nameServerFinding(address, [running, ...peers]).advice }
 }
 
 /** A refusal shows that the host is reachable, and is normal before the servers start. */

@@ -176,6 +176,24 @@ test.each<[string, Partial<Probes>, string]>([
   expect(problemsOf(await checkGroup(ENDPOINTS, { ...HEALTHY, ...probes }))).toBe(expected)
 })
 
+test.each([
+  ['timed out', [1], /^restore the network from member 1 to name server vm2:9876/],
+  ['connection refused', [1], /^restore the network from member 1 to name server vm2:9876/],
+  ['connection refused', IDS, /^start (the )?name server/],
+])('doctor advises as status does in a partition: %s for members %j', async (error, failing, advice) => {
+  const member: Probes['member'] = (address) => {
+    const own = Number(address[2])
+    return answer(address, {
+      peers: IDS.filter((id) => id !== own).map((id) => ({ id, connected: id > 1 && own > 1, refusal: '' })),
+      nameServerFailures: failing.includes(own) ? [{ address: 'vm2:9876', error }] : [],
+    })
+  }
+  const probes = { ...HEALTHY, member, nameServer: refused }
+  for (const findings of [await checkGroup(ENDPOINTS, probes), await checkHost(CONFIG, probes)]) {
+    expect(findings.find(({ check }) => check === 'nameServer')?.advice).toMatch(advice)
+  }
+})
+
 test('doctor -e reports the members that it was not given, without contacting them', async () => {
   const asked: string[] = []
   const member: Probes['member'] = (address) => {
