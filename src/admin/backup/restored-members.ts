@@ -28,3 +28,27 @@ export function withSavedIds(
   const isSameGroup = members.some(({ id }, at) => id === file[at]?.id)
   return isSameGroup && !hasSavedIds ? members : undefined
 }
+
+/** What the operator must do with the configuration `path` of member `id` after a restore, in sentences. */
+export function configurationSteps(
+  file: readonly MemberAddresses[],
+  id: number,
+  saved: readonly SavedPeer[],
+  path: string,
+): string[] {
+  const own = withSavedIds(file, saved)?.[file.findIndex((member) => member.id === id)]
+  if (own !== undefined) {
+    if (own.id === id) return []
+    return [
+      `The saved group had member ${own.id} at ${own.peer}. Before you start this member, change "id: ${id}" to "id: ${own.id}" in ${path}, both at the top and under "members".`,
+    ]
+  }
+  const isSaved = (member: SavedPeer): boolean =>
+    saved.some((one) => one.id === member.id && one.peer === member.peer)
+  if (!file.some(isSaved) || (file.every(isSaved) && file.length === saved.length)) return []
+  const text = (members: readonly SavedPeer[]): string =>
+    members.map((one) => `${one.id} at ${one.peer}`).join(', ')
+  return [
+    `${path} lists ${text(file)}, but the saved group had ${text(saved)}. Every member's configuration must list the same under "members". If this one is outdated, correct it, empty the data directory and restore again.`,
+  ]
+}

@@ -11,6 +11,7 @@ import {
   type IdentityExpected,
   IdentityStore,
 } from '../../dledger/membership/identity-store.ts'
+import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
 import {
   type SavedPeer,
   SnapshotEncoder,
@@ -18,7 +19,7 @@ import {
   type SnapshotManifest,
   tailOf,
 } from '../../dledger/snapshot/snapshot-frames.ts'
-import { withSavedIds } from '../../admin/backup/restored-members.ts'
+import { configurationSteps, withSavedIds } from '../../admin/backup/restored-members.ts'
 import { restoreSnapshot } from '../../admin/backup/snapshot-restore.ts'
 import { saveSnapshot } from '../../admin/backup/snapshot-save.ts'
 import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
@@ -250,17 +251,14 @@ async function restore(
   })
   say(describe('Restored', manifest, options, source.point === undefined ? undefined : false))
   const ids = listText(identity.members.map(String))
-  if (identity.memberId !== config.id) {
-    note(
-      `WARNING: the saved group had the members ${ids}, and member ${identity.memberId} at this address. Before you start it, change the id ${config.id} to ${identity.memberId} in ${options.config}, both at the top and under "members".`,
-    )
-  }
+  const steps = configurationSteps(addressesOf(config), config.id, peers, options.config)
+  for (const step of steps) note(`WARNING: ${step}`)
   if (options.json === true) return
-  if (listText(manifest.members.map(String)) !== ids) {
+  if (identity.known === undefined && listText(manifest.members.map(String)) !== ids) {
     say(`The new group has the members ${ids}: the configuration of each must list exactly these.`)
   }
   say(
-    `It is member ${identity.memberId} of the new cluster ${clusterId}: start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
+    `It is member ${identity.memberId} of the new cluster ${clusterId}: ${steps.length > 0 ? 'follow the warning, then ' : ''}start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
   )
 }
 
@@ -271,11 +269,15 @@ function restoredIdentity(
   peers: readonly SavedPeer[],
 ): IdentityExpected {
   const identity = expectedIdentity(config, clusterId)
-  const file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
+  const file = addressesOf(config)
   const known = withSavedIds(file, peers)
   const own = known?.[file.findIndex(({ id }) => id === config.id)]
   if (known === undefined || own === undefined) return identity
   return { ...identity, memberId: own.id, members: known.map(({ id }) => id), known }
+}
+
+function addressesOf({ members }: BrokerConfig): MemberAddresses[] {
+  return members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
 }
 
 /** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
