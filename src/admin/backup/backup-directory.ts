@@ -29,6 +29,9 @@ export type Listed =
   | { readonly id: string; readonly backup: Backup; readonly fault: undefined }
   | { readonly id: string; readonly backup: Backup | undefined; readonly fault: string }
 
+/** Consecutive entries of one chain. */
+type Run = Pick<LogFile, 'chain' | 'first' | 'last'>
+
 /** What pruning deleted. */
 export interface Pruned {
   readonly backups: number
@@ -43,6 +46,8 @@ export class BackupDirectory {
   readonly #sizes: ReadonlyMap<string, number>
   /** Those of the size that their name gives, by first index, and the longest first. */
   readonly #logFiles: readonly LogFile[]
+  /** The entries that those files hold, by chain. */
+  readonly #runs: ReadonlyMap<string, readonly Run[]>
 
   private constructor(path: string, sizes: ReadonlyMap<string, number>, manifests: readonly Listed[]) {
     this.path = path
@@ -53,6 +58,7 @@ export class BackupDirectory {
         return file?.bytes === size ? [file] : []
       })
       .sort((a, b) => a.first - b.first || b.last - a.last)
+    this.#runs = merged(this.#logFiles)
     this.listed = manifests.map((listed) => {
       const fault = listed.fault ?? this.#missingFrom(listed.backup)
       return fault === undefined ? listed : { ...listed, fault }
@@ -105,26 +111,35 @@ export class BackupDirectory {
   }
 
   /**
-   * Keeps what restores any time within `keepMs` before the newest complete backup, and deletes the rest. The caller
-   * holds the lock. Throws DATA_DAMAGED, and deletes nothing, if a manifest is unreadable: it may need any file.
+   * Keeps what restores any time within `keepMs` before the newest complete backup, or before `nowMs` if a member's
+   * clock has dated that backup later, and deletes the rest. The caller holds the lock.
+   * Throws DATA_DAMAGED, and deletes nothing, if a manifest is unreadable: it may need any file.
    */
-  async prune(keepMs: number): Promise<Pruned> {
+  async prune(keepMs: number, nowMs = Date.now()): Promise<Pruned> {
     const backups = this.listed.map(({ id, backup, fault }) => {
       if (backup !== undefined) return backup
       const message = `nothing was pruned, because backup ${id} is unusable: ${fault}. If it is lost, delete ${join(this.path, manifestName(id))}.`
       throw new BrokerError('DATA_DAMAGED', message)
     })
     const { complete } = this
-    const startMs = (complete.at(-1)?.savedAtMs ?? 0) - keepMs
+    const startMs = Math.min(complete.at(-1)?.savedAtMs ?? 0, nowMs) - keepMs
     const oldestId = complete.findLast(({ savedAtMs }) => savedAtMs <= startMs)?.id ?? ''
     const kept = backups.filter(({ id }) => id >= oldestId)
     const expired = backups.filter(({ id }) => id < oldestId)
     for (const { id } of expired) await rm(join(this.path, manifestName(id)))
     await new NodeDisk(this.path).syncFolder('.')
+    const states = new Set(kept.map(({ state }) => stateName(state.id)))
+    const needed = merged(
+      kept.map(({ chain, base, last }) => ({ chain, first: base.index + 1, last: last.index })),
+    )
     let bytes = 0
     for (const [name, size] of this.#sizes) {
       const file = logFileOf(name)
-      if (kept.some((backup) => (file ? hasEntriesOf(file, backup) : name === stateName(backup.state.id))))
+      if (
+        file
+          ? needed.get(file.chain)?.some(({ first, last }) => file.last >= first && file.first <= last)
+          : states.has(name)
+      )
         continue
       await rm(join(this.path, name))
       bytes += size
@@ -136,7 +151,10 @@ export class BackupDirectory {
     if (this.#sizes.get(stateName(state.id)) !== state.bytes) {
       return `${stateName(state.id)} is missing or incomplete`
     }
-    const reached = this.logFiles(chain, base.index + 1, last.index).at(-1)?.last ?? base.index
+    const reached = Math.max(
+      base.index,
+      this.#runs.get(chain)?.findLast(({ first }) => first <= base.index + 1)?.last ?? 0,
+    )
     return reached < last.index
       ? `the log file with entry ${reached + 1} is missing or incomplete`
       : undefined
@@ -191,6 +209,15 @@ async function readManifest(path: string, id: string, size: number): Promise<Lis
   }
 }
 
-function hasEntriesOf(file: LogFile, { chain, base, last }: Backup): boolean {
-  return file.chain === chain && file.last > base.index && file.first <= last.index
+/** The runs without a gap in each chain. A year of backups has tens of thousands of files, but few runs. */
+function merged(runs: readonly Run[]): Map<string, Run[]> {
+  const chains = new Map<string, Run[]>()
+  for (const run of runs.toSorted((a, b) => a.first - b.first)) {
+    const own = chains.get(run.chain) ?? []
+    const previous = own.at(-1)
+    if (previous === undefined || run.first > previous.last + 1) own.push(run)
+    else own[own.length - 1] = { ...previous, last: Math.max(previous.last, run.last) }
+    chains.set(run.chain, own)
+  }
+  return chains
 }

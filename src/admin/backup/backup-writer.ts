@@ -16,7 +16,7 @@ import {
   type SnapshotRow,
 } from '../../dledger/snapshot/snapshot-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
-import { BackupDirectory } from './backup-directory.ts'
+import { BackupDirectory, type Pruned } from './backup-directory.ts'
 import {
   type Backup,
   backupId,
@@ -42,14 +42,29 @@ export interface AddedBackup {
   readonly copiedBytes: number
   /** Why the backup is a full one; `undefined` if it is incremental. */
   readonly fullReason: string | undefined
+  /** What was deleted before the copy. */
+  readonly pruned: Pruned
 }
 
-/** Resolves when the backup is durable. The caller holds the lock. `isFull` starts a new chain in any case. */
-export async function addBackup(path: string, copy: CopySource, isFull = false): Promise<AddedBackup> {
-  const newest = (await removeLeftovers(path)).listed.at(-1)
+export interface AddOptions {
+  /** Starts a new chain in any case. */
+  readonly isFull?: boolean | undefined
+  /** Prunes to this period first: on a full disk, no backup would succeed and lead to pruning. */
+  readonly keepMs?: number | undefined
+}
+
+/** Resolves when the backup is durable. The caller holds the lock. */
+export async function addBackup(
+  path: string,
+  copy: CopySource,
+  { isFull = false, keepMs = Infinity }: AddOptions = {},
+): Promise<AddedBackup> {
+  const directory = await BackupDirectory.read(path)
+  const pruned = await makeRoom(directory, keepMs)
+  const newest = directory.listed.at(-1)
   const store = async (previous: Backup | undefined, fullReason?: string): Promise<AddedBackup> => {
     const frames = copy(previous && continuationOf(previous))
-    return { ...(await storeFrames(path, frames, previous, newest?.id)), fullReason }
+    return { ...(await storeFrames(path, frames, previous, newest?.id)), fullReason, pruned }
   }
   try {
     if (isFull) return await store(undefined, 'it was requested')
@@ -63,16 +78,17 @@ export async function addBackup(path: string, copy: CopySource, isFull = false):
     })
   } catch (error) {
     // The first error is the one to report, and the next backup tries the removal again.
-    await removeLeftovers(path).catch(() => undefined)
+    await BackupDirectory.read(path)
+      .then((left) => makeRoom(left, Infinity))
+      .catch(() => undefined)
     throw error
   }
 }
 
-/** Deletes the files of interrupted backups, unless an unreadable manifest may need them. */
-async function removeLeftovers(path: string): Promise<BackupDirectory> {
-  const directory = await BackupDirectory.read(path)
-  if (directory.listed.every(({ backup }) => backup !== undefined)) await directory.prune(Infinity)
-  return directory
+/** Deletes expired backups and the files of interrupted ones, unless an unreadable manifest may need them. */
+async function makeRoom(directory: BackupDirectory, keepMs: number): Promise<Pruned> {
+  const isReadable = directory.listed.every(({ backup }) => backup !== undefined)
+  return isReadable ? await directory.prune(keepMs) : { backups: 0, bytes: 0 }
 }
 
 function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continuation {
@@ -86,7 +102,7 @@ async function storeFrames(
   frames: AsyncIterable<SnapshotFrame>,
   previous: Backup | undefined,
   newestId: string | undefined,
-): Promise<Omit<AddedBackup, 'fullReason'>> {
+): Promise<Pick<AddedBackup, 'backup' | 'copiedBytes'>> {
   let writer: BackupWriter | undefined
   try {
     for await (const frame of frames) {

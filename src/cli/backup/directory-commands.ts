@@ -71,7 +71,8 @@ async function backUp(root: string, options: BackupOptions): Promise<void> {
         Object.assign(result, { id, savedAtMs, lastIndex: last.index, copiedBytes, fullReason, recorded })
         if (options.json !== true) say(addedText(added))
         if (options.keep === undefined) return
-        const pruned = await (await BackupDirectory.read(path)).prune(options.keep)
+        const { backups, bytes } = await (await BackupDirectory.read(path)).prune(options.keep)
+        const pruned = { backups: added.pruned.backups + backups, bytes: added.pruned.bytes + bytes }
         Object.assign(result, { pruned })
         if (options.json !== true && pruned.backups > 0) say(prunedText(group.name, pruned))
       }).catch(failed(path, 'written'))
@@ -112,7 +113,7 @@ async function backUpGroup(
       return readSnapshot(withProgress(chunks, `Copying ${name}`, options))
     }
     try {
-      const added = await addBackup(path, copy, options.full)
+      const added = await addBackup(path, copy, { isFull: options.full, keepMs: options.keep })
       return { ...added, recorded: await recordBackup(address, added.backup) }
     } catch (error) {
       // Any other error is one of the local file system.

@@ -34,6 +34,7 @@ import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 
 const SEGMENT_BYTES = 1 << 17
+const DAY_MS = 86_400_000
 const RETENTION = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 const FIXTURE = join(import.meta.dirname, '../../formats/backups-1/g')
 
@@ -173,6 +174,37 @@ test('pruning frees old log files, and every kept backup and time still restores
   await after.prune(1)
   expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
   expect(readdirSync(path)).toContain('notes.records')
+})
+
+test('a backup prunes before it copies, so a shorter period frees a full disk', async () => {
+  for (let round = 0; round < 10; round++) {
+    await fill()
+    await sim.run(12_000, 500)
+    await backUp()
+  }
+  const capacity = (await BackupDirectory.read(path)).bytes
+  const onFullDisk: CopySource = async function* (after) {
+    if ((await BackupDirectory.read(path)).bytes >= capacity) throw new Error('no space left')
+    yield* sourceOf(sim)(after)
+  }
+  await expect(addBackup(path, onFullDisk, { keepMs: 1e9 })).rejects.toThrow('no space left')
+  const added = await addBackup(path, onFullDisk, { keepMs: 20_000 })
+  expect(added).toMatchObject({ fullReason: undefined, pruned: { backups: 7 } })
+  expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+})
+
+test('a backup from a member whose clock is a year ahead does not prune the earlier ones', async () => {
+  await backUp()
+  await backUp()
+  const ahead: CopySource = async function* (after) {
+    for await (const frame of sourceOf(sim)(after)) {
+      if (frame.type !== 'manifest') yield frame
+      else yield { ...frame, manifest: { ...frame.manifest, savedAtMs: sim.broker.now() + 365 * DAY_MS } }
+    }
+  }
+  await addBackup(path, ahead)
+  const directory = await BackupDirectory.read(path)
+  expect(await directory.prune(7 * DAY_MS, sim.broker.now())).toMatchObject({ backups: 0 })
 })
 
 test('another cluster id, another history and a gap each start a new chain', async () => {
