@@ -258,11 +258,11 @@ groups:
 
   - name: dledger-backups
     rules:
-      # Lower the limit to a few backup intervals. A group that has never had a backup reports -1.
-      - alert: DledgerBackupOld
-        expr: min by (cluster, group) (rocketmq_dledger_backup_age_seconds >= 0) > 26 * 3600
+      # The limit is the setting backup.ageHoursMax. Set it, so that a backup that has never succeeded is noticed too.
+      - alert: DledgerBackupOverdue
+        expr: min by (cluster, group) (rocketmq_dledger_backup_overdue) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The last backup of broker group {{ $labels.group }} is more than 26 hours old.
-          runbook_url: docs/operating/runbook.md#backup-too-old
+          summary: Broker group {{ $labels.group }} has no recent backup.
+          runbook_url: docs/operating/runbook.md#backup-overdue

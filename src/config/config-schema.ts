@@ -241,6 +241,9 @@ export const brokerSchema = section({
   log: log.prefault({}),
   retention: retention.prefault({}),
   transactions: transactions.prefault({}),
+  backup: section({
+    ageHoursMax: numberSetting('backup.ageHoursMax').optional().meta({ defaultText: '0' }),
+  }).optional(),
   raft: raft.prefault({}),
   logLevel,
   logFile,

@@ -244,6 +244,7 @@ export interface BrokerConfig {
   readonly log: LogConfig
   readonly retention: RetentionConfig
   readonly transactions: TransactionConfig
+  readonly backup?: { readonly ageHoursMax?: number | undefined } | undefined
   readonly raft: RaftConfig
   readonly logLevel: LogLevel
   /** Where the process writes its log. `undefined`: standard error. */

@@ -1,4 +1,5 @@
 /** What an open member reports about itself: its status facts, its metrics page and its readiness. */
+import { backupWarnings } from '../admin/backup/last-backup.ts'
 import { MetricsPage } from '../admin/metrics/metrics-page.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
@@ -41,8 +42,10 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...parts.forecaster.warnings(),
       ...parts.monitoring.defects.warnings(),
       ...quotaWarnings(parts.quotas, access.mode !== 'off'),
-      // The counts are replicated, so one member reports them.
-      ...(broker.log.leading ? parts.countLimits.warnings() : []),
+      // The counts and the time of the last backup are replicated, so one member reports them.
+      ...(broker.log.leading
+        ? [...parts.countLimits.warnings(), ...backupWarnings(broker, parts.clock.wall())]
+        : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,
     securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },

@@ -54,9 +54,14 @@ test('a group is restored from an incremental backup with all its members, also 
     for (const state of (await group.states()).values())
       expect(state.formatLevel).toBe(state.formatLevelKnown)
   }, WAIT)
+  const status = async (): Promise<string> => (await cli('status', '--profile', profile)).text
+  expect(await status()).not.toContain('no backup')
+  await must('config', 'set', 'backup.ageHoursMax', '1', '--profile', profile)
+  await expect.poll(status, WAIT).toContain('no backup of the broker group is recorded')
   expect(await must('snapshot', 'backup', directory, '--profile', profile)).toContain(
     'full, because it is the first',
   )
+  await expect.poll(status, WAIT).not.toContain('no backup')
 
   const { clusterId } = [...(await group.states()).values()][0] ?? expect.fail('a member answers')
   const replaced = group.member(3)

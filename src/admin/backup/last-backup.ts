@@ -12,11 +12,15 @@ import { encodeCommand } from '../../broker/machine/index.ts'
 import { OPERATIONS_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import type { GroupSettings } from '../../broker/settings/group-settings.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
 import { EMPTY, json } from '../../routing/calls/codecs.ts'
 
 const CALL_MS_MAX = 10_000
+const HOUR_MS = 3_600_000
+/** Allows for a daily backup. */
+const AGE_HOURS_MAX_DEFAULT = 26
 
 const RECORD: Call<number, void> = {
   name: 'recordBackup',
@@ -41,6 +45,26 @@ export interface LastBackupOptions {
 /** The time up to which the last recorded backup is complete; `undefined` if none is recorded. */
 export function lastBackupMs(view: Pick<MachineView, 'setting'>): number | undefined {
   return view.setting('group', '', LAST_BACKUP_KEY)
+}
+
+/** A sentence if a backup is overdue. A group that has never had one is reported only if `backup.ageHoursMax` is set. */
+export function backupWarnings(
+  {
+    machine,
+    settings,
+  }: { readonly machine: Pick<MachineView, 'level' | 'setting'>; readonly settings: GroupSettings },
+  nowMs: number,
+): string[] {
+  const savedAtMs = lastBackupMs(machine)
+  const setHours = settings.value('backup.ageHoursMax')
+  const remedy = '(backup.ageHoursMax): see docs/operating/runbook.md#backup-overdue'
+  if (savedAtMs === undefined) {
+    const isExpected = setHours > 0 && machine.level >= OPERATIONS_LEVEL
+    return isExpected ? [`no backup of the broker group is recorded, but one is expected ${remedy}`] : []
+  }
+  const hoursMax = setHours > 0 ? setHours : AGE_HOURS_MAX_DEFAULT
+  if (nowMs - savedAtMs <= hoursMax * HOUR_MS) return []
+  return [`the last backup of the broker group is older than ${hoursMax} h ${remedy}`]
 }
 
 /** Serves the leader's part. The returned function records a backup, or resolves to false below `OPERATIONS_LEVEL`. */

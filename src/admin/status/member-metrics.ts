@@ -2,7 +2,7 @@
 import { logIndex } from '../../base/brand.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import { lastBackupMs } from '../backup/last-backup.ts'
+import { backupWarnings, lastBackupMs } from '../backup/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
@@ -22,6 +22,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...repeatFamilies(facts),
     ...consumeFamilies(facts),
     backupAge(facts),
+    backupOverdue(facts),
     ...facts.overload.metrics(),
     ...processGauges(facts),
   ]
@@ -277,6 +278,15 @@ function backupAge({ broker, clock }: MemberFacts): Family {
     name: `${PREFIX}backup_age_seconds`,
     help: "The age of the group's last recorded backup; -1 if there is none.",
     samples: [{ value: savedAtMs === undefined ? -1 : Math.max(0, clock.wall() - savedAtMs) / 1000 }],
+  }
+}
+
+function backupOverdue({ broker, clock }: MemberFacts): Family {
+  return {
+    type: 'gauge',
+    name: `${PREFIX}backup_overdue`,
+    help: "1 if the group's last backup is older than backup.ageHoursMax, or if that is set and there is none.",
+    samples: [{ value: backupWarnings(broker, clock.wall()).length }],
   }
 }
 

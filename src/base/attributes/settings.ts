@@ -145,6 +145,17 @@ export const GROUP_SETTINGS = {
       zh: '送达生产者的回查达到此次数后，事务即被挂起。',
     },
   },
+  'backup.ageHoursMax': {
+    ...GROUP,
+    kind: 'hours',
+    min: 0,
+    max: 1_000_000,
+    label: { en: 'Maximum backup age', zh: '备份最长间隔' },
+    help: {
+      en: 'A backup is overdue if the last one is older, or if there is none. 0 means 26 hours, and only after a first backup.',
+      zh: '最近的备份超过此时间或没有备份时，备份即为逾期。0 表示 26 小时，且仅在首次备份之后生效。',
+    },
+  },
 } as const satisfies Record<string, SettingDefinition>
 
 const QUOTA = { scopes: ['user', 'namespace', 'topic'], min: 1, max: UNBOUNDED } as const

@@ -6,7 +6,7 @@ import type { MachineView } from '../machine/view.ts'
 
 /** The part of a member's configuration that the log can override. */
 export interface GroupConfig
-  extends Pick<BrokerConfig, 'retention' | 'transactions' | 'messages' | 'topics' | 'groups'> {
+  extends Pick<BrokerConfig, 'retention' | 'transactions' | 'messages' | 'topics' | 'groups' | 'backup'> {
   readonly remoting?: { readonly autoCreateTopics?: boolean | undefined } | undefined
 }
 
@@ -94,6 +94,7 @@ function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number 
     'transactions.checkAfterMs': stored('transactions.checkAfterMs') ?? transactions.checkAfterMs,
     'transactions.checkIntervalMs': stored('transactions.checkIntervalMs') ?? transactions.checkIntervalMs,
     'transactions.checksMax': stored('transactions.checksMax') ?? transactions.checksMax,
+    'backup.ageHoursMax': stored('backup.ageHoursMax') ?? config.backup?.ageHoursMax ?? 0,
   }
 }
 

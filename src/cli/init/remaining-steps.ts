@@ -61,6 +61,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     ...(joins === undefined
       ? [
           `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host, and enable ${BACKUP_UNIT}.timer there.`,
+          'Then set backup.ageHoursMax to 1 with "config set", so that a backup that never succeeds is reported.',
         ]
       : []),
     ...(security === 'open'

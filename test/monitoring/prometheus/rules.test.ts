@@ -73,7 +73,7 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
   DledgerConsumerLag: [[`rocketmq_consumer_lag_latency_milliseconds${CONSUMER}`, '5000x30', '0+60000x30']],
   DledgerDeadLetters: [[`rocketmq_send_to_dlq_messages_total${CONSUMER}`, '4x30', '4x25 5x4']],
   DledgerTransactionsParked: [[of('transactions_parked'), '0x30', '2x30']],
-  DledgerBackupOld: [[of('backup_age_seconds'), '93000+60x15 0+60x14', '93000+60x30']],
+  DledgerBackupOverdue: [[of('backup_overdue'), '0x25 1x4', '1x30']],
 }
 
 test('the configuration and its rules are valid', () => {
