@@ -91,6 +91,7 @@ possible('after one topic has filled all disks, a purge and a compaction bring s
     return (await client.send(TOPIC, [{ body: 'again' }])).status?.code === Code.OK
   })
   expect(await client.drain(TOPIC, 'g', 2)).toHaveLength(2)
+  expect((await run('topic', 'delete', 'noisy')).text).toContain('log compact')
   client.close()
   await running.sameDigest()
 })

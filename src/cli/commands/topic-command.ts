@@ -138,5 +138,7 @@ async function remove(name: string, options: CommonOptions): Promise<void> {
   await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DeleteTopic', { name })),
   )
-  say(options.json === true ? JSON.stringify({ deleted: name }) : `Deleted topic ${name}.`)
+  if (options.json === true) return say(JSON.stringify({ deleted: name }))
+  say(`Deleted topic ${name}.`)
+  note(`To free its disk space now: ${cliCommand()} log compact`)
 }
