@@ -271,8 +271,13 @@ export class Proxy {
       try {
         const caller = this.#access.identify(context)
         if (method === 'heartbeat') this.#recordHeartbeat(caller)
-        if (quotas?.isAnySet === true)
-          quotas.admit(writeOf(request, caller.principal?.name, context.connection))
+        if (quotas?.isAnySet === true) {
+          const exceeded = quotas.tryAdmit(writeOf(request, caller.principal?.name, context.connection))
+          if (exceeded !== undefined) {
+            await quotas.pacer.delay(request.length, context.deadlineMono)
+            return this.#refusal(method, request, exceeded)
+          }
+        }
         return await this.#ask(context, caller, method, request)
       } catch (error) {
         if (unreached !== undefined && isRetryable(error)) return unreached

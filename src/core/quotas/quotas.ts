@@ -4,6 +4,7 @@
  */
 import { unreachable } from '../../base/assert.ts'
 import { QUOTA_SETTINGS, type QuotaKey } from '../../base/attributes/settings.ts'
+import type { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
@@ -17,6 +18,7 @@ import {
   StorageQuota,
   type Write,
 } from './quota.ts'
+import { RefusalPacer } from './refusal-pacer.ts'
 
 const NONE: readonly Quota[] = []
 /** A retry topic belongs to the namespace of its consumer group. */
@@ -32,10 +34,11 @@ export interface QuotasOptions {
 }
 
 /** What a front end uses. It tests `isAnySet` first, so that it examines no request while there is no quota. */
-export type WriteQuotas = Pick<Quotas, 'isAnySet' | 'admit'>
+export type WriteQuotas = Pick<Quotas, 'isAnySet' | 'admit' | 'tryAdmit' | 'pacer'>
 
 export class Quotas {
   readonly refusals: RefusalLog
+  readonly pacer: RefusalPacer
   readonly #options: QuotasOptions
   #byId = new Map<string, Quota>()
   /** By scope and name. */
@@ -49,6 +52,7 @@ export class Quotas {
   constructor(options: QuotasOptions) {
     this.#options = options
     this.refusals = new RefusalLog(options.clock, options.logger, 'send refused: a quota is exceeded')
+    this.pacer = new RefusalPacer(options.clock)
   }
 
   get isAnySet(): boolean {
@@ -63,11 +67,17 @@ export class Quotas {
 
   /** Charges the write to all quotas of its user, namespace and topic, or to none: then it throws BUSY, outcome `none`. */
   admit(write: Write): void {
+    const refusal = this.tryAdmit(write)
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** As `admit`, but returns the refusal. */
+  tryAdmit(write: Write): BrokerError | undefined {
     this.#follow()
     const { user, topic } = write
     const subjects = this.#bySubject
     const namespace = topic === undefined || subjects.namespace.size === 0 ? undefined : namespaceOf(topic)
-    this.#admit(write, [
+    return this.#admit(write, [
       ...quotasOf(subjects.user, user),
       ...quotasOf(subjects.namespace, namespace),
       ...quotasOf(subjects.topic, topic),
@@ -87,18 +97,23 @@ export class Quotas {
   admitRouted(write: Write, isCharged: boolean): void {
     this.#follow()
     const quotas = quotasOf(this.#bySubject.topic, write.topic)
-    this.#admit(write, isCharged ? quotas.filter((quota) => quota instanceof StorageQuota) : quotas)
+    const refusal = this.#admit(
+      write,
+      isCharged ? quotas.filter((quota) => quota instanceof StorageQuota) : quotas,
+    )
+    if (refusal !== undefined) throw refusal
   }
 
-  #admit(write: Write, quotas: readonly Quota[]): void {
-    if (quotas.length === 0) return
+  #admit(write: Write, quotas: readonly Quota[]): BrokerError | undefined {
+    if (quotas.length === 0) return undefined
     const nowMono = this.#options.clock.mono()
     for (const quota of quotas) {
       if (quota.admits(write, nowMono)) continue
       this.refusals.add({ quota: quota.definition })
-      throw quota.refuse(nowMono)
+      return quota.refuse(nowMono)
     }
     for (const quota of quotas) quota.charge(write)
+    return undefined
   }
 
   /** Follows a change of the settings. A quota that remains keeps its tokens, connections and counts. */
