@@ -149,6 +149,21 @@ test('each message of a classic batch counts against the namespace, which gRPC c
   expect((await send({ name: 'orders', resourceNamespace: 'live' })).message).toContain('namespace "live"')
 })
 
+test('a refused one-way send is dropped and counts in the metric', async () => {
+  await createTopic('logs', 0)
+  await limit('topic', 'logs', 'bytesPerSecond', 1)
+  using classic = await RemotingClient.connect(follower, { user: root })
+  expect((await classicSend(classic, 'logs')).code).toBe(0)
+  const fields = { a: 'producers', b: 'logs', e: 0 }
+  for (let n = 0; n < 3; n++) classic.oneWay({ code: RequestCode.SEND_MESSAGE_V2, fields, body })
+  await vi.waitFor(async () => {
+    const { text } = await administer('Admin/GetMetrics', {})
+    expect(text).toMatch(/^rocketmq_dledger_quota_refusals_total\{.*name="logs".*\} 3$/m)
+  }, WAIT)
+  const { summary } = await administer('Admin/DescribeTopic', { name: 'logs' })
+  expect(Number(summary.messageCount)).toBe(1)
+})
+
 test('a connection gives up its place when it closes', async () => {
   const user = await limitedUser('single', 'connections', 1)
   const first = new SignedCaller(follower)
