@@ -156,6 +156,16 @@ export class Setting {
     await this.#member.admin.call('UpdateGroup', { name, ...policy })
   }
 
+  /** Sets a setting, or unsets it if the change has no value. */
+  async changeSetting(change: object): Promise<void> {
+    const operator = new Caller(this.#member.endpoint, 'operator', new Set(), this.#options.users?.superUser)
+    try {
+      await operator.ask('dledger.v1.Settings/Change', { changes: [change] })
+    } finally {
+      operator.close()
+    }
+  }
+
   /** Has the consumer of a group try a message. The code that it answers. */
   async verify(group: string, topic: string, messageId: string): Promise<number> {
     const operator = new Caller(this.#member.endpoint, 'operator', new Set(), this.#options.users?.superUser)

@@ -7,6 +7,7 @@ import { FIFO } from './cases/fifo.ts'
 import { CHECK_BACK, PROMPT, SPREAD } from './cases/groups.ts'
 import { LITE } from './cases/lite.ts'
 import { PRIORITY } from './cases/priority.ts'
+import { QUOTA } from './cases/quota.ts'
 import { DELAY, RECALL } from './cases/timed.ts'
 import { BACK_OFF, VERIFY } from './cases/told.ts'
 import { TRANSACTION } from './cases/transaction.ts'
@@ -35,6 +36,7 @@ export const CASES: readonly Case[] = [
   BACK_OFF,
   DLQ,
   VERIFY,
+  QUOTA,
   ...ACCESS_CASES,
   ...GROUP_CASES,
 ]

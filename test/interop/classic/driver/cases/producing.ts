@@ -1,6 +1,8 @@
 /** The ways to send a message. */
 import { createHash } from 'node:crypto'
+import { Caller } from '../../../../integration/calls/caller.ts'
 import { must, pause, until } from '../../../driver/case.ts'
+import { exceedQuota } from '../../../driver/cases/quota.ts'
 import { publish } from '../../../driver/users.ts'
 import { eventually, mustEqual, mustReceive, numbered, QUIET_MS, WAIT_MS_MAX } from '../checks.ts'
 import { type Case, QUEUES_PER_GROUP } from '../scenario.ts'
@@ -176,6 +178,28 @@ export const PRODUCING: readonly Case[] = [
       await eventually(() => producer.send('ready?', { mode: 'request' }))
       for (const body of numbered('question', 8)) {
         mustEqual((await producer.send(body, { mode: 'request' })).reply, `re: ${body}`, 'reply')
+      }
+    },
+  },
+  {
+    name: 'quota',
+    about: 'A send over a quota fails with an error that names it, and the producer works once it is lifted.',
+    needs: ['native'],
+    async run(s) {
+      const topic = await s.topic()
+      const producer = await s.producer(topic)
+      const { groups, users } = s.cluster
+      const operator = new Caller(groups.member(0).endpoint, 'operator', new Set(), users?.superUser)
+      try {
+        const { accepted } = await exceedQuota(
+          topic,
+          (change) => operator.ask('dledger.v1.Settings/Change', { changes: [change] }),
+          (body) => producer.send(body),
+        )
+        const { summary } = await groups.member(0).admin.describeTopic(topic)
+        mustEqual(summary.messageCount, accepted, 'stored messages')
+      } finally {
+        operator.close()
       }
     },
   },
