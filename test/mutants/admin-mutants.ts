@@ -158,11 +158,7 @@ export const ADMIN_MUTANTS = [
       'complete.findLast(({ savedAtMs })',
       'backups.findLast(({ savedAtMs })',
     ],
-    [
-      'prunes a log file that a kept backup needs',
-      'file.last > base.index &&',
-      'file.first > last.index - 2 &&',
-    ],
+    ['prunes a log file that a kept backup needs', 'file.last >= first &&', 'file.first >= first &&'],
     ['takes a truncated log file for a whole one', 'file?.bytes === size', 'file !== undefined'],
   ]),
   ...mutantsOf('admin/backup/snapshot-online.ts', null, [

@@ -86,9 +86,9 @@ export async function addBackup(
 }
 
 /** Deletes expired backups and the files of interrupted ones, unless an unreadable manifest may need them. */
-async function makeRoom(directory: BackupDirectory, keepMs: number): Promise<Pruned> {
+function makeRoom(directory: BackupDirectory, keepMs: number): Promise<Pruned> {
   const isReadable = directory.listed.every(({ backup }) => backup !== undefined)
-  return isReadable ? await directory.prune(keepMs) : { backups: 0, bytes: 0 }
+  return isReadable ? directory.prune(keepMs) : Promise.resolve({ backups: 0, bytes: 0 })
 }
 
 function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continuation {
