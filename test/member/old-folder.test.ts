@@ -226,7 +226,7 @@ test('a directory of format level 9 opens with its leases, its automatic group a
   await closed(storage)
 })
 
-test('a directory of format level 10 opens with its settings, its purged topic and its digest', async () => {
+test('a directory of format level 10 opens with its settings, its purge, its compaction, its redrive and its digest', async () => {
   useFolder('folder-11')
   const storage = await opened([1])
   const { machine } = storage
@@ -240,7 +240,9 @@ test('a directory of format level 10 opens with its settings, its purged topic a
   ])
   const queues = machine.topic('classic')?.queues.map((queue) => machine.queue(queue))
   expect(queues?.reduce((purged, queue) => purged + (queue?.minOffset ?? 0), 0)).toBe(2)
-  expect(machine.digests().applied).toEqual({ index: 150, digest: '1cbee79598a6d980' })
+  expect([machine.compactedTo, machine.copiedBytesFrom(0), machine.movedCount]).toEqual([4096, 865, 5])
+  expect([...machine.redriven(machine.topic('%DLQ%picky')?.queues[0] ?? 0)]).toEqual([1])
+  expect(machine.digests().applied).toEqual({ index: 165, digest: 'fc7f8f955ac97163' })
   await closed(storage)
 })
 
