@@ -354,13 +354,11 @@ export class Retention {
   /**
    * The size limit of the log. It is at least twice the data that is retained regardless of age, so that at most half
    * of what is deleted must be re-appended; after a configuration change, that data can exceed its admission limit.
-   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log.
+   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log. This
+   * includes those of a compaction, although the size leaves them out too: the state does not say which of them are live.
    */
   #bytesMax(configured: number): number {
-    const { view } = this.#options
-    // What a compaction moved is already left out of the size of the log.
-    const compacted = this.#hasCompacted ? view.copiedBytesFrom(view.floors.position) : 0
-    const movedBytes = Math.max(0, view.movedBytes - compacted)
+    const { movedBytes } = this.#options.view
     const budgeted = Math.min(movedBytes, this.#budgetBytes)
     return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
   }

@@ -411,6 +411,40 @@ describe('a compaction', () => {
     await sim.run(30_000, 1_000)
     expect(await drain(sim, 't')).toEqual(unread)
   })
+
+  test('does not let its dead copies use up the allowance for what retention moved beyond the budget', async () => {
+    const sim = await start()
+    const { machine, log, retention } = sim.broker
+    const delayTo = async (segments: number, dueMs: number): Promise<void> => {
+      while (log.retained.span.end < segments * SEGMENT_BYTES) {
+        const bodies = Array.from({ length: 100 }, () => String(++serial).padEnd(100, '.'))
+        await send(sim, ...bodies.map((body) => delayed('later', body, dueMs)))
+      }
+    }
+    await sim.finish(sim.admin.createTopic('large', MESSAGE_TYPE_NORMAL, 1))
+    const dueMs = sim.broker.now() + MINUTE_MS
+    await delayTo(3.8, dueMs)
+    await fillTo(sim, 'large', 11.8)
+    await fillTo(sim, 'noisy', 12.1)
+    const unread = await fill(sim, 't', 10)
+    // Pending messages shrink the budget.
+    await delayTo(16.4, dueMs + HOUR_MS)
+    await sim.run(MINUTE_MS + 10_000, 100)
+    const bytes = 12 * SEGMENT_BYTES
+    const limit = [{ scope: 'group', name: '', key: 'retention.bytes', value: bytes }] as const
+    await sim.finish(new SettingsOperations(sim.broker).change(requestKey(), limit, true))
+    await sim.run(30_000, 100)
+    // The first delayed messages became due after the floor, so retention has moved them all.
+    const excess = machine.movedBytes - (bytes / 2 - machine.timers.bytes)
+    expect(excess).toBeGreaterThan(SEGMENT_BYTES / 2)
+    const target = 12 * SEGMENT_BYTES
+    while ((await sim.finish(retention.compaction.step({ ...REQUEST, target }))) < target);
+    await sim.finish(retention.purge.run('large'))
+    const full = target + machine.copiedBytesFrom(target) + bytes + excess
+    await fillTo(sim, 'noisy', full / SEGMENT_BYTES - 0.25)
+    await sim.run(30_000, 1_000)
+    expect(await drain(sim, 't')).toEqual(unread)
+  })
 })
 
 describe('a purge', () => {
