@@ -158,7 +158,7 @@ export const ADMIN_MUTANTS = [
       'complete.findLast(({ savedAtMs })',
       'backups.findLast(({ savedAtMs })',
     ],
-    ['prunes a log file that a kept backup needs', 'file.last >= first &&', 'file.first >= first &&'],
+    ['prunes a log file that a kept backup needs', 'file.last >= first &&', 'file.first > last - 2 &&'],
     ['takes a truncated log file for a whole one', 'file?.bytes === size', 'file !== undefined'],
   ]),
   ...mutantsOf('admin/backup/snapshot-online.ts', null, [
