@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 10
+export const NEWEST_LEVEL = 11
 
 /** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -61,6 +61,9 @@ export const INTEGRITY_LEVEL = 9
 
 /** Adds settings and quotas (`settings/`). */
 export const OPERATIONS_LEVEL = 10
+
+/** Adds what the tools of classic RocketMQ need. docs/reference/machine-formats.md lists the changes. */
+export const ECOSYSTEM_LEVEL = 11
 
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {

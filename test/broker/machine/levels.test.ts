@@ -30,6 +30,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   8: ['28.2', '29.2', '30.2', '80.1', '81.1', '82.1', '83.1', '84.1', '85.1', '86.1', '87.1'],
   9: ['90.1', '94.1'],
   10: ['100.1', '102.1', '103.1', '104.1', '104.2', '105.1'],
+  11: [],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */
@@ -98,10 +99,10 @@ describe('levels of formats', () => {
     harness.one({ type: 'activate', level: 2 })
     harness.drain()
     const rows = [...harness.table.values()].map((row) =>
-      row.key[1] === TABLE_META ? withLevel(row, 11) : row,
+      row.key[1] === TABLE_META ? withLevel(row, NEWEST_LEVEL + 1) : row,
     )
     expect(() => load(rows, {})).toThrow(
-      /uses formats of level 11, this program knows 10: run the newer version/,
+      `uses formats of level ${NEWEST_LEVEL + 1}, this program knows ${NEWEST_LEVEL}: run the newer version`,
     )
   })
 })
