@@ -2,7 +2,7 @@
 import { mebibytes, memoryFault } from '../base/memory/memory-plan.ts'
 import { accessSync, constants, statSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
-import { type AuthConfig, type BrokerConfig, splitEndpoint, type TlsFiles } from './config.ts'
+import { type AuthConfig, type BrokerConfig, isWildcard, type TlsFiles } from './config.ts'
 import { exposedFileWarning } from './credentials-file.ts'
 
 /** A sentence for each setting that is probably wrong, although the member starts with it. */
@@ -29,10 +29,6 @@ export function configWarnings({ members, raft, remoting }: BrokerConfig): strin
         `key "remoting.${key}" is ${remoting?.[key]}, which classic clients cannot connect to; write a reachable address there`,
     )
   return [...wildcards, ...strangers, ...classic]
-}
-
-function isWildcard(endpoint: string): boolean {
-  return /^(?:0\.0\.0\.0|[0:]+)$/.test(splitEndpoint(endpoint)?.host ?? '')
 }
 
 /** A sentence for each configured certificate file that cannot be read. The member cannot start with any of them. */

@@ -152,6 +152,8 @@ export interface RemotingConfig {
   readonly vip: boolean
   /** The address of a load balancer or floating IP address, published as broker id 0. Rule: not with `aliasPort`. */
   readonly stableAddress?: string | undefined
+  /** How the members keep broker id 0 reachable themselves. Rule: not with `stableAddress` or `aliasPort`. */
+  readonly failover?: FailoverConfig | undefined
   /** The port of the write-only alias, on the hosts of `listen` and `advertise`. `undefined`: no alias. */
   readonly aliasPort?: number | undefined
   /** Whether a classic producer's first send creates its topic. `undefined`: as `topics.autoCreate`. */
@@ -162,11 +164,31 @@ export interface RemotingConfig {
   readonly drainMs: number
 }
 
+/** Rule: exactly one of `name` and `address` is set. Broker id 0 is that host, with the port of `remoting.advertise`. */
+export interface FailoverConfig {
+  /** The DNS name that each member answers with its own address, in lower case and without a final dot. */
+  readonly name?: string | undefined
+  /** Where the member answers DNS queries. Rule: set exactly if `name` is. */
+  readonly dnsListen?: string | undefined
+  /** The floating IP address with the prefix length of its network, as in `10.0.0.100/24`. */
+  readonly address?: string | undefined
+  /** The network interface that gets `address`. Rule: only with `address`. */
+  readonly interface?: string | undefined
+  /** The executable that moves `address` through the API of a cloud. Rule: only with `address`. */
+  readonly hook?: string | undefined
+}
+
+/** The host that outlives a member: the DNS name, or the floating address without its prefix length. */
+export function failoverHost({ name, address = '' }: FailoverConfig): string {
+  return name ?? address.replace(/\/\d+$/, '')
+}
+
 /** What holds where the `remoting` section says nothing. */
 export const REMOTING_DEFAULTS = {
   port: 10911,
   /** The VIP channel of a port is this much lower. */
   vipPortOffset: 2,
+  dnsPort: 53,
   delayLevels: '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h',
   /** Stock clients refresh their routes every 30 s. */
   drainMs: 35_000,
@@ -329,6 +351,11 @@ export function splitEndpoint(
   const host = match?.[1] ?? match?.[2]
   const port = Number(match?.[3])
   return host === undefined || port > 65_535 ? undefined : { host, port }
+}
+
+/** Whether the address is `0.0.0.0` or `::` with a port. */
+export function isWildcard(endpoint: string): boolean {
+  return /^(?:0\.0\.0\.0|[0:]+)$/.test(splitEndpoint(endpoint)?.host ?? '')
 }
 
 /** The inverse of `splitEndpoint`. */

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { parseDurationMs } from '../base/text/human-input.ts'
 import { DELAY_MS_MAX } from '../base/limits.ts'
 import { joinEndpoint, REMOTING_DEFAULTS as DEFAULTS, type RemotingConfig, splitEndpoint } from './config.ts'
+import { checkFailoverKeys, failover, resolveFailover } from './failover-schema.ts'
 import { endpoint, flag, flagSetting, integer, listenAddress, milliseconds, section } from './value-types.ts'
 
 const DELAY_LEVELS_MAX = 64
@@ -55,6 +56,7 @@ export const remoting = section({
     .describe(
       'A load balancer or floating IP address that routes give as broker id 0. Use the same value on all members.',
     ),
+  failover: failover.optional(),
   aliasPort: integer(1, 65_535)
     .optional()
     .describe(
@@ -81,6 +83,13 @@ export function checkRemotingKeys(
   written: Written | undefined,
   fault: (at: string[], expected: string) => void,
 ): void {
+  if (written?.failover !== undefined) {
+    checkFailoverKeys(written.failover, fault)
+    for (const key of ['stableAddress', 'aliasPort'] as const) {
+      if (written[key] !== undefined)
+        fault(['remoting', key], 'no value when "remoting.failover" is set, which takes its place')
+    }
+  }
   if (written?.aliasPort === undefined) return
   if (written.stableAddress !== undefined) {
     fault(
@@ -113,10 +122,13 @@ export function resolveRemoting(
   const clientPort = splitEndpoint(client.listen)?.port
   const port = listenPort(written, client.isShared ? clientPort : undefined)
   const onHostOf = (address: string): string => joinEndpoint(splitEndpoint(address)?.host ?? '', port)
+  const listen = written.listen ?? onHostOf(client.listen)
+  const advertise = written.advertise ?? (port === clientPort ? client.advertise : onHostOf(client.advertise))
   return {
     ...keys,
-    listen: written.listen ?? onHostOf(client.listen),
-    advertise: written.advertise ?? (port === clientPort ? client.advertise : onHostOf(client.advertise)),
+    listen,
+    advertise,
+    ...(written.failover && { failover: resolveFailover(written.failover, { listen, advertise }) }),
     delayLevels: written.delayLevels ?? DEFAULT_DELAY_LEVELS_MS,
   }
 }

@@ -108,7 +108,11 @@ class RemotingFrontEnd implements FrontEnd {
     this.#ports.set('main', isShared ? port : await this.#bind('main', host, port, tls))
     if (remoting.aliasPort !== undefined)
       this.#ports.set('alias', await this.#bind('alias', host, remoting.aliasPort, tls))
-    await this.#resolveStoreAddress(remoting.stableAddress ?? remoting.advertise)
+    const { address, stableAddress } = advertisedAddresses(remoting, this.#ports.get('main') ?? port)
+    // The members' name stands for whichever member answers, and may not resolve before they have started.
+    await this.#resolveStoreAddress(
+      remoting.failover?.name === undefined ? stableAddress || address : address,
+    )
     if (!remoting.vip) return
     for (const [listener, bound] of this.#ports) {
       const vipPort = bound - REMOTING_DEFAULTS.vipPortOffset
@@ -149,10 +153,7 @@ class RemotingFrontEnd implements FrontEnd {
       .catch(() => undefined)
     if (found === undefined)
       this.#logger.warn({ host }, 'offset message ids have no address: the host does not resolve')
-    this.#storeAddress = addressBytes(
-      found?.address ?? host,
-      port === 0 ? (this.#ports.get('main') ?? 0) : port,
-    )
+    this.#storeAddress = addressBytes(found?.address ?? host, port)
   }
 
   async #bind(name: ListenerName, host: string, port: number, tls: ServerTls): Promise<number> {

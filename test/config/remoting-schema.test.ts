@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import type { RemotingConfig } from '../../src/config/config.ts'
 import { brokerConfigText, parseBrokerConfig, resolveBrokerConfig } from '../../src/config/config-file.ts'
+import { advertisedAddresses } from '../../src/remoting/failover/route-presence.ts'
 
 const MEMBER = 'id: 1\ndata: /data\nmembers: [{id: 1, client: "a:8081", peer: "a:40911"}]\n'
 
@@ -52,11 +53,44 @@ test.each([
   ['delayLevels: []', /1 to 64 durations/],
   ['aliasPort: 10909', /does not collide/],
   ['aliasPort: 10921, stableAddress: "lb:10911"', /no value when "remoting.stableAddress" is set/],
+  ['failover: {}', /either "name" or "address"/],
+  ['failover: {name: a.example, address: 10.0.0.9/24}', /either "name" or "address"/],
+  ['failover: {name: a.example}, stableAddress: "lb:1"', /no value when "remoting.failover" is set/],
+  ['failover: {address: 10.0.0.9/24}, aliasPort: 10921', /no value when "remoting.failover" is set/],
+  ['failover: {name: a.example, hook: /bin/move}', /failover\.hook.*without "remoting.failover.address"/],
+  ['failover: {address: 10.0.0.9/24, dnsListen: 53}', /dnsListen.*without "remoting.failover.name"/],
+  ['failover: {name: 10.0.0.9}', /a DNS name/],
+  ['failover: {name: broker}', /a DNS name/],
+  ['failover: {name: "a.example:10911"}', /a DNS name/],
+  ['failover: {address: 10.0.0.9}', /prefix length/],
+  ['failover: {address: 10.0.0.9/33}', /prefix length/],
+  ['failover: {address: 10.0.0.9/24, interface: "-x y"}', /network interface/],
 ])('%s is refused', (keys, message) => {
   expect(() => remotingOf(`remoting: {${keys}}`)).toThrow(message)
 })
 
-test('the printed configuration reads back the same', () => {
-  const config = parseBrokerConfig(`${MEMBER}remoting: {aliasPort: 10921}`, 'member.yaml')
+test('DNS is answered on the host that is bound, or on the advertised one in place of a wildcard', () => {
+  expect(remotingOf('remoting: {listen: "b:1", failover: {name: A.Example.}}')?.failover).toEqual({
+    name: 'a.example',
+    dnsListen: 'b:53',
+  })
+  expect(remotingOf('remoting: {listen: 1, failover: {name: a.example}}')?.failover?.dnsListen).toBe('a:53')
+})
+
+test.each([
+  ['name: a.example', 'a.example:7000'],
+  ['address: 10.0.0.9/24', '10.0.0.9:7000'],
+  ['address: "fd00::9/64"', '[fd00::9]:7000'],
+])('failover with %s gives broker id 0 the address %s', (keys, address) => {
+  const remoting = remotingOf(`remoting: {listen: 7000, failover: {${keys}}}`)
+  expect(remoting && advertisedAddresses(remoting, 7000).stableAddress).toBe(address)
+})
+
+test.each([
+  'aliasPort: 10921',
+  'failover: {name: a.example}',
+  'failover: {address: 10.0.0.9/24, interface: eth0, hook: /bin/move}',
+])('the printed configuration with %s reads back the same', (keys) => {
+  const config = parseBrokerConfig(`${MEMBER}remoting: {${keys}}`, 'member.yaml')
   expect(parseBrokerConfig(brokerConfigText(config), 'member.yaml')).toEqual(config)
 })

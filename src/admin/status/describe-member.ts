@@ -34,6 +34,8 @@ import { runbook } from './status-facts.ts'
 export interface ClassicFacts {
   /** As advertised. */
   readonly address: string
+  /** What routes give as broker id 0 in place of the leader's address, or empty. */
+  readonly stableAddress: string
   /** Empty without an alias. */
   readonly aliasAddress: string
   /** The member is stopping and has left the routes. */

@@ -51,7 +51,7 @@ function classicRegistration({
   const leads = broker.log.role.leader === config.id
   return {
     address: classic.address,
-    stableAddress: config.remoting.stableAddress ?? '',
+    stableAddress: classic.stableAddress,
     aliasAddress: classic.aliasAddress,
     leaving: classic.isLeaving,
     unreachableIds: members.members.map(({ id }) => id).filter((id) => id !== config.id && !connected(id)),

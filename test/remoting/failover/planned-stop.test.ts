@@ -41,5 +41,9 @@ test('port 0 is advertised as the bound port', () => {
   const text =
     'id: 1\ndata: /d\nmembers: [{id: 1, client: "a:1", peer: "a:2"}]\nremoting: {listen: 0, aliasPort: 9}'
   const { remoting } = parseBrokerConfig(text, 'member.yaml')
-  expect(remoting && advertisedAddresses(remoting, 7)).toEqual({ address: 'a:7', aliasAddress: 'a:9' })
+  expect(remoting && advertisedAddresses(remoting, 7)).toEqual({
+    address: 'a:7',
+    stableAddress: '',
+    aliasAddress: 'a:9',
+  })
 })
