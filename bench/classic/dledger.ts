@@ -1,6 +1,6 @@
 /** This project on loopback for classic clients: a name server and three members, with one of the route options. */
 import { mkdirSync } from 'node:fs'
-import { routed } from '../../harness/clients/classic-calls.ts'
+import { registeredBrokers, routed } from '../../harness/clients/classic-calls.ts'
 import { runCli } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
@@ -9,7 +9,7 @@ import { killHard } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
 import { TOPIC_TYPE_MIXED } from '../../src/broker/machine/index.ts'
 import { startHaproxy } from './haproxy.ts'
-import { registeredBrokers, type Subject } from './subject.ts'
+import type { Subject } from './subject.ts'
 
 const MEMBERS = 3
 const QUEUES = 8

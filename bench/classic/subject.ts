@@ -25,14 +25,6 @@ export interface Subject {
   close(): Promise<void>
 }
 
-/** The broker addresses that the name server lists, by broker id. */
-export async function registeredBrokers(nameServer: string): Promise<Map<number, string>> {
-  const text = await query(nameServer, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
-  // The ids may be bare numbers, which JSON does not allow.
-  const pairs = [...text.matchAll(/"?(\d+)"?:"([\d.]+:\d+)"/g)]
-  return new Map(pairs.map(([, id, address = '']) => [Number(id), address]))
-}
-
 /** Creates a topic of eight queues at `leader`, and waits until `brokers` and the name server know it. */
 export async function createTopicAt(
   leader: string,

@@ -1,11 +1,12 @@
 /** One Apache RocketMQ broker with its default asynchronous flush, behind Apache's gRPC proxy. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { OPENS } from '../../harness/apache.ts'
 import { apacheJars, startJava } from '../../harness/java.ts'
 import { serverPort } from '../../harness/ports.ts'
 import { killHard } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
-import { OPENS, startApache } from '../classic/apache.ts'
+import { startApache } from '../classic/apache.ts'
 import type { Measured } from '../run-load.ts'
 import { BATCH } from './results.ts'
 import { sendGrpc, type System, type Timing, TOPIC } from './system.ts'

@@ -24,3 +24,11 @@ export async function query(address: string, request: Request): Promise<string> 
 export async function routed(nameServer: string, topic: string): Promise<void> {
   await eventually(() => query(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, fields: { topic } }))
 }
+
+/** The broker addresses that the name server lists, by broker id. */
+export async function registeredBrokers(nameServer: string): Promise<Map<number, string>> {
+  const text = await query(nameServer, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
+  // The ids may be bare numbers, which JSON does not allow.
+  const pairs = [...text.matchAll(/"?(\d+)"?:"([\d.]+:\d+)"/g)]
+  return new Map(pairs.map(([, id, address = '']) => [Number(id), address]))
+}
