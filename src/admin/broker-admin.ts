@@ -11,6 +11,7 @@ import type { NameSelector } from '../base/text/name-selector.ts'
 import { checkValues } from '../base/text/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin, GroupSummary, TopicSummary } from '../broker/catalog/catalog-admin.ts'
+import { requireGroupLevel, requireTopicLevel } from '../broker/catalog/level-checks.ts'
 import type { Broker } from '../broker/broker.ts'
 import { withBacklog } from '../broker/catalog/queue-backlog.ts'
 import type { SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
@@ -93,6 +94,7 @@ export class BrokerAdmin {
   }
 
   async updateTopic(request: UpdateTopicRequest): Promise<ServingMembers> {
+    requireTopicLevel(this.#options.broker.machine, request)
     return this.serving(await this.#calls.toLeader(UPDATE_TOPIC, request))
   }
 
@@ -147,10 +149,12 @@ export class BrokerAdmin {
   }
 
   async createGroup(request: CreateGroupRequest): Promise<void> {
+    requireGroupLevel(this.#options.broker.machine, request)
     await this.#calls.toLeader(CREATE_GROUP, request)
   }
 
   async updateGroup(request: UpdateGroupRequest): Promise<void> {
+    requireGroupLevel(this.#options.broker.machine, request)
     await this.#calls.toLeader(UPDATE_GROUP, request)
   }
 

@@ -165,7 +165,11 @@ export const GROUP_IDLE_TIMES = [
   { from: 0.5, ms: 600_000 },
   { from: 0.7, ms: 1_000 },
 ] as const
-export const QUEUES_PER_TOPIC_MAX = 64
+export const QUEUES_PER_TOPIC_MAX = 1_024
+/** The queues of a retry or LITE topic, and of every topic below format level 11. Lite queue ids start here. */
+export const QUEUES_PER_SMALL_TOPIC_MAX = 64
+/** The queues of all topics, without lite topics, up to which a topic can get more than `QUEUES_PER_SMALL_TOPIC_MAX`. */
+export const QUEUES_MAX = 640_000
 export const QUEUES_PER_TOPIC_DEFAULT = 8
 export const IN_FLIGHT_PER_GROUP_QUEUE_MAX = 20_000
 /** The in-flight slots that all groups share, and a group's per-queue limit when they run out (`group-limits.ts`). */

@@ -196,12 +196,14 @@ function isSameList(a: readonly TopicEntry[], b: readonly TopicEntry[]): boolean
   if (a === b) return true
   return (
     a.length === b.length &&
-    a.every(({ name, messageType, queueCount, permission }, at) => {
+    a.every(({ name, messageType, queueCount, writeQueueCount, readQueueCount, permission }, at) => {
       const other = b[at]
       return (
         name === other?.name &&
         messageType === other.messageType &&
         queueCount === other.queueCount &&
+        writeQueueCount === other.writeQueueCount &&
+        readQueueCount === other.readQueueCount &&
         permission === other.permission
       )
     })

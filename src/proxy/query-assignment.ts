@@ -3,6 +3,7 @@
  * All consumers get the same answer, because claims (RocketMQ's pop lock) keep their deliveries apart.
  */
 import { BrokerError } from '../base/errors.ts'
+import { QUEUES_PER_SMALL_TOPIC_MAX } from '../base/limits.ts'
 import { checkGroup, checkTopic } from '../base/text/request-rules.ts'
 import { acceptedTypes } from '../broker/machine/index.ts'
 import type { TopicView } from '../broker/machine/view.ts'
@@ -50,7 +51,7 @@ export async function clusterAssignment(
   cluster.reads(call.head.clientId, topic)
   const policy = context.view.group(group)?.policy ?? (await cluster.policyOf(group))
   const assignments = shards.flatMap((shard) => {
-    const ids = policy?.fifo ? Array.from({ length: shard.queueCount }, (_, id) => id) : [ALL_QUEUES]
+    const ids = policy?.fifo ? fifoQueueIds(shard.queueCount) : [ALL_QUEUES]
     const common = {
       topic: decoded.topic,
       permission: Permission.READ,
@@ -60,6 +61,11 @@ export async function clusterAssignment(
     return ids.map((id) => ({ messageQueue: { ...common, id } }))
   })
   return [assignmentResponses.encode({ status: OK, assignments })]
+}
+
+/** A receive serves all queues, whichever it names, so further assignments would only add waiting calls. */
+function fifoQueueIds(queueCount: number): number[] {
+  return Array.from({ length: Math.min(queueCount, QUEUES_PER_SMALL_TOPIC_MAX) }, (_, id) => id)
 }
 
 function checkedTopic({ topic, group }: QueryAssignmentRequest): string {
@@ -75,7 +81,7 @@ function assignmentReply(
 ): Uint8Array {
   requireReadable(topic)
   const fifo = context.view.group(decoded.group?.name ?? '')?.fifo === true
-  const ids = fifo ? topic.queues.map((_, id) => id) : [ALL_QUEUES]
+  const ids = fifo ? fifoQueueIds(topic.queues.length) : [ALL_QUEUES]
   const common = {
     topic: decoded.topic,
     permission: Permission.READ,

@@ -3,7 +3,7 @@
  * placement, because moving keys needs the fence of `topic extend`.
  */
 import { changes, settingsIn } from '../../base/attributes/attribute.ts'
-import { TOPIC_RULES } from '../../base/attributes/topic.ts'
+import { defaultQueueCount, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type {
@@ -42,7 +42,13 @@ export async function createTopic(
 
   // A further copy gets the rules of an existing one, unless the request sets them.
   const existing = settingsIn(TOPIC_RULES, found.parts[0]?.value.summary ?? null)
-  const wanted = { ...existing, ...changes(TOPIC_RULES, {}, request) }
+  const queueCount = request.queueCount || defaultQueueCount(type)
+  const within = (count: number): number => (count > queueCount ? 0 : count)
+  const counts = {
+    writeQueueCount: within(existing.writeQueueCount),
+    readQueueCount: within(existing.readQueueCount),
+  }
+  const wanted = { ...existing, ...counts, ...changes(TOPIC_RULES, {}, request) }
   const rules = changes(TOPIC_RULES, request, wanted)
   const addCopy = async (group: string): Promise<CreateTopicResponse> => {
     const created = await create(group)

@@ -1,6 +1,7 @@
 /** Runs the steps of cluster-wide changes on this member, which must be the leader of its group. */
 import { createHash, randomBytes } from 'node:crypto'
 import { changes as changedSettings, withDefaults } from '../../base/attributes/attribute.ts'
+import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { deletesData, settingName } from '../../base/attributes/setting-values.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
@@ -210,7 +211,9 @@ export class LeaderSteps implements GroupSteps {
     const { catalog } = this.#options
     await Promise.all(
       groups.map((group) =>
-        view.group(group.name) === undefined ? catalog.createGroup(group) : catalog.updateGroup(group),
+        view.group(group.name) === undefined
+          ? catalog.createGroup(group)
+          : catalog.updateGroup({ ...group, ...groupSettingsIn(group) }),
       ),
     )
   }

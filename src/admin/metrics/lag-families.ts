@@ -7,7 +7,7 @@ import type { MachineView } from '../../broker/machine/view.ts'
 import { subscribedTopic } from '../../broker/traffic/traffic.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { Slices } from '../../observe/slices.ts'
-import { QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
+import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
 import { OTHER, subscriptionLabels } from './labels.ts'
 
 /** One consumer group on one topic. */
@@ -57,7 +57,7 @@ export async function measureLags(view: MachineView): Promise<SubscriptionLag[]>
       }
       let looked = 0
       for (const queue of allQueuesOf(view, topic)) {
-        if (looked++ % QUEUES_PER_TOPIC_MAX === 0 && slices.isOver) await slices.next()
+        if (looked++ % QUEUES_PER_SMALL_TOPIC_MAX === 0 && slices.isOver) await slices.next()
         const backlog = queueBacklog(view, group.id, queue)
         if (backlog === undefined || backlog.ready + backlog.inFlight === 0) continue
         lag.ready += backlog.ready
@@ -66,7 +66,7 @@ export async function measureLags(view: MachineView): Promise<SubscriptionLag[]>
           lag.withoutLite.lag += backlog.ready + backlog.inFlight
           lag.withoutLite.inFlight += backlog.inFlight
         }
-        if (lag.queues.length < QUEUES_PER_TOPIC_MAX) lag.queues.push(queue)
+        if (lag.queues.length < Math.max(topic.queueCount, QUEUES_PER_SMALL_TOPIC_MAX)) lag.queues.push(queue)
       }
       lags.push(lag)
     }

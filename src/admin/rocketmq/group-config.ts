@@ -1,13 +1,14 @@
 /** Translates between RocketMQ's `SubscriptionGroupConfig` and the policy of a consumer group, for mqadmin and for `import`. */
 import { z } from 'zod'
-import { collect, entriesOf } from '../../base/attributes/attribute.ts'
-import { GROUP_OPTIONS } from '../../base/attributes/group.ts'
+import { collect, entriesOf, withDefaults } from '../../base/attributes/attribute.ts'
+import { GROUP_NAMED_OPTIONS, GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { policyFault } from '../../broker/machine/catalog/catalog-commands.ts'
 import { parseShape } from './parse-shape.ts'
 
-const OPTION_NAMES = Object.values(GROUP_OPTIONS).map(({ name }) => name)
+const OPTION_NAMES = Object.values(GROUP_NAMED_OPTIONS).map(({ name }) => name)
 const positive = z.int().min(1)
 
 /** The defaults are RocketMQ's. */
@@ -18,6 +19,11 @@ const GROUP_CONFIG = z.object({
   notifyConsumerIdsChangedEnable: z.boolean().default(true),
   retryMaxTimes: z.int().min(0).default(16),
   retryQueueNums: z.int().default(1),
+  consumeFromMinEnable: z.boolean().default(true),
+  consumeTimeoutMinute: z.int().default(15),
+  brokerId: z.int().default(0),
+  whichBrokerWhenConsumeSlowly: z.int().default(1),
+  subscriptionDataSet: z.array(z.unknown()).nullish(),
   groupSysFlag: z.int().default(0),
   groupRetryPolicy: z
     .object({
@@ -36,8 +42,6 @@ export interface ParsedGroupConfig {
   readonly policy: PolicyUpdate
   /** One sentence for each setting that has no equivalent. */
   readonly unsupported: readonly string[]
-  /** Every group may broadcast. Apart from `unsupported`, because mqadmin turns it off unless told otherwise. */
-  readonly forbidsBroadcast: boolean
 }
 
 /** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
@@ -47,8 +51,8 @@ export function parseGroupConfig(value: unknown): ParsedGroupConfig {
     ([key, text]) => [key.replace(/^\+/, ''), text] as const,
   )
   const { 'lite.sub.model': model, ...named } = Object.fromEntries(attributes)
-  const options = collect(GROUP_OPTIONS, (_, key) => {
-    const { name } = GROUP_OPTIONS[key]
+  const options = collect(GROUP_NAMED_OPTIONS, (_, key) => {
+    const { name } = GROUP_NAMED_OPTIONS[key]
     const text = named[name]
     // In RocketMQ, a quota of -1 selects the default.
     if (text === undefined || (key === 'liteSubscriptionQuota' && text === '-1')) return undefined
@@ -66,33 +70,47 @@ export function parseGroupConfig(value: unknown): ParsedGroupConfig {
     backoffMultiplier: isExponential ? (curve?.multiplier ?? 2) : 0,
     liteExclusive: model === 'Exclusive',
     ...options,
+    paused: !config.consumeEnable,
+    denyBroadcast: !config.consumeBroadcastEnable,
+    retryQueueCount: Math.min(Math.max(config.retryQueueNums, 1), QUEUES_PER_SMALL_TOPIC_MAX),
+    consumeFromMinDisabled: !config.consumeFromMinEnable,
+    consumeTimeoutMinute: config.consumeTimeoutMinute,
+    whichBrokerWhenConsumeSlowly: config.whichBrokerWhenConsumeSlowly,
   })
   const fault = policyFault(policy)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   const unsupported = [
-    !config.consumeEnable &&
-      'consumeEnable=false is not supported: a policy can deny Sub on the group instead',
+    config.brokerId !== 0 && 'a brokerId other than 0 is not supported: the leader serves every pull',
+    (config.subscriptionDataSet?.length ?? 0) > 0 &&
+      'subscriptionDataSet is not supported: consumers announce their subscriptions',
+    ![undefined, 'Shared', 'Exclusive'].includes(model) && 'lite.sub.model is Shared or Exclusive',
+    config.retryQueueNums > QUEUES_PER_SMALL_TOPIC_MAX &&
+      `retryQueueNums is at most ${QUEUES_PER_SMALL_TOPIC_MAX}`,
     config.retryQueueNums <= 0 && 'retryQueueNums=0 is not supported: failed messages are always kept',
     !config.notifyConsumerIdsChangedEnable && 'notifyConsumerIdsChangedEnable=false is not supported',
     config.groupSysFlag !== 0 && 'groupSysFlag is not supported',
     ...others.map(([key, text]) => `the attribute ${key}=${text} is not supported`),
   ].filter((sentence) => sentence !== false)
-  return { policy: policyUpdateOf(policy), unsupported, forbidsBroadcast: !config.consumeBroadcastEnable }
+  return { policy: policyUpdateOf(policy), unsupported }
 }
 
 /** The `SubscriptionGroupConfig` of a consumer group. */
 export function groupConfigOf(name: string, policy: PolicyUpdate) {
-  const options = entriesOf(GROUP_OPTIONS).flatMap(([key, { name = key, default: usual }]) =>
+  const options = entriesOf(GROUP_NAMED_OPTIONS).flatMap(([key, { name = key, default: usual }]) =>
     (policy[key] ?? usual) === usual ? [] : [[name, String(policy[key])] as const],
   )
+  const tagged = withDefaults(GROUP_TAGGED_OPTIONS, policy)
   return {
     groupName: name,
-    consumeEnable: true,
-    consumeBroadcastEnable: true,
+    consumeEnable: !tagged.paused,
+    consumeBroadcastEnable: !tagged.denyBroadcast,
+    consumeFromMinEnable: !tagged.consumeFromMinDisabled,
+    consumeTimeoutMinute: tagged.consumeTimeoutMinute,
+    whichBrokerWhenConsumeSlowly: tagged.whichBrokerWhenConsumeSlowly,
     consumeMessageOrderly: policy.fifo,
     notifyConsumerIdsChangedEnable: true,
     retryMaxTimes: policy.attemptsMax - 1,
-    retryQueueNums: 1,
+    retryQueueNums: tagged.retryQueueCount,
     groupRetryPolicy: retryPolicyOf(policy),
     attributes: {
       ...Object.fromEntries(options),

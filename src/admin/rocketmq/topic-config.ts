@@ -1,6 +1,6 @@
 /** Translates between RocketMQ's `TopicConfig` and the settings of a topic, for mqadmin and for `import`. */
 import { z } from 'zod'
-import { TOPIC_TYPES, type TopicSettings } from '../../base/attributes/topic.ts'
+import { queueCountsOf, TOPIC_TYPES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
   MESSAGE_TYPE_LITE,
@@ -22,6 +22,8 @@ const TOPIC_CONFIG = z.object({
   readQueueNums: z.int().min(0),
   writeQueueNums: z.int().min(0),
   perm: z.int().min(0).max(15).default(6),
+  order: z.boolean().default(false),
+  topicFilterType: z.string().nullish(),
   topicSysFlag: z.int().default(0),
   attributes: z.record(z.string(), z.string()).nullish(),
 })
@@ -29,6 +31,9 @@ const TOPIC_CONFIG = z.object({
 export interface ParsedTopicConfig {
   /** The larger of the read and write counts, at least 1. It can exceed the limit of a topic. */
   readonly queueCount: number
+  /** How many queues take new messages, from 1 to `queueCount`. A count of 0 is expressed by the permission. */
+  readonly writeCount: number
+  readonly order: boolean
   readonly permission: number
   /** `undefined` if the configuration does not declare it. */
   readonly messageType: number | undefined
@@ -37,20 +42,33 @@ export interface ParsedTopicConfig {
   readonly unsupported: readonly string[]
 }
 
-/** Throws BAD_REQUEST. */
+/** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
 export function parseTopicConfig(value: unknown): ParsedTopicConfig {
   const config = parseShape(TOPIC_CONFIG, value, 'the topic configuration')
   const { readQueueNums: read, writeQueueNums: write } = config
-  const { 'message.type': type, 'lite.topic.expiration': expiration, ...others } = config.attributes ?? {}
+  const attributes = Object.entries(config.attributes ?? {}).map(
+    ([key, text]) => [key.replace(/^\+/, ''), text] as const,
+  )
+  const {
+    'message.type': type,
+    'lite.topic.expiration': expiration,
+    ...others
+  } = Object.fromEntries(attributes)
   const unsupported = Object.entries(others)
     .map(([key, text]) => `${key}=${text}`)
     .filter((attribute) => !IMPLIED_ATTRIBUTES.includes(attribute))
     .map((attribute) => `the attribute ${attribute} is not supported`)
-  if (read !== write)
-    unsupported.push(`a topic has one queue count, not ${read} to read and ${write} to write`)
+  if (read > 0 && write > read)
+    unsupported.push(
+      `a topic cannot have ${write} write queues and ${read} read queues: consumers would miss messages`,
+    )
+  if ((config.topicFilterType ?? 'SINGLE_TAG') !== 'SINGLE_TAG')
+    unsupported.push('a topicFilterType other than SINGLE_TAG is not supported')
   if (config.topicSysFlag !== 0) unsupported.push('unit topics (topicSysFlag) are not supported')
   return {
     queueCount: Math.max(read, write, 1),
+    writeCount: write || Math.max(read, 1),
+    order: config.order,
     permission: permissionOf(
       read > 0 && (config.perm & READ_BIT) > 0,
       write > 0 && (config.perm & WRITE_BIT) > 0,
@@ -61,16 +79,28 @@ export function parseTopicConfig(value: unknown): ParsedTopicConfig {
   }
 }
 
+/** The counts that give a topic, which has `existing` queues now, the read and write counts of a configuration. */
+export function queueCountsFor(
+  { queueCount: read, writeCount: write }: Pick<ParsedTopicConfig, 'queueCount' | 'writeCount'>,
+  existing = 0,
+): Pick<TopicSettings, 'queueCount' | 'writeQueueCount' | 'readQueueCount'> {
+  const queueCount = Math.max(read, existing)
+  return {
+    queueCount,
+    writeQueueCount: write < queueCount ? write : 0,
+    readQueueCount: read < queueCount ? read : 0,
+  }
+}
+
 /** The `TopicConfig` of a topic. */
 export function topicConfigOf(topic: TopicSettings & { readonly name: string }) {
   const { messageType, liteExpirationMs } = topic
   const expires = messageType === MESSAGE_TYPE_LITE && liteExpirationMs > 0
   return {
     topicName: topic.name,
-    readQueueNums: topic.queueCount,
-    writeQueueNums: topic.queueCount,
+    ...queueCountsOf(topic),
     perm: permissionBits(topic.permission),
-    order: false,
+    order: topic.order,
     topicFilterType: 'SINGLE_TAG',
     topicSysFlag: 0,
     attributes: {

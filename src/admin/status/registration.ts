@@ -28,11 +28,13 @@ export function registration(facts: MemberFacts): RegisterRequest {
     leaderId: leader,
     term,
     version: PROGRAM_VERSION,
-    topics: topics.map(({ name, messageType, queues, permission }) => ({
+    topics: topics.map(({ name, messageType, queues, permission, writeQueueCount, readQueueCount }) => ({
       name,
       messageType,
       queueCount: queues.length,
       ...(permission === READ_WRITE ? {} : { permission }),
+      ...(writeQueueCount > 0 && { writeQueueCount }),
+      ...(readQueueCount > 0 && { readQueueCount }),
     })),
     cluster,
     ...(directory.groups.size === 0 ? {} : { directoryDigest: directoryDigest(directory) }),

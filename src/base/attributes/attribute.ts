@@ -1,6 +1,7 @@
 /**
  * How a setting of a topic or a consumer group is described, and the operations on a table of such descriptions. A table's
- * keys are the field names in `dledger.v1`. Rule: defaults and bounds never change, because `apply` depends on them.
+ * keys are the field names in `dledger.v1`. Rule: defaults never change, and bounds only with a format level, because `apply`
+ * depends on them.
  */
 
 export type Translation = Readonly<Record<'en' | 'zh', string>>
@@ -12,7 +13,10 @@ interface Description {
   readonly refusal?: string
   /** Only topics of type LITE have it. */
   readonly isLiteOnly?: boolean
-  readonly flag: string
+  /** Its number in commands and rows (`tagged-attributes.ts`). Rule: unique in its table, and never reused. */
+  readonly tag?: number
+  /** Without a flag, neither the CLI nor the console offers it. */
+  readonly flag?: string
   /** The flag's help in each CLI command that has it. A topic's forms in the console offer the same attributes. */
   readonly help: { readonly create?: string; readonly update?: string }
   /** What `describe` prints for a value other than the default. */
@@ -58,7 +62,7 @@ export type Settings<T extends Attributes> = {
   readonly [Key in keyof T]: T[Key]['kind'] extends 'boolean' ? boolean : number
 }
 /** Some values. Absent and `null` ones are not set. */
-type Given<T extends Attributes> = { readonly [Key in keyof T]?: Value | null | undefined }
+export type Given<T extends Attributes> = { readonly [Key in keyof T]?: Value | null | undefined }
 
 export function entriesOf<T extends Attributes>(table: T): [keyof T & string, Attribute][] {
   return Object.entries(table)
@@ -89,6 +93,11 @@ export function settingsIn<T extends Attributes>(table: T, message: Given<T> | n
 export function changes<T extends Attributes>(table: T, from: Given<T>, to: Given<T>): Partial<Settings<T>> {
   const [before, after] = [withDefaults(table, from), withDefaults(table, to)]
   return collect(table, (_, key) => (before[key] === after[key] ? undefined : after[key]))
+}
+
+/** The given values of the attributes that have a tag. */
+export function taggedIn<T extends Attributes>(table: T, given: Given<T>): Partial<Settings<T>> {
+  return collect(table, ({ tag }, key) => (tag === undefined ? undefined : (given[key] ?? undefined)))
 }
 
 export function isSame<T extends Attributes>(table: T, one: Given<T>, other: Given<T>): boolean {

@@ -5,12 +5,17 @@ import {
   LITE_SUBSCRIPTION_QUOTA,
   LITE_SUBSCRIPTION_QUOTA_MAX,
   PRIORITY_FACTOR_MAX,
+  QUEUES_PER_SMALL_TOPIC_MAX,
 } from '../limits.ts'
 import { type Attributes, type Settings, settingsIn } from './attribute.ts'
 
 const ATTEMPTS_HELP = 'delivery attempts before a message becomes a dead letter'
 const FACTOR_HELP = `percentage of receives served by priority (initially ${PRIORITY_FACTOR_MAX})`
 const QUOTA_HELP = `lite topic subscriptions per client (initially ${LITE_SUBSCRIPTION_QUOTA})`
+const PAUSE_HELP = 'deliver no messages to the group'
+const BROADCAST_HELP = 'refuse the pulls of broadcasting classic consumers'
+const RETRY_QUEUES_HELP = 'queues of the retry topic of classic consumers (initially 1)'
+const INT32_MAX = 2 ** 31 - 1
 
 /** The attributes that have a fixed place in every format. */
 export const GROUP_DELIVERY = {
@@ -44,8 +49,8 @@ export const GROUP_DELIVERY = {
   },
 } satisfies Attributes
 
-/** The attributes that are stored only if one differs from its default. Each `name` is RocketMQ's. New ones go here. */
-export const GROUP_OPTIONS = {
+/** The attributes that are stored only if one differs from its default. Each `name` is that of RocketMQ's attribute. */
+export const GROUP_NAMED_OPTIONS = {
   priorityFactor: {
     kind: 'count',
     name: 'priority.factor',
@@ -71,6 +76,68 @@ export const GROUP_OPTIONS = {
     label: { en: 'Lite topics per client', zh: '每个客户端的轻量主题数' },
   },
 } satisfies Attributes
+
+/** The attributes of format level 11. New ones go here. An update that omits one keeps its value. */
+export const GROUP_TAGGED_OPTIONS = {
+  paused: {
+    kind: 'boolean',
+    tag: 1,
+    default: false,
+    flag: '--paused',
+    help: { create: PAUSE_HELP, update: PAUSE_HELP },
+    sentence: () => 'It is paused.',
+    label: { en: 'Paused', zh: '暂停消费' },
+  },
+  denyBroadcast: {
+    kind: 'boolean',
+    tag: 2,
+    default: false,
+    flag: '--deny-broadcast',
+    help: { create: BROADCAST_HELP, update: BROADCAST_HELP },
+    sentence: () => 'Broadcasting consumers are refused.',
+    label: { en: 'Refuse broadcasting consumers', zh: '禁止广播消费' },
+  },
+  retryQueueCount: {
+    kind: 'count',
+    tag: 3,
+    name: 'retryQueueNums',
+    default: 1,
+    min: 1,
+    max: QUEUES_PER_SMALL_TOPIC_MAX,
+    flag: '--retry-queues <N>',
+    help: { create: RETRY_QUEUES_HELP, update: RETRY_QUEUES_HELP },
+    sentence: (count) => `Retries of classic consumers go to ${count} queues.`,
+    label: { en: 'Retry queue count', zh: '重试队列数' },
+  },
+  // RocketMQ's broker only stores and reports the next three, unless it serves reads from replicas.
+  consumeFromMinDisabled: {
+    kind: 'boolean',
+    tag: 4,
+    default: false,
+    help: {},
+    label: { en: 'consumeFromMinEnable=false', zh: 'consumeFromMinEnable=false' },
+  },
+  consumeTimeoutMinute: {
+    kind: 'count',
+    tag: 5,
+    default: 15,
+    min: 0,
+    max: INT32_MAX,
+    help: {},
+    label: { en: 'consumeTimeoutMinute', zh: 'consumeTimeoutMinute' },
+  },
+  whichBrokerWhenConsumeSlowly: {
+    kind: 'count',
+    tag: 6,
+    default: 1,
+    min: 0,
+    max: INT32_MAX,
+    help: {},
+    label: { en: 'whichBrokerWhenConsumeSlowly', zh: 'whichBrokerWhenConsumeSlowly' },
+  },
+} satisfies Attributes
+
+export const GROUP_OPTIONS = { ...GROUP_NAMED_OPTIONS, ...GROUP_TAGGED_OPTIONS }
 
 export const GROUP_ATTRIBUTES = { ...GROUP_DELIVERY, ...GROUP_OPTIONS }
 

@@ -12,7 +12,7 @@ export const TOPIC_TYPES = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, PRIOR
 
 const EXPIRATION_HELP = 'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)'
 
-/** The attributes that an update can set freely, and that all copies of a topic in a cluster share. */
+/** The attributes that an update can set, and that all copies of a topic in a cluster share. A new one needs a tag. */
 export const TOPIC_RULES = {
   permission: {
     kind: 'choice',
@@ -64,9 +64,43 @@ export const TOPIC_RULES = {
       zh: '轻量主题空闲超过该时长后被删除，范围 1m 至 30d。留空使用默认值。',
     },
   },
+  writeQueueCount: {
+    kind: 'count',
+    tag: 1,
+    name: 'the write queue count',
+    default: 0,
+    min: 0,
+    max: QUEUES_PER_TOPIC_MAX,
+    flag: '--write-queues <N>',
+    help: { update: 'put new messages only into the first N queues; 0 for all' },
+    sentence: (count) => `Write queue count: ${count}.`,
+    label: { en: 'Write queue count', zh: '写队列数' },
+    hint: { en: 'How many take new messages; 0 for all.', zh: '接收新消息的队列数，0 表示全部。' },
+  },
+  readQueueCount: {
+    kind: 'count',
+    tag: 2,
+    name: 'the read queue count',
+    default: 0,
+    min: 0,
+    max: QUEUES_PER_TOPIC_MAX,
+    flag: '--read-queues <N>',
+    help: { update: 'show only the first N queues to classic consumers; 0 for all' },
+    sentence: (count) => `Read queue count: ${count}.`,
+    label: { en: 'Read queue count', zh: '读队列数' },
+    hint: { en: 'How many classic consumers see; 0 for all.', zh: '经典消费者可见的队列数，0 表示全部。' },
+  },
+  // RocketMQ's `TopicConfig.order`, which its tools set and show.
+  order: {
+    kind: 'boolean',
+    tag: 3,
+    default: false,
+    help: {},
+    label: { en: 'order', zh: 'order' },
+  },
 } satisfies Attributes
 
-/** The type never changes, and the queue count only grows. */
+/** The type changes only where that is safe (`topic-changes.ts`), and the queue count only grows. */
 export const TOPIC_ATTRIBUTES = {
   messageType: {
     kind: 'choice',
@@ -74,7 +108,7 @@ export const TOPIC_ATTRIBUTES = {
     choices: TOPIC_TYPES,
     default: TOPIC_TYPES.NORMAL,
     flag: '--type <TYPE>',
-    help: { create: 'message type of the topic' },
+    help: { create: 'message type of the topic', update: 'new message type of the topic' },
     label: { en: 'Type', zh: '类型' },
   },
   queueCount: {
@@ -86,7 +120,7 @@ export const TOPIC_ATTRIBUTES = {
     flag: '--queues <N>',
     help: {
       create: `number of queues, 1 to ${QUEUES_PER_TOPIC_MAX} (default: ${QUEUES_PER_TOPIC_DEFAULT}; a LITE topic has 1)`,
-      update: 'new number of queues; it cannot decrease',
+      update: 'new number of queues; to shrink a topic, lower --write-queues and then --read-queues',
     },
     label: { en: 'Queues', zh: '队列' },
     hint: {
@@ -102,4 +136,14 @@ export type TopicSettings = Settings<typeof TOPIC_ATTRIBUTES>
 /** The queues of a LITE topic hold nothing, because each lite topic has its own. */
 export function defaultQueueCount(messageType: number): number {
   return messageType === TOPIC_TYPES.LITE ? 1 : QUEUES_PER_TOPIC_DEFAULT
+}
+
+/** How many queues take new messages, and how many classic consumers see. */
+export function queueCountsOf(topic: {
+  readonly queueCount: number
+  readonly writeQueueCount?: number | undefined
+  readonly readQueueCount?: number | undefined
+}): { readonly writeQueueNums: number; readonly readQueueNums: number } {
+  const { queueCount, writeQueueCount = 0, readQueueCount = 0 } = topic
+  return { readQueueNums: readQueueCount || queueCount, writeQueueNums: writeQueueCount || queueCount }
 }

@@ -2,8 +2,14 @@
  * Administration of topics and consumer groups. Reads are served from this member's own state; changes are executed by
  * the leader, whichever member received them.
  */
-import { faultOf, withDefaults } from '../../base/attributes/attribute.ts'
-import { defaultQueueCount, TOPIC_ATTRIBUTES, type TopicSettings } from '../../base/attributes/topic.ts'
+import { faultOf, taggedIn, withDefaults } from '../../base/attributes/attribute.ts'
+import { GROUP_OPTIONS } from '../../base/attributes/group.ts'
+import {
+  defaultQueueCount,
+  TOPIC_ATTRIBUTES,
+  TOPIC_RULES,
+  type TopicSettings,
+} from '../../base/attributes/topic.ts'
 import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -14,7 +20,8 @@ import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
-import { LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
+import { requireTopicLevel } from './level-checks.ts'
+import { ECOSYSTEM_LEVEL, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { expectReply, topicMissing } from './name-resolver.ts'
@@ -31,7 +38,7 @@ export interface GroupRequest extends PolicyUpdate {
   readonly startTimeMs: number
 }
 
-export interface TopicUpdate extends Partial<Omit<TopicSettings, 'messageType'>> {
+export interface TopicUpdate extends Partial<TopicSettings> {
   readonly name: string
 }
 
@@ -120,6 +127,7 @@ export class CatalogAdmin {
     const queues = queueCount === 0 ? defaultQueueCount(type) : queueCount
     const fault = faultOf(TOPIC_ATTRIBUTES, { messageType: type, queueCount: queues })
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    requireTopicLevel(this.#view, { name, queueCount: queues })
     const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
     return this.#create(
       { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
@@ -128,16 +136,21 @@ export class CatalogAdmin {
   }
 
   /**
-   * Updates the given fields; a 0 count or permission, or an absent field, is unchanged. Returns the index of the
+   * Updates the given fields; a 0 queue count, type or permission, or an absent field, is unchanged. Returns the index of the
    * entry. Throws BAD_REQUEST for a retention longer than the log's, because messages are deleted with their segments.
    */
   async updateTopic(update: TopicUpdate): Promise<LogIndex> {
-    const { name, queueCount = 0, permission = 0, retentionMs, liteExpirationMs } = update
+    const { name, queueCount = 0, messageType = 0, permission = 0, retentionMs, liteExpirationMs } = update
     if (retentionMs !== undefined && retentionMs > this.#retention.hours * HOUR_MS) {
       const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
     }
+    const tagged = { ...taggedIn(TOPIC_RULES, update), ...(messageType !== 0 && { messageType }) }
+    const fault = faultOf(TOPIC_ATTRIBUTES, tagged)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    requireTopicLevel(this.#view, update)
     const command = {
+      ...(this.#view.level >= ECOSYSTEM_LEVEL && tagged),
       type: 'updateTopic',
       name,
       queueCount: queueCount === 0 ? null : queueCount,
@@ -161,9 +174,11 @@ export class CatalogAdmin {
     )
   }
 
-  /** Replaces the policy of an existing group. Omitted fields get their defaults. */
+  /** Replaces the policy of an existing group. Omitted fields get their defaults, except the tagged attributes. */
   async updateGroup({ name, ...update }: PolicyUpdate & { readonly name: string }): Promise<LogIndex> {
-    return this.#change({ type: 'updateGroup', name, ...groupPolicy(update) }, 'group')
+    const kept = taggedIn(GROUP_OPTIONS, this.#view.group(name)?.policy ?? {})
+    const policy = groupPolicy({ ...update, ...kept, ...taggedIn(GROUP_OPTIONS, update) })
+    return this.#change({ type: 'updateGroup', name, ...policy }, 'group')
   }
 
   /** Unsubscribes the group from the topic. */

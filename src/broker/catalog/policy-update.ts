@@ -4,22 +4,18 @@
  *
  * Pure.
  */
-import { changes, faultOf, settingsIn } from '../../base/attributes/attribute.ts'
+import { changes, faultOf, settingsIn, withDefaults } from '../../base/attributes/attribute.ts'
 import {
   type BackoffSettings,
   GROUP_ATTRIBUTES,
+  GROUP_NAMED_OPTIONS,
   GROUP_OPTIONS,
+  GROUP_TAGGED_OPTIONS,
   type GroupSettings,
 } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkMillis } from '../../base/text/request-rules.ts'
-import {
-  attributesOf,
-  backoffFault,
-  DEFAULT_BACKOFF,
-  type GroupPolicy,
-  type RetryBackoff,
-} from '../machine/index.ts'
+import { backoffFault, DEFAULT_BACKOFF, type GroupPolicy, type RetryBackoff } from '../machine/index.ts'
 
 export type PolicyUpdate = Partial<GroupSettings> &
   Pick<GroupSettings, 'attemptsMax' | 'fifo'> &
@@ -65,6 +61,7 @@ export function policyUpdateOf(policy: GroupPolicy): PolicyUpdate {
     backoffMaxMs: exponential?.maxMs ?? 0,
     backoffMultiplier: (exponential?.multiplierThousandths ?? 0) / 1000,
     ...(exclusive && { liteExclusive: true }),
-    ...attributesOf(policy),
+    ...withDefaults(GROUP_NAMED_OPTIONS, policy),
+    ...changes(GROUP_TAGGED_OPTIONS, {}, policy),
   }
 }

@@ -1,6 +1,6 @@
 /** Looks up the queues of a topic, including the hidden queues of its lite topics. */
 import type { QueueNumber } from '../machine/commands.ts'
-import { isLiteQueueId, liteQueueNumber } from '../machine/lite/lite-topics.ts'
+import { liteQueueNumber } from '../machine/lite/lite-topics.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'
 
 /** The queues that clients see, then those of lite topics. */
@@ -11,7 +11,7 @@ export function* allQueuesOf(view: MachineView, topic: TopicView): Generator<Que
 
 /** The queue of a topic with this id; `undefined` when it has none. */
 export function queueOf(view: MachineView, topic: TopicView, queueId: number): QueueNumber | undefined {
-  if (!isLiteQueueId(queueId)) return topic.queues[queueId]
+  if (queueId < topic.queues.length) return topic.queues[queueId]
   const lite = view.liteTopicOf(liteQueueNumber(queueId))
   return lite?.topicId === topic.id ? lite.queue : undefined
 }

@@ -1,4 +1,4 @@
-/** The checks that a topic's permission and message type impose on requests. Pure. */
+/** The checks that the settings of topics and consumer groups impose on requests. Pure. */
 import { BrokerError } from '../../base/errors.ts'
 import {
   acceptedTypes,
@@ -11,7 +11,7 @@ import {
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,
 } from '../machine/index.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 
 /** Whether a topic is open for receiving. */
 export function isReadable(topic: Pick<TopicView, 'permission'>): boolean {
@@ -26,6 +26,14 @@ export function isWritable(topic: TopicView): boolean {
 /** Throws FORBIDDEN for a topic that is closed for receiving. */
 export function requireReadable(topic: TopicView): void {
   if (!isReadable(topic)) throw closed(topic, 'receiving')
+}
+
+/** Why a group gets no messages of a topic now, by any protocol. */
+export function deliveryRefusal(group: GroupView | undefined, topic: TopicView): BrokerError | undefined {
+  if (!isReadable(topic)) return closed(topic, 'receiving')
+  return group?.policy.paused === true
+    ? new BrokerError('FORBIDDEN', `consumer group ${group.name} is paused`)
+    : undefined
 }
 
 /** Throws FORBIDDEN for a topic that is closed for sending. */

@@ -44,6 +44,10 @@ export class ClassicOffsets {
       await this.#confirmReset(group, queue, reset, 'pulled')
     }
     const reader = group ?? (request.connection === undefined ? undefined : view.group(request.group))
+    if (group === undefined && reader?.policy.denyBroadcast === true) {
+      const text = `consumer group ${reader.name} refuses broadcasting consumers (consumeBroadcastEnable=false)`
+      throw new BrokerError('FORBIDDEN', text)
+    }
     const fence = reader && (await this.#fences.of(reader.id, queue, request.connection))
     const isForeign = (): boolean =>
       request.offset < 0 || request.offset > Math.min(this.#end(queue), fence?.highestOffset ?? Infinity)

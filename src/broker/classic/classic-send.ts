@@ -27,7 +27,7 @@ export async function sendClassic(
   requireWritable(topic)
   requireSuitable(topic, request.messageTypes)
   // Log time spreads the sends that choose no queue.
-  const queueId = request.queueId < 0 ? view.now % topic.queues.length : request.queueId
+  const queueId = request.queueId < 0 ? view.now % topic.writableCount : request.queueId
   const queue = queueNumberOf(topic, queueId)
   requireTokenRange(queue, view.queue(queue)?.nextOffset ?? 0)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)

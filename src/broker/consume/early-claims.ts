@@ -36,8 +36,8 @@ export class EarlyClaimPlanner {
     const { topic, pendingCount } = this.#options
     const parts = new Map<QueueNumber, ClaimPart & { end: QueueOffset; offsets: QueueOffset[] }>()
     for (let count = 0; count < messagesMax && this.#next < pendingCount; this.#next++) {
-      const queue = topic.queues[(topic.nextQueue + this.#next) % topic.queues.length] as QueueNumber
-      const offset = this.#offsetOf(queue, Math.floor(this.#next / topic.queues.length))
+      const queue = topic.queues[(topic.nextQueue + this.#next) % topic.writableCount] as QueueNumber
+      const offset = this.#offsetOf(queue, Math.floor(this.#next / topic.writableCount))
       if (offset === undefined) continue
       const part = parts.get(queue) ?? { queue, start: offset, end: offset, offsets: [], again: [] }
       part.offsets.push(offset)

@@ -1,4 +1,5 @@
 /** How far a consumer group is behind in a queue, and which topics it reads. */
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
@@ -54,6 +55,8 @@ function isSubscribed(view: MachineView, groupId: GroupId, { queue, queueId, top
   const topic = view.topicById(topicId)
   // The queue of a lite topic is not among its parent's, and classic clients cannot read it.
   if (topic?.queues[queueId] !== queue) return false
+  // Nor do they see the queues from the read count on.
+  if (queueId >= queueCountsOf(topic).readQueueNums) return false
   return sharedSubscriptions(view.groupById(groupId)).some((one) => one.topic === topic.name)
 }
 

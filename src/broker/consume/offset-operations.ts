@@ -19,7 +19,7 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
-import { requireReadable } from '../catalog/topic-rules.ts'
+import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
 import { isExpired } from './time-to-live.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
@@ -140,8 +140,9 @@ export class QueueReads implements OffsetOperations {
     const isPollEnded = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
-      // The topic may have been closed while the pull waited.
-      requireReadable(found.topic)
+      // The topic may have been closed, or the group paused, while the pull waited.
+      const refusal = deliveryRefusal(this.#options.view.group(request.group), found.topic)
+      if (refusal !== undefined) throw refusal
       const hasMessages = scan.next < this.#queue(found).nextOffset
       if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
       await this.#scan(found, request, scan)

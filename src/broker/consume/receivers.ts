@@ -44,7 +44,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { isExpired } from './time-to-live.ts'
-import { isReadable } from '../catalog/topic-rules.ts'
+import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers, type WatchersOptions } from './watchers.ts'
@@ -198,7 +198,8 @@ export class Receivers {
     const { groupId, busy } = waitList
     const topic = view.topicById(waitList.topicId)
     if (waitList.paused || waitList.loading || pending.bytes > RECEIVE_BYTES_MAX) return []
-    if (topic === undefined || !isReadable(topic) || !this.#isUnordered(waitList)) return []
+    if (topic === undefined || !this.#isUnordered(waitList)) return []
+    if (deliveryRefusal(view.groupById(groupId), topic) !== undefined) return []
     const planner = new EarlyClaimPlanner({ view, groupId, topic, pendingCount: pending.count, busy })
     const plans: Planned[] = []
     for (const waiting of waitList.waiting) {
@@ -269,9 +270,9 @@ export class Receivers {
       this.#failWaitList(waitList, new BrokerError(code, 'it was deleted while the receiver waited'))
       return
     }
-    if (!isReadable(topic)) {
-      const text = `topic ${topic.name} was closed for receiving while the receiver waited`
-      this.#failWaitList(waitList, new BrokerError('FORBIDDEN', text))
+    const refusal = deliveryRefusal(group, topic)
+    if (refusal !== undefined) {
+      this.#failWaitList(waitList, refusal)
       return
     }
     const { busy, fetched } = waitList

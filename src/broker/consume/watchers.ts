@@ -9,7 +9,7 @@ import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
-import { isReadable } from '../catalog/topic-rules.ts'
+import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { MessageLookup } from '../filter/filter-reads.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
@@ -155,7 +155,7 @@ export class Watchers {
   #check(list: WatchList, only?: Watcher): void {
     const { view, reader, clock } = this.#options
     const [group, topic] = [view.groupById(list.groupId), view.topicById(list.topicId)]
-    if (group === undefined || topic === undefined || !isReadable(topic)) {
+    if (group === undefined || topic === undefined || deliveryRefusal(group, topic) !== undefined) {
       for (const watcher of list.watchers) watcher.end('ready')
       return
     }

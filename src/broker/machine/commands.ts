@@ -5,6 +5,7 @@
  * letter). Applying it checks that the decision is still valid and refuses it otherwise. The commands of one turn
  * share one entry and its timestamp.
  */
+import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PartReply } from '../../base/state-machine.ts'
@@ -433,8 +434,9 @@ export interface CreateTopic {
   readonly liteExpirationMs?: Millis
 }
 
-/** Changes an existing topic. `null` leaves a field unchanged. */
-export interface UpdateTopic {
+/** Changes an existing topic. A field that is `null` or absent stays unchanged. */
+export interface UpdateTopic
+  extends Partial<Omit<TopicSettings, 'queueCount' | 'permission' | 'retentionMs'>> {
   readonly type: 'updateTopic'
   readonly name: string
   readonly queueCount: number | null
@@ -442,8 +444,6 @@ export interface UpdateTopic {
   readonly permission: number | null
   /** How long its messages are retained; 0: as long as the log keeps them. */
   readonly retentionMs: Millis | null
-  /** The idle time after which its lite topics are deleted; 0: the defaults; absent: unchanged. */
-  readonly liteExpirationMs?: Millis
 }
 
 export interface DeleteTopic {

@@ -73,7 +73,7 @@ function batchFaults(state: MachineState, key: string, batch: ClaimBatch, faults
 
 function topicFaults(state: MachineState, topic: Topic, faults: string[]): void {
   rule(faults, topic.id < state.nextTopicId, 'topic ids are not given out twice')
-  rule(faults, topic.nextQueue < topic.queues.length, 'the next queue of a topic exists')
+  rule(faults, topic.nextQueue < topic.writableCount, 'the next queue of a topic exists')
   const queues = [...topic.queueList, ...Array.from(state.lite.of(topic.id).values(), ({ source }) => source)]
   const queued = queues.reduce((sum, { bytes }) => sum + bytes.total, 0)
   rule(faults, queued === topic.queued.bytes, 'the size of a topic is that of its queues')

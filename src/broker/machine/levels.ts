@@ -68,17 +68,17 @@ export const ECOSYSTEM_LEVEL = 11
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
-  3: 4,
+  3: 5,
   5: 2,
   9: 2,
   10: 3,
   19: NEWEST_LEVEL,
-  20: 2,
-  21: 3,
-  28: 2,
-  29: 2,
-  30: 2,
-  104: 2,
+  20: 3,
+  21: 4,
+  28: 3,
+  29: 3,
+  30: 3,
+  104: 3,
 }
 
 /** For the kinds that were added or changed after the first level: the level of each version, starting at version 1. */
@@ -86,17 +86,17 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // createTopic, createGroup, changeInvisible, release, updateTopic and updateGroup. The numbers are literals because
   // the file that defines them imports this one.
   1: [1, 4],
-  3: [1, 1, 2, 4],
+  3: [1, 1, 2, 4, ECOSYSTEM_LEVEL],
   // contact.
   5: [1, CLUSTER_LEVEL],
   9: [1, 2],
   10: [1, 1, BULK_LEVEL],
-  20: [1, 4],
-  21: [1, 2, 4],
+  20: [1, 4, ECOSYSTEM_LEVEL],
+  21: [1, 2, 4, ECOSYSTEM_LEVEL],
   // fire, recall and moveTimers.
-  28: [1, CLASSIC_LEVEL],
-  29: [1, CLASSIC_LEVEL],
-  30: [1, CLASSIC_LEVEL],
+  28: [1, CLASSIC_LEVEL, ECOSYSTEM_LEVEL],
+  29: [1, CLASSIC_LEVEL, ECOSYSTEM_LEVEL],
+  30: [1, CLASSIC_LEVEL, ECOSYSTEM_LEVEL],
   [CONSUME_KINDS.expire]: [2],
   [CONSUME_KINDS.redriveSelected]: [OPERATIONS_LEVEL],
   [FORWARD_KINDS.startForward]: [2],
@@ -120,7 +120,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // compact, purge and purgeTimers.
   102: [OPERATIONS_LEVEL],
   103: [OPERATIONS_LEVEL],
-  104: [OPERATIONS_LEVEL, OPERATIONS_LEVEL],
+  104: [OPERATIONS_LEVEL, OPERATIONS_LEVEL, ECOSYSTEM_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

@@ -40,6 +40,8 @@ export interface TopicView extends TopicSettings {
   readonly name: string
   /** In the order of their queue ids 0..n-1. */
   readonly queues: readonly QueueNumber[]
+  /** How many of the queues, from the first, take new messages. */
+  readonly writableCount: number
   /** The id of the queue that takes the next normal message. */
   readonly nextQueue: number
   readonly createdAt: Millis

@@ -1,11 +1,12 @@
 /** Compares exported RocketMQ metadata with the catalog, and lists the calls that make the catalog match. */
 import { isDeepStrictEqual } from 'node:util'
 import { choiceName, faultOf, isSame } from '../../base/attributes/attribute.ts'
+import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
-import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
+import { parseTopicConfig, queueCountsFor } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
+import { QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { checkGroup, checkNewTopic } from '../../base/text/request-rules.ts'
 import { isSystemGroup, isSystemTopic } from '../../base/text/system-names.ts'
 import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
@@ -13,7 +14,6 @@ import {
   holdsOldMessages,
   MESSAGE_TYPE_LITE,
   messageTypeName,
-  PERMISSION_READ_WRITE,
   TOPIC_TYPE_MIXED,
 } from '../../broker/machine/catalog/topics.ts'
 import type { Draft } from '../../rpc/draft.ts'
@@ -97,7 +97,9 @@ function planTopic(
   const fault = faultOf(TOPIC_RULES, { liteExpirationMs }, messageType === MESSAGE_TYPE_LITE)
   if (fault !== undefined) return inert('fail', fault)
   const shares = isTotal ? Math.max(brokerGroups.length, 1) : 1
-  const queueCount = Math.min(Math.ceil(settings.queueCount / shares), QUEUES_PER_TOPIC_MAX)
+  const queuesMax = messageType === MESSAGE_TYPE_LITE ? QUEUES_PER_SMALL_TOPIC_MAX : QUEUES_PER_TOPIC_MAX
+  const shareOf = (count: number): number => Math.min(Math.ceil(count / shares), queuesMax)
+  const [queueCount, writeCount] = [shareOf(settings.queueCount), shareOf(settings.writeCount)]
   const notes = [...settings.unsupported]
   if (queueCount * shares !== settings.queueCount) {
     const counts = `it gets ${queueCount * shares} queues instead of ${settings.queueCount}`
@@ -111,9 +113,15 @@ function planTopic(
   }
   const update: ImportCall = {
     name: 'UpdateTopic',
-    request: { name, queueCount, permission, liteExpirationMs },
+    request: {
+      name,
+      ...queueCountsFor({ queueCount, writeCount }),
+      permission,
+      order: settings.order,
+      liteExpirationMs,
+    },
   }
-  const restrict = permission === PERMISSION_READ_WRITE ? [] : [update]
+  const restrict = isSame(TOPIC_RULES, create.request, update.request) ? [] : [update]
   if (existing === undefined) return { action: 'create', detail, notes, calls: [create, ...restrict] }
   if (existing.messageType !== messageType) {
     return inert(
@@ -139,14 +147,10 @@ function planGroup(
 ): Planned {
   if (isSystemGroup(name)) return inert('skip', 'a system group')
   checkGroup(name)
-  const { policy, unsupported, forbidsBroadcast } = parseGroupConfig(config)
-  const notes = [
-    ...unsupported,
-    ...(forbidsBroadcast ? ['consumeBroadcastEnable=false is not enforced'] : []),
-  ]
-  const detail = `attempts: ${policy.attemptsMax}${policy.fifo ? ', FIFO' : ''}`
+  const { policy, unsupported: notes } = parseGroupConfig(config)
+  const detail = `attempts: ${policy.attemptsMax}${policy.fifo ? ', FIFO' : ''}${policy.paused === true ? ', paused' : ''}`
   const create: ImportCall = { name: 'CreateGroup', request: { name, ...policy } }
-  const update: ImportCall = { name: 'UpdateGroup', request: { name, ...policy } }
+  const update: ImportCall = { name: 'UpdateGroup', request: { name, ...groupSettingsIn(policy) } }
   if (existing === undefined) return { action: 'create', detail, notes, calls: [create] }
   const isEqual = isDeepStrictEqual(policyUpdateOf(groupPolicy(existing)), policy)
   // An import creates groups with the default start only, so no other one can be left over from an interrupted run.

@@ -1,5 +1,6 @@
 /** The five most common commands of RocketMQ's mqadmin, under their names and flags. They use gRPC, like all others. */
 import type { Command } from 'commander'
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
 import type { GroupFacts, MemberFacts } from '../../admin/status/status-facts.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -172,8 +173,7 @@ async function topicRoute(options: TopicOptions): Promise<void> {
   const queueDatas = shards.map(({ facts, value: { summary, queues } }) => ({
     brokerName: facts.group,
     perm: permissionBits(summary?.permission ?? 0),
-    readQueueNums: queues.length,
-    writeQueueNums: queues.length,
+    ...queueCountsOf({ ...summary, queueCount: queues.length }),
   }))
   say(JSON.stringify({ brokerDatas, queueDatas }, undefined, options.json === true ? undefined : 2))
 }

@@ -17,8 +17,14 @@ import { whole } from './whole-option.ts'
 /** Adds the flags of the attributes that a `create` or `update` command sets. */
 export function withAttributes(command: Command, verb: 'create' | 'update', table: Attributes): Command {
   for (const attribute of Object.values(table)) {
-    const help = attribute.help[verb]
-    if (help !== undefined) command.addOption(optionOf(attribute, help, verb === 'create'))
+    const {
+      flag,
+      kind,
+      help: { [verb]: help },
+    } = attribute
+    if (flag === undefined || help === undefined) continue
+    command.addOption(optionOf(new Option(flag, help), attribute, verb === 'create'))
+    if (kind === 'boolean' && verb === 'update') command.option(flag.replace('--', '--no-'), `undo ${flag}`)
   }
   return command
 }
@@ -27,6 +33,7 @@ export function withAttributes(command: Command, verb: 'create' | 'update', tabl
 export function attributesIn<T extends Attributes>(table: T, options: object): Partial<Settings<T>> {
   const values = new Map<string, Value | string>(Object.entries(options))
   return collect(table, (attribute) => {
+    if (attribute.flag === undefined) return undefined
     const value = values.get(new Option(attribute.flag).attributeName())
     if (typeof value !== 'string') return value
     return attribute.kind === 'choice' ? attribute.choices[value] : undefined
@@ -51,8 +58,7 @@ function valueText(attribute: Attribute, value: Value): string {
   return (attribute.kind === 'choice' ? choiceName(attribute, value) : undefined) ?? String(value)
 }
 
-function optionOf(attribute: Attribute, help: string, hasDefault: boolean): Option {
-  const option = new Option(attribute.flag, help)
+function optionOf(option: Option, attribute: Attribute, hasDefault: boolean): Option {
   if (attribute.kind === 'count') return option.argParser(whole(attribute.min, attribute.max))
   if (attribute.kind === 'duration') {
     const { word } = attribute.zero

@@ -1,5 +1,6 @@
 /** The calls of apache.rocketmq.v2.Admin about topics: their attributes, and routes in RocketMQ's classic form. */
 import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LITE_EXPIRATION_UNIT_MS } from '../../base/limits.ts'
 import { messageTypeName } from '../../broker/machine/index.ts'
@@ -45,11 +46,10 @@ export function topicRoute(
   topic: TopicView,
   { cluster, brokerName, address }: { cluster: string; brokerName: string; address: string },
 ): Draft<GetTopicRouteResponse> {
-  const count = topic.queues.length
   const perm = permissionBits(topic.permission)
   const route = {
     orderTopicConf: null,
-    queueDatas: [{ brokerName, readQueueNums: count, writeQueueNums: count, perm, topicSysFlag: 0 }],
+    queueDatas: [{ brokerName, ...queueCountsOf(topic), perm, topicSysFlag: 0 }],
     brokerDatas: [{ cluster, brokerName, brokerAddrs: { 0: address } }],
     filterServerTable: {},
   }

@@ -27,6 +27,9 @@ const ALIAS_SUFFIX = '-w1'
 /** The queues of a topic under one broker name. */
 export interface RoutePart extends Pick<ClassicBroker, 'cluster' | 'name' | 'addresses'> {
   readonly queueCount: number
+  /** Absent: all queues. */
+  readonly writeQueueCount?: number | undefined
+  readonly readQueueCount?: number | undefined
   readonly perm: number
 }
 
@@ -78,12 +81,13 @@ export class ClassicRoutes {
     return [...new Set(names)].sort()
   }
 
-  #storedParts(group: GroupRegistrations, { name, queueCount, permission = 0 }: TopicEntry): RoutePart[] {
+  #storedParts(group: GroupRegistrations, entry: TopicEntry): RoutePart[] {
+    const { name, queueCount, writeQueueCount, readQueueCount, permission = 0 } = entry
     const broker = classicBroker(group)
     if (broker === undefined) return []
     const isDerived = name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX)
     const perm = (PERMS.get(permission) ?? READ | WRITE) & (READ | writable(broker))
-    const part = { ...broker, queueCount, perm }
+    const part = { ...broker, queueCount, writeQueueCount, readQueueCount, perm }
     if (broker.aliasAddress === undefined || isDerived || (perm & WRITE) === 0) return [part]
     const alias = broker.name + ALIAS_SUFFIX
     if (this.#table.groups(this.#now(), alias).length > 0) return [part]

@@ -2,6 +2,7 @@
  * What a name server answers to each Remoting request. No request changes it: routes follow only the registrations of
  * members, so the port needs no credentials. Pure.
  */
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { type Command, type Reply, RemotingError } from '../codec/command.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
@@ -111,12 +112,11 @@ function routeBody(routes: ClassicRoutes, command: Command): unknown {
   return {
     brokerDatas: parts.map((part) => brokerData(part, isStandard)),
     filterServerTable: {},
-    queueDatas: parts.map(({ name, perm, queueCount }) => ({
-      brokerName: name,
-      perm,
-      readQueueNums: queueCount,
+    queueDatas: parts.map((part) => ({
+      brokerName: part.name,
+      perm: part.perm,
+      ...queueCountsOf(part),
       topicSysFlag: 0,
-      writeQueueNums: queueCount,
     })),
   }
 }

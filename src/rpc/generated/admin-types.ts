@@ -326,6 +326,17 @@ export interface UpdateTopicRequest {
   readonly liteExpirationMs?: number
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
+  /**
+   * This and the next three need format level 11. Left out: as it is.
+   * Only so many queues take new messages; 0: all. It cannot exceed the read count.
+   */
+  readonly writeQueueCount?: number
+  /** Classic consumers see only so many queues; 0: all. Refused while a classic group has a backlog in the others. */
+  readonly readQueueCount?: number
+  /** RocketMQ's TopicConfig.order, which its tools set and show. */
+  readonly order?: boolean
+  /** As in CreateTopicRequest. Refused with the reason if the change is not safe. */
+  readonly messageType?: number
 }
 
 export interface DeleteTopicRequest {
@@ -372,6 +383,10 @@ export interface TopicSummary {
   readonly heldBy?: BrokerGroupNames
   /** Needs `with_usage`. Absent if a broker group of an older version holds the topic. */
   readonly usage?: TopicUsage
+  /** As in UpdateTopicRequest. */
+  readonly writeQueueCount: number
+  readonly readQueueCount: number
+  readonly order: boolean
 }
 
 export interface TopicUsage {
@@ -500,6 +515,16 @@ export interface CreateGroupRequest {
   readonly liteSubscriptionQuota: number
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
+  /** This and the following need format level 11. Receives and pulls of a paused group fail with FORBIDDEN. */
+  readonly paused?: boolean
+  /** Pulls of broadcasting classic consumers fail. */
+  readonly denyBroadcast?: boolean
+  /** The queues of %RETRY%group, 1 to 64. Left out: 1. */
+  readonly retryQueueCount?: number
+  /** Stored and reported for RocketMQ's tools, as its broker does. Left out: false, 15 and 1. */
+  readonly consumeFromMinDisabled?: boolean
+  readonly consumeTimeoutMinute?: number
+  readonly whichBrokerWhenConsumeSlowly?: number
 }
 
 export type CreateGroupResponse = Readonly<Record<string, never>>
@@ -521,6 +546,13 @@ export interface UpdateGroupRequest {
   readonly liteSubscriptionQuota: number
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
+  /** As in CreateGroupRequest. Unlike the fields above, one that is left out keeps its value. */
+  readonly paused?: boolean
+  readonly denyBroadcast?: boolean
+  readonly retryQueueCount?: number
+  readonly consumeFromMinDisabled?: boolean
+  readonly consumeTimeoutMinute?: number
+  readonly whichBrokerWhenConsumeSlowly?: number
 }
 
 export interface DeleteGroupRequest {
@@ -564,6 +596,13 @@ export interface GroupSummary {
   readonly protocol?: string
   /** Needs `with_usage`. Absent if a broker group of an older version has the consumer group. */
   readonly usage?: GroupUsage
+  /** As in CreateGroupRequest. Left out at their defaults. */
+  readonly paused?: boolean
+  readonly denyBroadcast?: boolean
+  readonly retryQueueCount?: number
+  readonly consumeFromMinDisabled?: boolean
+  readonly consumeTimeoutMinute?: number
+  readonly whichBrokerWhenConsumeSlowly?: number
 }
 
 export interface GroupUsage {

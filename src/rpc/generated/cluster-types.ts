@@ -71,6 +71,10 @@ export interface TopicInventory {
   readonly used: boolean
   /** While `moving`: the groups after the change. */
   readonly nextPlacement: readonly string[]
+  /** As in UpdateTopicRequest. */
+  readonly writeQueueCount: number
+  readonly readQueueCount: number
+  readonly order: boolean
 }
 
 export interface ForwardInventory {

@@ -68,6 +68,9 @@ export interface TopicEntry {
   readonly queueCount: number
   /** As in apache.rocketmq.v2.Permission. Absent: read and write. */
   readonly permission?: number
+  /** Absent: all queues. */
+  readonly writeQueueCount?: number
+  readonly readQueueCount?: number
 }
 
 export interface RegisterResponse {

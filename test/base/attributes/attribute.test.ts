@@ -20,7 +20,7 @@ import { Harness } from '../../broker/machine/support/harness.ts'
 function sample(attribute: Attribute): Value | undefined {
   if (attribute.kind === 'boolean') return true
   if (attribute.kind === 'duration') return attribute.step ?? 60_000
-  if (attribute.kind === 'count') return attribute.min + 1
+  if (attribute.kind === 'count') return attribute.min + (attribute.min + 1 === attribute.default ? 2 : 1)
   return Object.values(attribute.choices).find((value) => value !== attribute.default)
 }
 
@@ -90,7 +90,7 @@ describe('an invalid value is refused with its reason', () => {
   const table: Attributes = { ...TOPIC_ATTRIBUTES, ...GROUP_ATTRIBUTES }
   test.each([
     [{ messageType: 7 }, 'there is no topic type 7'],
-    [{ queueCount: 0 }, 'a topic has 1 to 64 queues'],
+    [{ queueCount: 0 }, 'a topic has 1 to 1024 queues'],
     [{ permission: 0 }, 'there is no permission 0'],
     [{ retentionMs: 315_360_000_001 }, 'messages stay for ten years at most'],
     [{ liteExpirationMs: 1 }, 'lite.topic.expiration is for topics of type LITE'],

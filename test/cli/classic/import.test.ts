@@ -65,10 +65,11 @@ test('an import creates what a real export holds, and a second one changes nothi
     ['orders', 127, 4, 4],
     ['shrinking', 127, 8, 2],
     ['strict', 127, 2, 4],
-    ['wide', 127, 64, 4],
+    ['wide', 127, 128, 4],
   ])
+  expect(sim.admin.describeTopic('shrinking').summary.writeQueueCount).toBe(4)
   expect(sim.admin.listGroups()).toMatchObject([
-    { name: 'audit', attemptsMax: 6, fifo: true },
+    { name: 'audit', attemptsMax: 6, fifo: true, paused: true, denyBroadcast: true },
     { name: 'billing', attemptsMax: 17, fifo: false },
     { name: 'custom', backoffDelaysMs: [1_000, 5_000] },
     { name: 'expo', backoffInitialMs: 5_000, backoffMaxMs: 7_200_000, backoffMultiplier: 2 },
@@ -85,9 +86,8 @@ test('a repeated import completes an interrupted one', async () => {
 test('every setting that is not carried over is reported', () => {
   const notes = Object.fromEntries(plan([EXPORT]).map((step) => [step.name, step.notes.join('; ')]))
   expect(notes['orders']).toBe('')
-  expect(notes['wide']).toContain('64 queues instead of 128')
-  expect(notes['shrinking']).toContain('8 to read and 4 to write')
-  expect(notes['audit']).toMatch(/consumeEnable=false.*consumeBroadcastEnable=false/)
+  const [huge] = plan([fileOf({ topicConfigTable: { huge: queues(2_000) } })])
+  expect(huge?.notes.join()).toContain('1024 queues instead of 2000')
   const file = fileOf({
     topicConfigTable: { log: { ...queues(1), attributes: { 'cleanup.policy': 'COMPACTION' } } },
     forbiddenTable: { billing: { orders: 4 } },

@@ -28,12 +28,14 @@ test.each([
 test('an update of a group sets only the attributes that it names', () => {
   expect(parse(GROUP_ATTRIBUTES, 'update', '--priority-factor 0')).toEqual({ priorityFactor: 0 })
   expect(parse(GROUP_ATTRIBUTES, 'update', '--lite-quota 7')).toEqual({ liteSubscriptionQuota: 7 })
+  expect(parse(GROUP_ATTRIBUTES, 'update', '--paused')).toEqual({ paused: true })
+  expect(parse(GROUP_ATTRIBUTES, 'update', '--no-paused')).toEqual({ paused: false })
 })
 
 test.each([
-  ['--queues 65', 'give a whole number from 1 to 64.'],
+  ['--queues 1025', 'give a whole number from 1 to 1024.'],
   ['--retention soon', 'give a time such as 30m, 12h or 3d, or log.'],
-  ['--type FIFO', "unknown option '--type'"],
+  ['--order', "unknown option '--order'"],
 ])('topic update %s is refused', (line, reason) => {
   expect(() => parse(TOPIC_ATTRIBUTES, 'update', line)).toThrow(reason)
 })

@@ -45,6 +45,7 @@ const VALID: Fields = {
   readQueueNums: 1,
   writeQueueNums: 1,
   attributes: '',
+  topicFilterType: 'SINGLE_TAG',
   boundaryType: 'lower',
   username: 'swept',
   subject: 'User:swept',
@@ -86,6 +87,12 @@ const BODIES: Readonly<Record<number, readonly object[]>> = {
   [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP]: [
     groupConfig({ type: 'EXPONENTIAL', exponentialRetryPolicy: BACKOFF }),
     groupConfig({ type: 'CUSTOMIZED', customizedRetryPolicy: { next: [1_000] } }),
+  ],
+  [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST]: [
+    { topicConfigList: [{ topicName: TOPIC, readQueueNums: 1, writeQueueNums: 1, perm: 6, order: false }] },
+  ],
+  [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST]: [
+    { groupConfigList: [{ groupName: GROUP, retryQueueNums: 1, consumeTimeoutMinute: 15 }] },
   ],
   [RequestCode.AUTH_CREATE_USER]: [USER],
   [RequestCode.AUTH_UPDATE_USER]: [USER],

@@ -2,21 +2,24 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
 import { BrokerAdmin, type BrokerAdminOptions } from '../../../src/admin/broker-admin.ts'
 import type { Permission } from '../../../src/auth/permission.ts'
+import { nodeId } from '../../../src/base/brand.ts'
 import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
 import type { AdminContext } from '../../../src/remoting/admin/context.ts'
 import { Rates } from '../../../src/remoting/admin/rates.ts'
 import type { EntryCall, EntryHandler, Request } from '../../../src/remoting/api.ts'
 import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
 
 let sim: SimBroker
 let rates: Rates
 let handlers: EntryHandler[]
 
-beforeEach(async () => {
-  sim = await SimBroker.start()
+beforeEach(() => start())
+
+async function start(brokerOptions: SimBrokerOptions = {}): Promise<void> {
+  sim = await SimBroker.start(brokerOptions)
   await sim.run(2_000)
   const { broker, clock } = sim
   const calls = testCalls({ clock })
@@ -46,12 +49,14 @@ beforeEach(async () => {
     facts: () => ({ config: {} }),
   }
   handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
-})
+}
 
-afterEach(() => {
+afterEach(stop)
+
+function stop(): Promise<void> {
   rates.stop()
   return sim.finish(sim.broker.close())
-})
+}
 
 async function ask(
   code: number,
@@ -73,10 +78,93 @@ function updateTopic(topic: string, fields: object = {}): Promise<unknown> {
 test('a topic is created and updated, and a setting without an equivalent changes nothing', async () => {
   await updateTopic('orders')
   await updateTopic('orders', { readQueueNums: 2, writeQueueNums: 2, perm: 4 })
-  await expect(updateTopic('orders', { readQueueNums: 8 })).rejects.toThrow('one queue count')
-  await expect(updateTopic('orders', { attributes: '+message.type=FIFO' })).rejects.toThrow('cannot change')
+  await expect(updateTopic('orders', { writeQueueNums: 8 })).rejects.toThrow('would miss messages')
+  await expect(updateTopic('orders', { topicFilterType: 'MULTI_TAG' })).rejects.toThrow('topicFilterType')
+  await expect(updateTopic('orders', { attributes: '+message.type=LITE' })).rejects.toThrow('cannot change')
   const config = { readQueueNums: 2, perm: 4, attributes: { 'message.type': 'MIXED' } }
   expect(await ask(351, { topic: 'orders' })).toMatchObject(config)
+})
+
+test('a topic shrinks, grows again, and reports its counts, its order flag and its new type', async () => {
+  for (const [readQueueNums, writeQueueNums] of [
+    [8, 6],
+    [8, 4],
+    [4, 4],
+    [6, 4],
+    [200, 200],
+  ]) {
+    const config = { readQueueNums, writeQueueNums, order: readQueueNums === 8 }
+    await updateTopic('orders', { ...config, order: String(config.order) })
+    expect(await ask(351, { topic: 'orders' })).toMatchObject(config)
+  }
+  await updateTopic('orders', { attributes: '+message.type=FIFO' })
+  expect(await ask(351, { topic: 'orders' })).toMatchObject({ attributes: { 'message.type': 'FIFO' } })
+})
+
+const GROUP_CONFIG = {
+  groupName: 'billing',
+  consumeBroadcastEnable: false,
+  consumeFromMinEnable: false,
+  consumeTimeoutMinute: 5,
+  retryQueueNums: 4,
+  whichBrokerWhenConsumeSlowly: 0,
+}
+
+test('every field of a group is reported as it was set, or refused', async () => {
+  await ask(200, {}, { ...GROUP_CONFIG, consumeEnable: false })
+  for (const field of [
+    { brokerId: 1 },
+    { retryQueueNums: 0 },
+    { retryQueueNums: 65 },
+    { consumeTimeoutMinute: -1 },
+    { subscriptionDataSet: [{ topic: 't' }] },
+    { attributes: { '+lite.sub.model': 'Other' } },
+  ]) {
+    await expect(ask(200, {}, { groupName: 'billing', ...field })).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+    })
+  }
+  expect(await ask(352, { group: 'billing' })).toMatchObject({ ...GROUP_CONFIG, consumeEnable: false })
+  await ask(200, {}, { groupName: 'billing' })
+  expect(await ask(352, { group: 'billing' })).toMatchObject({ consumeEnable: true, retryQueueNums: 1 })
+})
+
+test('during an upgrade, what older versions accept still works and the rest names the level', async () => {
+  await stop()
+  await start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => 10 } })
+  for (const _ of [1, 2]) {
+    await ask(200, {}, GROUP_CONFIG)
+    await updateTopic('orders', { order: 'true', attributes: '+message.type=NORMAL' })
+  }
+  for (const request of [
+    () => ask(200, {}, { groupName: 'billing', consumeEnable: false }),
+    () => updateTopic('new', { readQueueNums: 2 }),
+    () => updateTopic('new', { readQueueNums: 65, writeQueueNums: 65 }),
+    () => updateTopic('orders', { attributes: '+message.type=FIFO' }),
+  ]) {
+    await expect(request()).rejects.toThrow('needs format level 11')
+  }
+  expect(sim.broker.machine.topic('new')).toBeUndefined()
+})
+
+test('a list is checked before anything changes, and names a change that the leader refuses', async () => {
+  const topic = (topicName: string, type = 'NORMAL'): object => ({
+    topicName,
+    readQueueNums: 2,
+    writeQueueNums: 2,
+    attributes: { '+message.type': type },
+  })
+  const names = (): string[] => sim.admin.listTopics().map(({ name }) => name)
+  for (const bad of [topic('b', 'OTHER'), topic('no name'), topic('a')]) {
+    await expect(ask(18, {}, { topicConfigList: [topic('a'), bad] })).rejects.toThrow(/message.type|name/)
+  }
+  expect(names()).toEqual([])
+  await ask(18, {}, { topicConfigList: [topic('a'), topic('b')] })
+  const refused = ask(18, {}, { topicConfigList: [topic('a', 'LITE'), topic('c')] })
+  await expect(refused).rejects.toThrow(/1 of 2 changes failed.*a: topic a cannot change/)
+  expect(names()).toEqual(['a', 'b', 'c'])
+  await ask(225, {}, { groupConfigList: [{ groupName: 'g' }, { groupName: 'h', consumeEnable: false }] })
+  expect(sim.admin.listGroups()).toMatchObject([{ name: 'g' }, { name: 'h', paused: true }])
 })
 
 test('lists show only what the caller may see', async () => {

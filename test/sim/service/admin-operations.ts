@@ -56,6 +56,8 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
         queueCount: prng.below(4),
         permission: prng.pick(PERMISSIONS),
         retentionMs: prng.pick([0, 0, 5000, 60_000]),
+        ...(prng.chance(0.4) && { writeQueueCount: prng.below(3), readQueueCount: prng.below(3) }),
+        ...(prng.chance(0.3) && { messageType: prng.pick(TOPIC_TYPES) }),
       }
       return admin.updateTopic({ name: scratch.anyTopic(), ...change })
     },
@@ -207,6 +209,8 @@ function policyOf({ prng }: Scratch): PolicyUpdate {
     backoffMaxMs: 0,
     backoffMultiplier: 0,
     liteExclusive: prng.chance(0.2),
+    paused: prng.chance(0.1),
+    retryQueueCount: prng.pick([1, 1, 3]),
   }
 }
 

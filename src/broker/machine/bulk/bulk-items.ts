@@ -18,7 +18,7 @@ import { endClaim } from '../consume/claim-ownership.ts'
 import { laneKeyOf } from '../fifo/lane.ts'
 import { noteWork, unpark } from '../fifo/lane-updates.ts'
 import { endLitePosition, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
-import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
@@ -161,7 +161,7 @@ function* deliveryItems(state: MachineState, consumers: readonly Consumer[]): It
   for (const { laneSet, queue, groupId, parked } of consumers) {
     if (laneSet === undefined || parked === 0 || laneSetsSeen.has(laneSet)) continue
     // The queues of a topic share their lanes, but a lite topic has one lane of its own.
-    const isLite = isLiteQueueId(queue.queueId)
+    const isLite = isLiteQueue(queue)
     if (!isLite) laneSetsSeen.add(laneSet)
     for (const lane of isLite ? [laneSet.lanes.get(laneKeyOf(0, queue.queue))] : laneSet.lanes.values()) {
       for (let left = lane?.parked.count ?? 0; left > 0; left -= PARKED_PER_ITEM_MAX) {

@@ -9,7 +9,7 @@ import {
   GROUPS_MAX,
   IDS_END,
   QUEUE_NUMBERS_END,
-  QUEUES_PER_TOPIC_MAX,
+  QUEUES_PER_SMALL_TOPIC_MAX,
   TOPIC_NAME_LENGTH_MAX,
   TOPICS_MAX,
 } from '../../../base/limits.ts'
@@ -33,6 +33,7 @@ import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL, INTEGRITY_LEVEL } from '../levels.ts'
 import { endLitePositions } from '../lite/lite-cursors.ts'
+import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
@@ -46,7 +47,7 @@ import {
   type Topic,
 } from './topics.ts'
 
-const NUMBERS_END = 2 ** 32 - QUEUES_PER_TOPIC_MAX
+const NUMBERS_END = 2 ** 32 - QUEUES_PER_SMALL_TOPIC_MAX
 
 const DONE: Reply = { type: 'done' }
 const DEFAULT_START: StartPolicy = { from: 'default' }
@@ -74,6 +75,8 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     return refused('ILLEGAL_TOPIC', 'the topic name is illegal')
   const shapeFault = faultOf(TOPIC_ATTRIBUTES, { messageType, queueCount })
   if (shapeFault !== undefined) return refused('BAD_REQUEST', shapeFault)
+  const refusal = growthRefusal(state, messageType, 0, queueCount)
+  if (refusal !== undefined) return refusal
   if (state.topics.byId.size >= TOPICS_MAX) return refused('LIMIT_REACHED', 'there are too many topics')
   if (!isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')

@@ -1,5 +1,5 @@
-/** Applies the commands that change existing topics and groups: queue count, permission, retention and retry policy. */
-import { entriesOf, faultOf } from '../../../base/attributes/attribute.ts'
+/** Applies the commands that change existing topics and groups. */
+import { collect, faultOf } from '../../../base/attributes/attribute.ts'
 import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
@@ -7,27 +7,44 @@ import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
 import { boundTopic, isRoomForQueues, policyFault, policyOf } from './catalog-commands.ts'
 import type { LeaveTopic, Reply, UpdateGroup, UpdateTopic } from '../commands.ts'
 import { Consumer } from '../consume/consumer.ts'
-import type { GroupPolicy } from './group-policy.ts'
+import { attributesOf, type GroupPolicy } from './group-policy.ts'
+import type { Group } from './groups.ts'
+import { classicRetryTopic } from '../classic/requeue.ts'
+import { growthRefusal, queueCountsFault, typeChangeFault } from './topic-changes.ts'
 import { listClaim } from '../consume/claim-ownership.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { type MachineState, refused } from '../state.ts'
-import { isRetryTopic, MESSAGE_TYPE_LITE, type Topic } from './topics.ts'
+import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
 
 /** Changes the given fields of a topic. The queue count never decreases, because messages would be lost. */
 export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   const { name, queueCount } = command
   const topic = state.topics.named(name)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${name} does not exist`)
+  const { messageType = topic.messageType } = command
   if (queueCount !== null && (queueCount < topic.queues.length || queueCount > QUEUES_PER_TOPIC_MAX)) {
     const range = `${topic.queues.length} to ${QUEUES_PER_TOPIC_MAX}`
-    return refused('BAD_REQUEST', `topic ${name} can have ${range} queues: they only grow`)
+    return refused(
+      'BAD_REQUEST',
+      `topic ${name} can have ${range} queues: they only grow, but its write and read counts can be lowered`,
+    )
   }
-  const fault = faultOf(TOPIC_RULES, command, topic.messageType === MESSAGE_TYPE_LITE)
+  const refusal = growthRefusal(state, topic.messageType, topic.queueCount, queueCount ?? 0)
+  if (refusal !== undefined) return refusal
+  const fault =
+    faultOf(TOPIC_RULES, command, topic.messageType === MESSAGE_TYPE_LITE) ??
+    typeChangeFault(state, topic, messageType) ??
+    queueCountsFault(state, topic, command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (queueCount !== null && !isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'there are too many queues')
   if (queueCount !== null) grow(state, topic, queueCount)
-  for (const [key] of entriesOf(TOPIC_RULES)) topic[key] = command[key] ?? topic[key]
+  Object.assign(
+    topic,
+    collect(TOPIC_RULES, (_, key) => command[key] ?? undefined),
+  )
+  topic.messageType = messageType
+  topic.nextQueue %= topic.writableCount
   state.rows.touch(topic)
   state.markCatalogChanged()
   return { type: 'topic', topicId: topic.id }
@@ -68,8 +85,12 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   }
   const relist = attemptsMax !== group.attemptsMax
   const [fewer, more] = [Math.min(attemptsMax, group.attemptsMax), Math.max(attemptsMax, group.attemptsMax)]
+  const resizes = policy.retryQueueCount !== group.policy.retryQueueCount
   group.policy = policy
   state.rows.touch(group)
+  if (resizes) resizeRetryTopic(state, group)
+  // Waiting receivers learn of the pause at once.
+  if (policy.paused === true) for (const id of group.topics) state.arrived.add(id)
   if (relist) {
     for (const consumer of group.consumers.values()) {
       for (const claim of consumer.inFlight.values()) {
@@ -82,6 +103,19 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   }
   state.markCatalogChanged()
   return { type: 'group', groupId: group.id }
+}
+
+/** All queues of `%RETRY%group` stay readable, because they may hold retries. */
+function resizeRetryTopic(state: MachineState, group: Group): void {
+  const topic = state.topics.named(RETRY_PREFIX + group.name)
+  if (topic === undefined) return
+  const count = attributesOf(group.policy).retryQueueCount
+  grow(state, topic, count)
+  topic.writeQueueCount = count < topic.queueCount ? count : 0
+  topic.readQueueCount = 0
+  topic.nextQueue %= count
+  state.rows.touch(topic)
+  classicRetryTopic(state, group)
 }
 
 /**

@@ -5,12 +5,14 @@
  * Bytes: u8 flags (1 fifo, 2 exclusive), u8 back-off (0 default, 1 list, 2 exponential), then for a list: u32 count,
  * u64 ms each; for an exponential one: u64 first ms, u64 longest ms, u32 thousandths of the multiplier. Then, from
  * format level 4 and only if one differs from its default, the attributes: u8 priority factor, u32 lite quota.
+ * From level 11 and only if a tagged attribute differs from its default, those two and then `tagged-attributes.ts`.
  */
 import { changes, isSame, type Settings, withDefaults } from '../../../base/attributes/attribute.ts'
-import { GROUP_OPTIONS } from '../../../base/attributes/group.ts'
+import { GROUP_NAMED_OPTIONS, GROUP_OPTIONS, GROUP_TAGGED_OPTIONS } from '../../../base/attributes/group.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
+import { readTagged, writeTagged } from './tagged-attributes.ts'
 
 /** The delay before redelivery after a failed attempt. `default`: RocketMQ's table. */
 export type RetryBackoff =
@@ -59,6 +61,11 @@ export function attributesOf(attributes?: GroupAttributes): Required<GroupAttrib
 /** Whether any differs from its default. */
 export function hasAttributes(attributes: GroupAttributes): boolean {
   return !isSame(GROUP_OPTIONS, {}, attributes)
+}
+
+/** Whether the policy needs the formats of level 11. */
+export function hasTaggedAttributes(attributes: GroupAttributes): boolean {
+  return !isSame(GROUP_TAGGED_OPTIONS, {}, attributes)
 }
 
 /** The error message for a client that exceeds its quota. */
@@ -115,6 +122,7 @@ export function writeOrder(into: Writer, policy: GroupPolicy): void {
   }
   const { priorityFactor, liteSubscriptionQuota } = attributesOf(policy)
   if (hasAttributes(policy)) into.uint8(priorityFactor).uint32(liteSubscriptionQuota)
+  if (hasTaggedAttributes(policy)) writeTagged(into, GROUP_OPTIONS, changes(GROUP_OPTIONS, {}, policy))
 }
 
 /** Reads what `writeOrder` wrote except the attributes, whose presence depends on the version. Throws `BytesError`. */
@@ -128,8 +136,9 @@ export function readOrder(from: Reader, attemptsMax: number): GroupPolicy {
 }
 
 /** Reads the attributes that `writeOrder` wrote. Throws `BytesError`. */
-export function readAttributes(from: Reader): GroupAttributes {
-  return changes(GROUP_OPTIONS, {}, { priorityFactor: from.uint8(), liteSubscriptionQuota: from.uint32() })
+export function readAttributes(from: Reader, hasTagged: boolean): GroupAttributes {
+  const named = { priorityFactor: from.uint8(), liteSubscriptionQuota: from.uint32() }
+  return { ...changes(GROUP_NAMED_OPTIONS, {}, named), ...(hasTagged && readTagged(from, GROUP_OPTIONS)) }
 }
 
 function readBackoff(from: Reader, kind: RetryBackoff['kind']): RetryBackoff {

@@ -3,7 +3,7 @@
  *
  * Group row: u8 version, u8 start, u16 has start times, u32 attempts max, u64 start time, u64 created at, name,
  * u32 count of topics, u32 topic id each; in version 2 then order and back-off (`group-policy.ts`), in version 3 also
- * attributes. Start times come last: a u64 for each topic, 0 for one without.
+ * attributes, in version 4 also tagged ones. Start times come last: a u64 for each topic, 0 for one without.
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -11,7 +11,13 @@ import type { AutomaticGroup } from './automatic-row.ts'
 import { START_KINDS } from './catalog-codec.ts'
 import type { GroupId, QueueNumber, StartPolicy, TopicId } from '../commands.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
-import { type GroupPolicy, hasAttributes, isPlainPolicy, writeOrder } from './group-policy.ts'
+import {
+  type GroupPolicy,
+  hasAttributes,
+  hasTaggedAttributes,
+  isPlainPolicy,
+  writeOrder,
+} from './group-policy.ts'
 import { LaneSet } from '../fifo/lane.ts'
 import type { PullOffset } from '../consume/pull-offset.ts'
 import { RecentRate } from './recent-rate.ts'
@@ -19,6 +25,7 @@ import { Row } from '../rows/rows.ts'
 import {
   GROUP_ATTRIBUTES_VERSION,
   GROUP_POLICY_VERSION,
+  GROUP_TAGGED_VERSION,
   ROW_VERSION,
   startKey,
   TABLE_GROUP,
@@ -93,8 +100,7 @@ export class Group extends Row implements GroupView {
 
   override writeValue(into: Writer): void {
     const plain = isPlainPolicy(this.policy)
-    const version = hasAttributes(this.policy) ? GROUP_ATTRIBUTES_VERSION : GROUP_POLICY_VERSION
-    into.uint8(plain ? ROW_VERSION : version)
+    into.uint8(plain ? ROW_VERSION : rowVersionOf(this.policy))
     const hasStartTimes = this.startTimes.size > 0
     into
       .uint8(START_KINDS.indexOf(this.start.from))
@@ -106,6 +112,11 @@ export class Group extends Row implements GroupView {
     if (!plain) writeOrder(into, this.policy)
     if (hasStartTimes) for (const topic of this.topics) into.uint64(this.startTimes.get(topic) ?? 0)
   }
+}
+
+function rowVersionOf(policy: GroupPolicy): number {
+  if (hasTaggedAttributes(policy)) return GROUP_TAGGED_VERSION
+  return hasAttributes(policy) ? GROUP_ATTRIBUTES_VERSION : GROUP_POLICY_VERSION
 }
 
 /** All groups, by name and by id. */

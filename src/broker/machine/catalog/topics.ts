@@ -3,10 +3,10 @@
  *
  * Topic row: u8 version, u8 message type, u16 0, u32 next queue (round robin), u64 created at, name,
  * u32 count of queues, u32 queue number each; in version 2 then u8 permission, u64 retention ms; in version 3
- * also u64 lite expiration ms.
+ * also u64 lite expiration ms; in version 4 also the tagged attributes that differ from their defaults.
  */
-import { choiceName } from '../../../base/attributes/attribute.ts'
-import { TOPIC_ATTRIBUTES } from '../../../base/attributes/topic.ts'
+import { changes, choiceName, entriesOf } from '../../../base/attributes/attribute.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { Millis } from '../../../base/brand.ts'
 import type { Placement } from '../../../base/cluster/broker-groups.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -22,7 +22,9 @@ import {
   TABLE_TOPIC,
   TOPIC_EXPIRATION_VERSION,
   TOPIC_RULES_VERSION,
+  TOPIC_TAGGED_VERSION,
 } from '../rows/tables.ts'
+import { writeTagged } from './tagged-attributes.ts'
 import type { TopicView } from '../view.ts'
 
 /** The message types. Each is also the type of a topic that accepts only it (apache.rocketmq.v2: MessageType). */
@@ -101,10 +103,12 @@ export function isDeadLetterTopic(name: string): boolean {
   return name.startsWith(DEAD_LETTER_PREFIX)
 }
 
+const TAGGED = entriesOf(TOPIC_RULES).filter(([, { tag }]) => tag !== undefined)
+
 export class Topic extends Row implements TopicView {
   readonly id: TopicId
   readonly name: string
-  readonly messageType: number
+  messageType: number
   readonly createdAt: Millis
   queues: readonly QueueNumber[]
   /** The queues themselves, in the order of their queue ids. */
@@ -114,7 +118,11 @@ export class Topic extends Row implements TopicView {
   retentionMs = 0
   /** Rule: 0 unless it is of type LITE. */
   liteExpirationMs = 0
-  /** Which queue the next message goes to. Rule: below the number of queues. */
+  /** 0 stands for all queues. Rule: write count <= read count <= the number of queues. */
+  writeQueueCount = 0
+  readQueueCount = 0
+  order = false
+  /** Which queue the next message goes to. Rule: below `writableCount`. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
   /** The size of the messages in its queues and lite topics. Derived. */
@@ -135,6 +143,10 @@ export class Topic extends Row implements TopicView {
     return this.queues.length
   }
 
+  get writableCount(): number {
+    return this.writeQueueCount || this.queues.length
+  }
+
   get placement(): Placement | undefined {
     return this.placementRow?.placement
   }
@@ -142,23 +154,26 @@ export class Topic extends Row implements TopicView {
   /** The queue for the next message, round robin, so that queues differ by at most one message. */
   takeQueue(): Queue {
     const at = this.nextQueue
-    this.nextQueue = at + 1 === this.queueList.length ? 0 : at + 1
+    this.nextQueue = at + 1 === this.writableCount ? 0 : at + 1
     return this.queueList[at] as Queue
   }
 
-  /** The queue that a producer chose, or the next one round robin if it chose none. */
+  /**
+   * The queue that a producer chose, or the next one round robin if it chose none. A queue that no longer takes messages
+   * is always replaced by the same one, so its messages stay in order.
+   */
   chosenQueue(queueId: number | undefined): Queue {
-    return (queueId === undefined ? undefined : this.queueList[queueId]) ?? this.takeQueue()
+    return queueId === undefined || queueId >= this.queueCount ? this.takeQueue() : this.queueOf(queueId)
   }
 
   /** The queue of a priority: one queue each, and the last one for all higher priorities (RocketMQ: RIP-80). */
   queueOfPriority(priority: number): Queue {
-    return this.queueList[Math.min(priority, this.queueList.length - 1)] as Queue
+    return this.queueList[Math.min(priority, this.writableCount - 1)] as Queue
   }
 
-  /** The queue of a message group, by the lower half of its hash. It changes when the number of queues does. */
+  /** The queue of a message group, by the lower half of its hash. It changes when the write count does. */
   queueOf(hash: number): Queue {
-    return this.queueList[hash % this.queueList.length] as Queue
+    return this.queueList[hash % this.writableCount] as Queue
   }
 
   override sizeHint(): number {
@@ -170,18 +185,21 @@ export class Topic extends Row implements TopicView {
   }
 
   override writeValue(into: Writer): void {
-    const expires = this.liteExpirationMs > 0
-    const version = expires ? TOPIC_EXPIRATION_VERSION : TOPIC_RULES_VERSION
-    const plain = !expires && this.permission === PERMISSION_READ_WRITE && this.retentionMs === 0
-    into
-      .uint8(plain ? ROW_VERSION : version)
-      .uint8(this.messageType)
-      .uint16(0)
-      .uint32(this.nextQueue)
+    const version = this.#rowVersion()
+    into.uint8(version).uint8(this.messageType).uint16(0).uint32(this.nextQueue)
     into.uint64(this.createdAt).text16(this.name).uint32(this.queues.length)
     for (const queue of this.queues) into.uint32(queue)
-    if (!plain) into.uint8(this.permission).uint64(this.retentionMs)
-    if (expires) into.uint64(this.liteExpirationMs)
+    if (version >= TOPIC_RULES_VERSION) into.uint8(this.permission).uint64(this.retentionMs)
+    if (version >= TOPIC_EXPIRATION_VERSION) into.uint64(this.liteExpirationMs)
+    if (version >= TOPIC_TAGGED_VERSION) writeTagged(into, TOPIC_RULES, changes(TOPIC_RULES, {}, this))
+  }
+
+  #rowVersion(): number {
+    if (TAGGED.some(([key, attribute]) => this[key] !== attribute.default)) return TOPIC_TAGGED_VERSION
+    if (this.liteExpirationMs > 0) return TOPIC_EXPIRATION_VERSION
+    return this.permission === PERMISSION_READ_WRITE && this.retentionMs === 0
+      ? ROW_VERSION
+      : TOPIC_RULES_VERSION
   }
 }
 

@@ -24,7 +24,8 @@ const TAG_HASH_AT = 16
 /** Returns or creates `%RETRY%group`. The group has an offset in it from the start, so its retries count as lag. */
 export function classicRetryTopic(state: MachineState, group: Group): Topic {
   const name = RETRY_PREFIX + group.name
-  const topic = state.topics.named(name) ?? addTopic(state, name, MESSAGE_TYPE_NORMAL, 1)
+  const queueCount = group.policy.retryQueueCount ?? 1
+  const topic = state.topics.named(name) ?? addTopic(state, name, MESSAGE_TYPE_NORMAL, queueCount)
   for (const { queue, minOffset } of topic.queueList) {
     if (group.pullOffsets.has(queue)) continue
     storePullOffset(state, group, queue, group.consumers.get(queue)?.cursor ?? minOffset)

@@ -6,7 +6,7 @@
  *   2 deleteTopic      name
  *   3 createGroup      name, u8 start (0 default, 1 earliest, 2 latest, 3 time), u64 time, u32 attempts max;
  *                      in version 2 then order and back-off (`group-policy.ts`);
- *                      in version 4 then attributes (`group-policy.ts`)
+ *                      in version 4 then attributes, in version 5 also tagged ones (`group-policy.ts`)
  *   4 deleteGroup      name
  *   5 contact          name, u8 has topic, u32 topic id, list of u64 offsets; in version 2 then u64 started at
  *   6 send             u32 topic id, u32 count, stored messages (`stored-message.ts`)
@@ -25,8 +25,11 @@
  *  18 dropPages        u32 queue, u64 end page
  *  19 activate         nothing; its version is the level
  *  20 updateTopic      name, u8 given (1 queue count, 2 permission, 4 retention), u32 queue count,
- *                      u8 permission, u64 retention ms; in version 2 then u64 lite expiration ms
- *  21 updateGroup      name, u32 attempts max, order and back-off; in version 3 then attributes
+ *                      u8 permission, u64 retention ms; in version 2 then u64 lite expiration ms; in version 3
+ *                      instead u8 message type (0 unchanged), the given tagged attributes (`tagged-attributes.ts`),
+ *                      u8 has lite expiration, and if so u64 lite expiration ms
+ *  21 updateGroup      name, u32 attempts max, order and back-off; in version 3 then attributes,
+ *                      in version 4 also tagged ones
  *  22 leaveTopic       name of the group, name of the topic
  *  24 claimInOrder     16 request, 8 client, u32 group id, u32 topic id, u64 invisible ms, u8 auto renew,
  *                      list of lanes: u64 lane, list of: u32 queue, u64 offset;

@@ -9,7 +9,7 @@ import { ClaimHeap } from './claim-heap.ts'
 import { Claim, type ClaimBatch, type ClientClaims, type Consumer } from './consumer.ts'
 import type { Lane } from '../fifo/lane.ts'
 import { endLaneSet, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
-import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
@@ -136,7 +136,7 @@ function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
 
 /** New messages of a lite topic are neither examined nor parked until the delivered ones are consumed. */
 function isNextInLite({ cursor, queue }: Consumer, lane: Lane<Claim>): boolean {
-  return lane.gone && cursor < queue.nextOffset && isLiteQueueId(queue.queueId)
+  return lane.gone && cursor < queue.nextOffset && isLiteQueue(queue)
 }
 
 /** Acks a message while an earlier one in its lane is unacked. It may be redelivered after that one. */

@@ -11,7 +11,7 @@ import { Consumer } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endConsumer } from './claim-ownership.ts'
 import { listLitePosition } from '../lite/lite-cursors.ts'
-import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
 import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
@@ -51,7 +51,9 @@ function areWhole(state: MachineState, { queues }: ResetOffsets): boolean {
   return queues.every(({ queue }) => {
     const { topicId = 0, queueId = 0 } = state.topics.queues.get(queue) ?? {}
     const topic = state.topics.byId.get(topicId)
-    return topic === undefined || isLiteQueueId(queueId) || topic.queues.every((one) => named.has(one))
+    return (
+      topic === undefined || isLiteQueue({ queue, queueId }) || topic.queues.every((one) => named.has(one))
+    )
   })
 }
 

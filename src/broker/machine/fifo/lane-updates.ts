@@ -3,7 +3,7 @@ import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { COUNTER_LIMITS_LEVEL } from '../levels.ts'
-import { isLiteQueueId } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
 import type { QueuePlace } from './parked.ts'
 import type { MachineState } from '../state.ts'
 
@@ -39,7 +39,7 @@ export function listInLane(state: MachineState, claim: Claim, lane: Lane<Claim>)
 
 /** Updates whether a lite topic has work for the group's clients (`LaneSet.work`). Ignores other queues. */
 export function noteWork({ laneSet, queue, cursor, inFlight, parked, readers }: Consumer): void {
-  if (laneSet === undefined || !isLiteQueueId(queue.queueId)) return
+  if (laneSet === undefined || !isLiteQueue(queue)) return
   const holdsSomething = cursor < queue.nextOffset || inFlight.size > 0 || parked > 0
   if (holdsSomething && readers > 0) laneSet.work.add(queue.queue)
   else laneSet.work.delete(queue.queue)

@@ -83,7 +83,10 @@ export function forwardedType(messageType: number, to: TopicView): number {
 }
 
 /** Why one topic cannot be forwarded to the other; `undefined` if it can. */
-export function forwardFault(from: TopicView, to: TopicView): string | undefined {
+export function forwardFault(
+  from: Pick<TopicView, 'name' | 'messageType'>,
+  to: Pick<TopicView, 'name' | 'messageType'>,
+): string | undefined {
   if (isRetryTopic(from.name)) return `${from.name} belongs to one group and cannot be forwarded`
   if (holdsOldMessages(to.name)) return `nothing can be forwarded to ${to.name}`
   const isLite = from.messageType === MESSAGE_TYPE_LITE || to.messageType === MESSAGE_TYPE_LITE

@@ -7,7 +7,7 @@ import type { Group } from '../catalog/groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import { changeQueues } from './lite-idle.ts'
-import { isLiteQueueId, type LiteSubscription, type LiteTopic } from './lite-topics.ts'
+import { isLiteQueue, type LiteSubscription, type LiteTopic } from './lite-topics.ts'
 import { forgetAllMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { keyText, type MachineState } from '../state.ts'
@@ -29,7 +29,7 @@ export function addLitePosition(
 /** Registers a new, reset or loaded position with its lite topic. Ignores other queues. */
 export function listLitePosition(state: MachineState, consumer: Consumer): void {
   const { queue, groupId } = consumer
-  const lite = isLiteQueueId(queue.queueId) ? state.lite.byQueue.get(queue.queue) : undefined
+  const lite = isLiteQueue(queue) ? state.lite.byQueue.get(queue.queue) : undefined
   if (lite === undefined) return
   if (!lite.positions.has(groupId)) state.lite.positions++
   lite.positions.set(groupId, consumer)

@@ -1,5 +1,5 @@
 /** The lite topic invariants that hold between any two entries. Scans the whole state; see `invariants.ts`. */
-import { isLiteQueueId, liteKeyOf, liteQueueId } from './lite-topics.ts'
+import { isLiteQueue, liteKeyOf, liteQueueId } from './lite-topics.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 
@@ -56,7 +56,7 @@ export function liteFaults(state: MachineState): string[] {
   for (const group of state.groups.byId.values()) {
     for (const { queue } of group.consumers.values()) {
       const isListed = lite.byQueue.get(queue.queue)?.positions.has(group.id) === true
-      rule(isListed === isLiteQueueId(queue.queueId), 'a position in a lite topic is listed')
+      rule(isListed === isLiteQueue(queue), 'a position in a lite topic is listed')
     }
     for (const laneSet of group.laneSets()) {
       for (const queue of laneSet.work) rule(lite.byQueue.has(queue), 'work is of lite topics that are there')

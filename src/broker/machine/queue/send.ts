@@ -10,6 +10,7 @@ import type { Queue } from './consume-queue.ts'
 import type { Dedupe } from '../dedupe/dedupe.ts'
 import { STAMP_MS_MAX } from '../codec/entry-codec.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
+import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { liteKey, type LiteTopic } from '../lite/lite-topics.ts'
 import { refused, type MachineState } from '../state.ts'
 import {
@@ -61,17 +62,19 @@ export function send(
   }
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
-  const chosen = isToQueue ? topic.queueList[entry.getUint32(first - 4)] : undefined
-  if (isToQueue && (chosen === undefined || topic.messageType === MESSAGE_TYPE_LITE)) {
+  const chosenId = isToQueue ? entry.getUint32(first - 4) : undefined
+  if (chosenId !== undefined && (chosenId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)) {
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   }
+  const chosen = chosenId === undefined ? undefined : topic.chosenQueue(chosenId)
   const fenced = fenceOf(state, topic, entry, first, end, !isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   if (isLite && !areOpen(state, topicId, entry, first, count)) {
     return { type: 'changedMeanwhile' }
   }
-  const halves = isToQueue || takesTransactions(topic.messageType)
+  // The topic's type can change after the leader has accepted a half message, which must still wait for its commit.
+  const halves = isToQueue || state.level >= ECOSYSTEM_LEVEL || takesTransactions(topic.messageType)
   if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }

@@ -2,6 +2,7 @@
  * Loads the rows of topics, queues, groups, consumers and claims into objects. Each function throws `BytesError` for
  * an invalid row before it changes anything.
  */
+import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { ATTEMPTS_MAX } from '../../../base/limits.ts'
@@ -19,6 +20,7 @@ import {
   Consumer,
 } from '../consume/consumer.ts'
 import { plainPolicy, readAttributes, readOrder } from '../catalog/group-policy.ts'
+import { readTagged } from '../catalog/tagged-attributes.ts'
 import { Group } from '../catalog/groups.ts'
 import { joinBatch, listClaim, openBatch } from '../consume/claim-ownership.ts'
 import { Moved } from '../retention/moved.ts'
@@ -29,8 +31,10 @@ import { strand } from '../fifo/stranded.ts'
 import {
   CLAIM_LANE_VERSION,
   GROUP_ATTRIBUTES_VERSION,
+  GROUP_TAGGED_VERSION,
   ROW_VERSION,
   TOPIC_EXPIRATION_VERSION,
+  TOPIC_TAGGED_VERSION,
 } from './tables.ts'
 import { Topic } from '../catalog/topics.ts'
 import { ClassicGroup } from '../classic/classic-group.ts'
@@ -90,7 +94,9 @@ export function readTopic(sink: RowSink, row: FoundRow): void {
     topic.retentionMs = value.uint64()
   }
   if (version >= TOPIC_EXPIRATION_VERSION) topic.liteExpirationMs = value.uint64()
-  check(key, value, nextQueue < list.length, 'a topic has no such next queue')
+  if (version >= TOPIC_TAGGED_VERSION) Object.assign(topic, readTagged(value, TOPIC_RULES))
+  const isInRange = nextQueue < topic.writableCount && topic.writableCount <= list.length
+  check(key, value, isInRange, 'a topic has no such next queue')
   topic.nextQueue = nextQueue
   state.topics.add(topic)
   state.rows.restore(topic, row.key, row.value)
@@ -111,7 +117,9 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   const topics: number[] = []
   for (let left = value.uint32(); left > 0; left--) topics.push(value.uint32())
   const order = version === ROW_VERSION ? plainPolicy(attemptsMax) : readOrder(value, attemptsMax)
-  const policy = { ...order, ...(version >= GROUP_ATTRIBUTES_VERSION && readAttributes(value)) }
+  const attributes =
+    version >= GROUP_ATTRIBUTES_VERSION && readAttributes(value, version >= GROUP_TAGGED_VERSION)
+  const policy = { ...order, ...attributes }
   const startTimes = hasStartTimes ? topics.map((topic) => [topic, value.uint64() as Millis] as const) : []
   check(key, value, attemptsMax > 0, 'a group has no attempts')
   if (from === undefined) throw new BytesError('unknown start policy')

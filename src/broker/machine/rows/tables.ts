@@ -110,10 +110,14 @@ export const META_SET_BACK_VERSION = 5
 export const TOPIC_RULES_VERSION = 2
 /** The version of a topic row that holds the expiration of its lite topics as well. */
 export const TOPIC_EXPIRATION_VERSION = 3
+/** The version of a topic row that holds tagged attributes as well. */
+export const TOPIC_TAGGED_VERSION = 4
 /** The version of a group row that holds order and back-off. */
 export const GROUP_POLICY_VERSION = 2
 /** The version of a group row that holds attributes as well. */
 export const GROUP_ATTRIBUTES_VERSION = 3
+/** The version of a group row that holds tagged attributes as well. */
+export const GROUP_TAGGED_VERSION = 4
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
 /** The version of a FIFO group's claim row, which holds its lane and its place in the lane. */
@@ -125,19 +129,21 @@ export const CONSUMER_HISTORY_VERSION = 2
 export const LITE_IDLE_VERSION = 2
 /** The version of a timer or transaction row whose producer chose the queue. */
 export const CHOSEN_QUEUE_VERSION = 2
+/** The version of a timer row whose queue id needs two bytes. */
+export const TIMER_WIDE_QUEUE_VERSION = 3
 /** The version of a stored offset whose clients have not caught up with a reset. */
 export const PULL_OFFSET_RESET_VERSION = 2
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_SET_BACK_VERSION,
-  [TABLE_TOPIC]: TOPIC_EXPIRATION_VERSION,
-  [TABLE_GROUP]: GROUP_ATTRIBUTES_VERSION,
+  [TABLE_TOPIC]: TOPIC_TAGGED_VERSION,
+  [TABLE_GROUP]: GROUP_TAGGED_VERSION,
   [TABLE_PAGE]: PAGE_ORDER_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,
-  [TABLE_TIMER]: CHOSEN_QUEUE_VERSION,
+  [TABLE_TIMER]: TIMER_WIDE_QUEUE_VERSION,
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
 }

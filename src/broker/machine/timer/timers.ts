@@ -4,7 +4,7 @@
  * as the leader read it, and `apply` compares the CRC.
  *
  * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
- * in version 2 then u8 queue id.
+ * in version 2 then u8 queue id, in version 3 instead u16 queue id.
  * Timer ends row, a singleton: u8 version, u64 next timer id.
  */
 import { assert } from '../../../base/assert.ts'
@@ -19,11 +19,13 @@ import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   MACHINE_ROWS_START,
   CHOSEN_QUEUE_VERSION,
+  TIMER_WIDE_QUEUE_VERSION,
   ROW_VERSION,
   startKey,
   TABLE_TIMER,
   TABLE_TIMER_ENDS,
 } from '../rows/tables.ts'
+import { queueIdBytes } from './timer-codec.ts'
 import { TimerSums } from './timer-sums.ts'
 
 const KEY_BYTES = 18
@@ -217,13 +219,14 @@ export class Timers {
     const crc = crcOf(timer)
     row.saved = true
     row.laneA = laneA(crc)
-    row.laneB = laneB(crc, timer.queueId === undefined ? ROW_BYTES : ROW_BYTES + 1)
+    row.laneB = laneB(crc, ROW_BYTES + queueIdBytes(timer))
     this.#fresh.set(timer.id, row)
     return row
   }
 }
 
 function isTimerValue(value: Uint8Array): boolean {
+  if (value[0] === TIMER_WIDE_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 2
   if (value[0] === CHOSEN_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 1
   return value[0] === ROW_VERSION && value.byteLength === VALUE_BYTES
 }
@@ -245,7 +248,8 @@ export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined
     const topicId = reader.uint32()
     const position = reader.uint64() as LogPosition
     const timer = { id, dueMs, topicId, position, size: reader.uint32(), tagHash: reader.uint32() }
-    return value[0] === ROW_VERSION ? timer : { ...timer, queueId: reader.uint8() }
+    if (value[0] === ROW_VERSION) return timer
+    return { ...timer, queueId: value[0] === CHOSEN_QUEUE_VERSION ? reader.uint8() : reader.uint16() }
   } catch (error) {
     if (error instanceof BytesError) return undefined
     throw error
@@ -266,14 +270,17 @@ function writeKey(into: Writer, timer: TimerName): void {
   startKey(into, TABLE_TIMER).uint64(timer.dueMs).uint64(timer.id)
 }
 
-function writeValue(into: Writer, { topicId, position, size, tagHash, queueId }: Timer): void {
-  into.uint8(queueId === undefined ? ROW_VERSION : CHOSEN_QUEUE_VERSION)
+function writeValue(into: Writer, timer: Timer): void {
+  const { topicId, position, size, tagHash, queueId = 0 } = timer
+  const version = ROW_VERSION + queueIdBytes(timer)
+  into.uint8(version)
   into.uint32(topicId).uint64(position).uint32(size).uint32(tagHash)
-  if (queueId !== undefined) into.uint8(queueId)
+  if (version === CHOSEN_QUEUE_VERSION) into.uint8(queueId)
+  if (version === TIMER_WIDE_QUEUE_VERSION) into.uint16(queueId)
 }
 
 function crcOf(timer: Timer): number {
-  const row = new Writer(ROW_BYTES + 1)
+  const row = new Writer(ROW_BYTES + 2)
   writeKey(row, timer)
   writeValue(row, timer)
   return crc32(row.done())

@@ -43,7 +43,7 @@ export function attributeFacts<T extends Attributes>(
 ): (readonly [string, string])[] {
   const settings = settingsIn(table, summary)
   return entriesOf(table)
-    .filter(([, attribute]) => isLite || !attribute.isLiteOnly)
+    .filter(([, attribute]) => attribute.flag !== undefined && (isLite || !attribute.isLiteOnly))
     .map(([key, attribute]) => [labelOf(attribute), valueText(attribute, settings[key])])
 }
 

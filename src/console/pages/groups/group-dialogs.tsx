@@ -37,6 +37,7 @@ export function GroupDialog(props: {
   const { group, hasRead } = props
   const [form, bind] = useForm(formOf(group))
   const { field, values } = useAttributes(GROUP_ATTRIBUTES, group)
+  const options = entriesOf(GROUP_OPTIONS).filter(([, { flag }]) => flag !== undefined)
   const submit = async (): Promise<void> => {
     const name = form.name.trim()
     const policy = { ...backoffOf(form), ...values() }
@@ -97,7 +98,10 @@ export function GroupDialog(props: {
           <TextField label={t.multiplier} {...bind('multiplier')} type="number" min={1} step="any" required />
         </div>
       )}
-      <div class="form-grid">{entriesOf(GROUP_OPTIONS).map(([key]) => field(key))}</div>
+      <div class="form-grid">
+        {options.filter(([, { kind }]) => kind !== 'boolean').map(([key]) => field(key))}
+      </div>
+      {options.filter(([, { kind }]) => kind === 'boolean').map(([key]) => field(key))}
       {field('fifo', hasRead ? { disabled: true, hint: t.fifoFixed } : {})}
       {field('liteExclusive')}
       <BrokerGroupsField all={props.brokerGroups ?? []} {...bind('brokerGroups')} />

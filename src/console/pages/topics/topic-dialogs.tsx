@@ -111,11 +111,13 @@ export function deleteTopic(name: string): Promise<boolean> {
   })
 }
 
-/** The attributes that a form offers after the type. The queue count of a LITE topic does not matter. */
+const QUEUE_COUNTS: readonly string[] = ['queueCount', 'writeQueueCount', 'readQueueCount']
+
+/** The attributes that a form offers, except the type of a new topic. The queue counts of a LITE topic do not matter. */
 function fieldsOf(verb: 'create' | 'update', isLite: boolean): (keyof TopicSettings)[] {
   return entriesOf(TOPIC_ATTRIBUTES)
-    .filter(([key, { help }]) => key !== 'messageType' && verb in help)
-    .filter(([key, { isLiteOnly }]) => (isLite ? key !== 'queueCount' : !isLiteOnly))
+    .filter(([key, { help }]) => verb in help && (key !== 'messageType' || (verb === 'update' && !isLite)))
+    .filter(([key, { isLiteOnly }]) => (isLite ? !QUEUE_COUNTS.includes(key) : !isLiteOnly))
     .map(([key]) => key)
 }
 

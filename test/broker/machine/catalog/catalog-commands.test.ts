@@ -4,7 +4,7 @@ import type { Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import {
   GROUP_NAME_LENGTH_MAX,
   GROUPS_MAX,
-  QUEUES_PER_TOPIC_MAX,
+  QUEUES_PER_SMALL_TOPIC_MAX,
   TOPIC_NAME_LENGTH_MAX,
   TOPICS_MAX,
 } from '../../../../src/base/limits.ts'
@@ -50,15 +50,14 @@ describe('a topic', () => {
       harness.apply(commands).map((reply) => 'code' in reply && reply.code)
     const names = ['', 'a b', 'ä', 'a.b', '\uFFFD', 'a'.repeat(TOPIC_NAME_LENGTH_MAX + 1)]
     expect(new Set(codes(...names.map((name) => topic(name))))).toEqual(new Set(['ILLEGAL_TOPIC']))
-    expect(codes(topic('a', 0), topic('a', QUEUES_PER_TOPIC_MAX + 1), topic('a', 1, 7))).toEqual([
+    expect(codes(topic('a', 0), topic('a', QUEUES_PER_SMALL_TOPIC_MAX + 1), topic('a', 1, 7))).toEqual([
       'BAD_REQUEST',
       'BAD_REQUEST',
       'BAD_REQUEST',
     ])
-    expect(codes(topic('%a|-_9'), topic('a'.repeat(TOPIC_NAME_LENGTH_MAX), QUEUES_PER_TOPIC_MAX))).toEqual([
-      false,
-      false,
-    ])
+    expect(
+      codes(topic('%a|-_9'), topic('a'.repeat(TOPIC_NAME_LENGTH_MAX), QUEUES_PER_SMALL_TOPIC_MAX)),
+    ).toEqual([false, false])
   })
 
   test('that is deleted leaves no row but the counters, whatever was drained before', () => {

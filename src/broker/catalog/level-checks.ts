@@ -1,0 +1,39 @@
+/**
+ * Refuses the settings that need format level 11 until the group has reached it. The member that receives a request
+ * checks too, because a leader of an older version would ignore them.
+ */
+import { changes, type Given, settingsIn, taggedIn } from '../../base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
+import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
+import { ECOSYSTEM_LEVEL } from '../machine/index.ts'
+import type { MachineView } from '../machine/view.ts'
+
+/** Throws NOT_IMPLEMENTED. */
+export function requireTopicLevel(
+  view: MachineView,
+  request: Partial<TopicSettings> & { readonly name: string },
+): void {
+  if (view.level >= ECOSYSTEM_LEVEL) return
+  const { name, queueCount = 0, messageType = 0 } = request
+  refuse(view, [
+    ...Object.keys(taggedIn(TOPIC_RULES, changes(TOPIC_RULES, {}, request))),
+    ...(queueCount > QUEUES_PER_SMALL_TOPIC_MAX ? [`more than ${QUEUES_PER_SMALL_TOPIC_MAX} queues`] : []),
+    ...(messageType !== 0 && messageType !== (view.topic(name)?.messageType ?? messageType)
+      ? ['another type']
+      : []),
+  ])
+}
+
+/** Throws NOT_IMPLEMENTED. */
+export function requireGroupLevel(view: MachineView, request: Given<typeof GROUP_TAGGED_OPTIONS>): void {
+  if (view.level >= ECOSYSTEM_LEVEL) return
+  refuse(view, Object.keys(changes(GROUP_TAGGED_OPTIONS, {}, settingsIn(GROUP_TAGGED_OPTIONS, request))))
+}
+
+function refuse({ level }: MachineView, settings: readonly string[]): void {
+  if (settings.length === 0) return
+  const message = `${settings.join(', ')}: this needs format level ${ECOSYSTEM_LEVEL}, and the group is at level ${level}: upgrade every member first`
+  throw new BrokerError('NOT_IMPLEMENTED', message)
+}
