@@ -12,7 +12,12 @@ import type { MessageLocation } from '../broker/query/message-location.ts'
 import { positionByTime } from '../broker/query/position-by-time.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
 import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
-import { retryTopicsOf, currentDeliveryStatesOf, traceLog } from '../broker/query/trace.ts'
+import {
+  retryTopicsOf,
+  currentDeliveryStatesOf,
+  traceLog,
+  withClassicRetries,
+} from '../broker/query/trace.ts'
 import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
 import { Admission } from '../routing/admission.ts'
 import type { Draft } from '../rpc/draft.ts'
@@ -151,10 +156,17 @@ export class QueryAdmin {
       bodiesFrom,
       position,
       [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
+      (stored) => Boolean(messageId) && storedMessage({ ...found, stored }, false).messageId === messageId,
       AbortSignal.timeout(TRACE_MS_MAX),
     )
     const groups: Draft<TraceGroup>[] = []
-    for (const { group, state, attempt, visibleAtMs, deadLetterTopic } of stands) {
+    for (const delivery of stands) {
+      const { group, state, attempt, visibleAtMs, deadLetterTopic } = withClassicRetries(
+        view,
+        delivery,
+        events,
+        others,
+      )
       const isOver = state === 'done' || state === 'committed'
       const dead = isOver ? await this.#deadLetter(found, deadLetterTopic, signal) : null
       groups.push({

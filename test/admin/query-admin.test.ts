@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { decodeCursor, encodeCursor } from '../../src/admin/browse-cursor.ts'
 import { searchPage } from '../../src/admin/search-page.ts'
 import { QUERIES_MAX } from '../../src/base/limits.ts'
+import { queueToken } from '../../src/broker/classic/message-token.ts'
 import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
@@ -125,6 +126,43 @@ test('a trace shows whether a group that keeps only offsets has committed the me
     (await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId }))).groups
   expect(await groupsOf('m0')).toMatchObject([{ group: 'puller', state: 'committed' }])
   expect(await groupsOf('m1')).toMatchObject([{ group: 'puller', state: 'uncommitted' }])
+})
+
+test('a trace follows a message of a classic group through its retry to the dead letters', async () => {
+  const { classic } = sim.broker
+  await send(2, 'body')
+  const member = {
+    clientId: 'c',
+    address: '',
+    language: 'JAVA',
+    version: 1,
+    consumeType: '',
+    consumeFromWhere: '',
+    isBroadcasting: false,
+  }
+  await sim.finish(
+    classic.register('g', member, [{ topic: 'orders', expressionType: 'TAG', expression: '*', version: 1 }]),
+  )
+  const traced = async (messageId: string): Promise<string> => {
+    const { groups, events } = await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId }))
+    return `${groups.map(({ state }) => state).join()}: ${events.map(({ type }) => type).join()}`
+  }
+  const fail = async (topic: string, offset: number): Promise<void> => {
+    const request = { requestKey: requestKey(), group: 'g' }
+    const token = queueToken(sim.broker.machine.topic(topic)?.queues[0] ?? 0, 0)
+    await sim.finish(
+      classic.sendBack({ ...request, token, delayLevel: 1, delayLevelsMs: [5_000], maxReconsumeTimes: 1 }),
+    )
+    await sim.finish(classic.commitOffset({ ...request, topic, queueId: 0, offset }))
+  }
+  expect(await traced('m0')).toBe('uncommitted: ')
+  await fail('orders', 2)
+  expect(await traced('m1')).toBe('committed: committed')
+  expect(await traced('m0')).toBe('retrying: sentBack,committed')
+  await sim.run(6_000)
+  expect(await traced('m0')).toBe('retrying: sentBack,committed')
+  await fail('%RETRY%g', 1)
+  expect(await traced('m0')).toBe('dead: sentBack,committed,dead,committed')
 })
 
 test('delayed messages are counted by topic, and listed by due time in pages', async () => {

@@ -11,12 +11,15 @@ import type { LogPosition, QueueOffset } from '../../base/brand.ts'
 import { BytesError, viewOf } from '../../base/bytes.ts'
 import { TRACE_BYTES_MAX, TRACE_EVENTS_MAX } from '../../base/limits.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
+import { reconsumeTimesOf } from '../classic/retry-message.ts'
+import { queueBacklog } from '../consume/group-lags.ts'
 import type { Claim, Command, Delivery, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
+import type { Requeue } from '../machine/classic/classic-commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
-import { DEAD_LETTER_PREFIX } from '../machine/catalog/topics.ts'
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupView, MachineView, MessageState } from '../machine/view.ts'
 import type { MessageLocation } from './message-location.ts'
 
@@ -34,6 +37,10 @@ export type TraceEventType =
   | 'dead'
   /** The group's offset in the queue was reset, so it may get the message again. */
   | 'reset'
+  /** A classic group stored an offset past the message, or past its retry. */
+  | 'committed'
+  /** A classic consumer sent it back, and gets it again through `%RETRY%group`. */
+  | 'sentBack'
 
 /** One event, in log time. */
 export interface TraceEvent {
@@ -51,8 +58,8 @@ export interface TraceEvent {
 export interface DeliveryState {
   readonly group: string
   readonly groupId: GroupId
-  /** A group that keeps only offsets has `committed` an offset past the message, or it is `uncommitted`. */
-  readonly state: MessageState | 'committed' | 'uncommitted'
+  /** A group that keeps only offsets has `committed` an offset past the message, or it is `uncommitted` or `retrying`. */
+  readonly state: MessageState | 'committed' | 'uncommitted' | 'retrying'
   readonly attempt: number
   readonly visibleAtMs: number
   /** The topic that its dead letters go to, if it has one. */
@@ -101,7 +108,8 @@ function stateOf(
 ): DeliveryState['state'] | undefined {
   const claimed = group.topics.includes(topicId) ? view.stateOf(group.id, queue, offset) : undefined
   const stored = view.pullOffset(group.id, queue)
-  if (stored === undefined || (claimed !== undefined && group.classic?.isClassic !== true)) return claimed
+  if (claimed !== undefined && (stored === undefined || group.classic?.isClassic !== true)) return claimed
+  if (stored === undefined) return queueBacklog(view, group.id, queue) && 'uncommitted'
   return offset < stored.offset ? 'committed' : 'uncommitted'
 }
 
@@ -127,23 +135,47 @@ export async function currentDeliveryStatesOf(
 
 /** The retry topics that may hold a redriven copy: a redrive can use any topic that the group reads. */
 export function retryTopicsOf(view: MachineView, states: readonly DeliveryState[]): string[] {
-  return states.flatMap(({ groupId }) =>
-    (view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
+  return states.flatMap(({ group, groupId }) => [
+    ...(view.groupById(groupId)?.topics ?? []).flatMap((id) => view.retryTopic(groupId, id)?.name ?? []),
+    ...(view.topic(RETRY_PREFIX + group) === undefined ? [] : [RETRY_PREFIX + group]),
+  ])
+}
+
+/** The state in a classic group that has sent the message back. `copies` are its locations in retry topics. */
+export function withClassicRetries(
+  view: MachineView,
+  delivery: DeliveryState,
+  events: readonly TraceEvent[],
+  copies: readonly MessageLocation[],
+): DeliveryState {
+  const { groupId, state } = delivery
+  const last = events.findLast(
+    (one) => one.groupId === groupId && (one.type === 'sentBack' || one.type === 'dead'),
   )
+  if (last?.type !== 'sentBack' || (state !== 'committed' && state !== 'uncommitted')) return delivery
+  const attempt = last.attempt + 1
+  // A retry enters its queue in an entry that is stamped with its due time or later.
+  if (last.visibleAtMs > view.now)
+    return { ...delivery, state: 'retrying', attempt, visibleAtMs: last.visibleAtMs }
+  const isQueued = copies.some(
+    ({ queue, offset }) => offset >= (view.pullOffset(groupId, queue)?.offset ?? Infinity),
+  )
+  return { ...delivery, state: isQueued ? 'retrying' : state, attempt }
 }
 
 /**
  * Scans the log from `position` to its end or to a limit. `locations` holds the location of the message, followed by those
- * of its redriven copies.
+ * of its redriven and retried copies. `isCopy` recognizes the message in what a classic consumer sent back.
  */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
   position: LogPosition,
   locations: readonly MessageLocation[],
+  isCopy: (stored: Uint8Array) => boolean,
   signal: AbortSignal,
 ): Promise<LogTrace> {
   const events: TraceEvent[] = []
-  const tracers = locations.map((location, at) => new Tracer(location, at > 0, events))
+  const tracers = locations.map((location, at) => new Tracer(location, at > 0, events, isCopy))
   let bytesRead = 0
   for await (const body of bodies(position)) {
     const isLimitReached = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
@@ -184,6 +216,8 @@ const TRACED = [
   'resetOffsets',
   'claimRepeat',
   'expire',
+  'commitOffset',
+  'requeue',
 ] as const
 type TracedCommand = Extract<Command, { readonly type: (typeof TRACED)[number] }>
 const TRACED_KINDS: ReadonlySet<number> = new Set(TRACED.map((type) => COMMAND_KINDS[type]))
@@ -208,12 +242,21 @@ class Tracer {
   readonly #held = new Map<GroupId, Held>()
   /** The attempt that was acked last. */
   readonly #acked = new Map<GroupId, number>()
+  /** The classic groups whose offset is past this location. */
+  readonly #committed = new Set<GroupId>()
+  readonly #isCopy: (stored: Uint8Array) => boolean
   #nowMs = 0
   /** The leaderless part of log time, which does not count for claims. */
   #pausedMs = 0
   #setBackMs = 0
 
-  constructor({ queue, offset }: MessageLocation, isRedriven: boolean, events: TraceEvent[]) {
+  constructor(
+    { queue, offset }: MessageLocation,
+    isRedriven: boolean,
+    events: TraceEvent[],
+    isCopy: (stored: Uint8Array) => boolean,
+  ) {
+    this.#isCopy = isCopy
     this.#events = events
     this.#isRedriven = isRedriven
     this.#queue = queue
@@ -298,6 +341,14 @@ class Tracer {
       case 'claimRepeat':
         this.#repeated(hex(command.request), command.invisibleMs)
         return
+      case 'commitOffset':
+        if (command.queue === this.#queue && command.event === 'commit')
+          this.#offsetStored(command.groupId, command.offset)
+        return
+      case 'requeue':
+        if (!this.#isRedriven && command.source.kind === 'request' && this.#isCopy(command.stored))
+          this.#sentBack(command)
+        return
       default:
         unreachable(command)
     }
@@ -311,6 +362,21 @@ class Tracer {
     const attempt = (held?.attempt ?? this.#acked.get(groupId) ?? 0) + 1
     this.#held.set(groupId, { attempt, visibleAtMs, client: hex(client), request: hex(request) })
     this.#event('delivered', groupId, visibleAtMs)
+  }
+
+  #offsetStored(groupId: GroupId, offset: QueueOffset): void {
+    if (offset <= this.#offset) this.#committed.delete(groupId)
+    else if (!this.#committed.has(groupId)) {
+      this.#committed.add(groupId)
+      this.#event('committed', groupId, 0)
+    }
+  }
+
+  /** The copy counts the attempts that have failed. */
+  #sentBack({ groupId, target, dueMs, stored }: Requeue): void {
+    const type = target === 'dead' ? 'dead' : 'sentBack'
+    const attempt = reconsumeTimesOf(stored)
+    this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client: '', visibleAtMs: dueMs })
   }
 
   /** The preceding claim was not a delivery: the message was never sent. */
@@ -339,6 +405,7 @@ class Tracer {
     if (isKnown && !isReported) this.#event('reset', groupId, 0)
     this.#held.delete(groupId)
     this.#acked.delete(groupId)
+    this.#committed.delete(groupId)
   }
 
   #moved(type: 'changed' | 'renewed', delivery: Delivery, invisibleMs: number): void {

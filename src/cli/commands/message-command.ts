@@ -254,7 +254,7 @@ export function traceText({ message, groups, events, eventsComplete }: NamedTrac
     events,
     terminalWidth(),
   )
-  const untracked = 'No group tracks it. Classic and pull consumers keep only offsets: see "group describe".'
+  const untracked = 'No consumer group reads its queue. Broadcasting consumers leave no trace.'
   const parts = [head, groups.length === 0 ? untracked : stands]
   if (events.length > 0) parts.push(told)
   if (!eventsComplete) parts.push('The log was not read to its end: later events are missing.')

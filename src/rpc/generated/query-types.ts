@@ -147,7 +147,7 @@ export interface TraceMessageRequest {
 
 export interface TraceGroup {
   readonly group: string
-  /** waiting, inFlight, visible, done or dead. For a group that keeps only offsets: uncommitted, committed or dead. */
+  /** waiting, inFlight, visible, done or dead. For a group that keeps only offsets: uncommitted, committed, retrying or dead. */
   readonly state: string
   readonly attempt: number
   /** In log time; 0 unless it is in flight. */
@@ -157,7 +157,7 @@ export interface TraceGroup {
 }
 
 export interface TraceEvent {
-  /** delivered, repeated, acked, changed, renewed, released, dead or reset. */
+  /** delivered, repeated, acked, changed, renewed, released, dead or reset. In a classic group: committed, sentBack, dead or reset. */
   readonly type: string
   /** Log time. */
   readonly atMs: number

@@ -55,6 +55,7 @@ test('a message is given out within its time to live and not after it, and that 
     bodies,
     start,
     [{ queue, offset: 0 as QueueOffset }],
+    () => false,
     new AbortController().signal,
   )
   expect(trace.events.map(({ type, groupId }) => [type, groupId === group])).toEqual([

@@ -210,7 +210,13 @@ describe('a trace', () => {
 
   async function traced(queueId: number, offset: number): Promise<readonly string[]> {
     const queue = sim.broker.machine.topic('orders')?.queues[queueId] ?? -1
-    const trace = await traceLog(bodies, 0 as LogPosition, [{ queue, offset: offset as never }], FOREVER)
+    const trace = await traceLog(
+      bodies,
+      0 as LogPosition,
+      [{ queue, offset: offset as never }],
+      () => false,
+      FOREVER,
+    )
     expect(trace.complete).toBe(true)
     return trace.events.map(({ type, attempt }) => `${type} ${attempt}`)
   }

@@ -10,6 +10,7 @@ export const stateNames = strings({
     dead: 'Dead letter',
     committed: 'Offset committed',
     uncommitted: 'Offset not committed',
+    retrying: 'Retrying',
   },
   zh: {
     waiting: '待投递',
@@ -19,6 +20,7 @@ export const stateNames = strings({
     dead: '死信',
     committed: '位点已提交',
     uncommitted: '位点未提交',
+    retrying: '重试中',
   },
 })
 
@@ -34,6 +36,8 @@ export const eventNames = strings({
     expired: 'Expired',
     dead: 'Dead-lettered',
     reset: 'Offsets reset',
+    committed: 'Offset committed',
+    sentBack: 'Sent back for a retry',
   },
   zh: {
     stored: '已存储',
@@ -46,5 +50,7 @@ export const eventNames = strings({
     expired: '已过期',
     dead: '已转为死信',
     reset: '位点已重置',
+    committed: '位点已提交',
+    sentBack: '已退回重试',
   },
 })

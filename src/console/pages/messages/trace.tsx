@@ -39,6 +39,8 @@ const TONES: Readonly<Record<string, Tone>> = {
   released: 'warn',
   expired: 'warn',
   reset: 'warn',
+  retrying: 'warn',
+  sentBack: 'warn',
   dead: 'bad',
 }
 
