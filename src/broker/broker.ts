@@ -18,6 +18,7 @@ import type { EncodedCommand } from '../dledger/replication/proposals.ts'
 import { type FirstUser, UserMaintenance } from './access/user-maintenance.ts'
 import { UserWatch } from './access/user-watch.ts'
 import { Activation, type PeerLevels } from './activation.ts'
+import { RecentResets } from './classic/recent-resets.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
 import { ClockMonitor, type PeerClocks } from './clock/clock-monitor.ts'
@@ -331,7 +332,8 @@ export class Broker {
       now,
     })
     this.deadLetters = new DeadLetters({ view: machine, log, reader, names })
-    this.offsetReset = new OffsetReset({ view: machine, log, reader, names })
+    const resets = new RecentResets(clock)
+    this.offsetReset = new OffsetReset({ view: machine, log, reader, names, resets, arrivals: this.arrivals })
     this.lite = new LiteOperations({ view: machine, log, reader, names, receivers: this.receivers })
     this.room = new RetainedBudget(machine, () => (settings.retention.bytes ?? this.diskGuard.totalBytes) / 2)
     const delays = new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time })
@@ -364,6 +366,7 @@ export class Broker {
       logger,
     })
     this.classic = new ClassicBroker({
+      resets,
       leases: this.leases,
       ledNow,
       restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),

@@ -70,7 +70,13 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
       return broker.settings.value('transactions.checkAfterMs')
     },
   }
-  const consumers = consumerFeature({ ...parts, budget: parts.overload.budget, cluster, delayLevelsMs })
+  const consumers = consumerFeature({
+    ...parts,
+    budget: parts.overload.budget,
+    cluster,
+    brokerName,
+    delayLevelsMs,
+  })
   const rates = new Rates(broker.machine, clock)
   const administration = adminHandlers({
     ...parts,

@@ -22,6 +22,7 @@ import type {
   LockRequest,
   SendBackRequest,
   SendRetryRequest,
+  StalledReset,
 } from './classic-operations.ts'
 import { sendClassic } from './classic-send.ts'
 import { GroupMembers } from './group-members.ts'
@@ -69,6 +70,7 @@ export class ClassicBroker implements ClassicOperations {
 
   stop(): void {
     this.#job.stop()
+    this.#context.resets.clear()
   }
 
   /** Applied entries changed the members or subscriptions of these groups. */
@@ -126,6 +128,10 @@ export class ClassicBroker implements ClassicOperations {
   async commitOffset(request: CommitRequest): Promise<void> {
     this.#requireReady()
     await this.#offsets.commit(request)
+  }
+
+  takeStalledResets(): StalledReset[] {
+    return this.#offsets.takeStalledResets()
   }
 
   async sendBack(request: SendBackRequest): Promise<'retry' | 'dead'> {

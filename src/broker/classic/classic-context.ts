@@ -16,6 +16,7 @@ import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { MessageRecall } from '../timer/recall.ts'
 import type { GroupProtocols } from './group-protocols.ts'
+import type { RecentResets } from './recent-resets.ts'
 import type { RestorePoint } from './restore-point.ts'
 
 export interface ClassicContext {
@@ -27,6 +28,7 @@ export interface ClassicContext {
   readonly leases: Leases
   readonly operations: Pick<LeaderOperations, 'endTransaction'>
   readonly reads: Pick<OffsetOperations, 'pull'>
+  readonly resets: RecentResets
   readonly delays: MessageRecall
   readonly room: RetainedBudget
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>

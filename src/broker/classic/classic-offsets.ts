@@ -12,6 +12,7 @@ import type {
   ClassicPullRequest,
   ClassicPullResult,
   CommitRequest,
+  StalledReset,
 } from './classic-operations.ts'
 import { queueToken, requireTokenRange } from './message-token.ts'
 import { OffsetFences } from './offset-fences.ts'
@@ -32,23 +33,48 @@ export class ClassicOffsets {
 
   sweep(): void {
     this.#fences.sweep()
+    this.#context.resets.sweep()
+  }
+
+  takeStalledResets(): StalledReset[] {
+    const { view, resets } = this.#context
+    const stalled = new Map<string, StalledReset>()
+    for (const { groupId, queue, offset } of resets.takeStalled()) {
+      const { topicId = 0, queueId = 0 } = view.queue(queue) ?? {}
+      const [group, topic] = [view.groupById(groupId), view.topicById(topicId)]
+      if (group === undefined || topic === undefined || this.#pendingReset(group, queue) !== offset) continue
+      const key = `${groupId}/${topicId}`
+      const queues = [...(stalled.get(key)?.queues ?? []), { queueId, offset }]
+      stalled.set(key, { group: group.name, topic: topic.name, queues })
+    }
+    return [...stalled.values()]
   }
 
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
-    const { view, log, reads } = this.#context
+    const { view, log, reads, resets } = this.#context
     const queue = await this.#queue(request)
     const group = request.isDetached === true ? undefined : await this.#admit(request.group)
+    const { connection } = request
+    const reader = group ?? (connection === undefined ? undefined : view.group(request.group))
+    if (group === undefined && reader?.policy.denyBroadcast === true) {
+      const text = `consumer group ${reader.name} refuses broadcasting consumers (consumeBroadcastEnable=false)`
+      throw new BrokerError('FORBIDDEN', text)
+    }
+    const fence = reader && (await this.#fences.of(reader.id, queue, connection))
+    const redirect = (): ClassicPullResult | undefined => {
+      const offset = reader && resets.redirect(reader.id, queue, request.offset, connection)
+      if (offset === undefined) return undefined
+      if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, offset)
+      // After `moved`, a broadcasting Java 4 client would lose its offset file's entry. Every client follows an empty read.
+      return this.#result(group === undefined ? 'read' : 'moved', queue, offset)
+    }
+    const redirected = redirect()
+    if (redirected !== undefined) return redirected
     const reset = group && this.#pendingReset(group, queue)
     if (group !== undefined && reset !== undefined) {
       if (reset !== request.offset) return this.#result('moved', queue, reset)
       await this.#confirmReset(group, queue, reset, 'pulled')
     }
-    const reader = group ?? (request.connection === undefined ? undefined : view.group(request.group))
-    if (group === undefined && reader?.policy.denyBroadcast === true) {
-      const text = `consumer group ${reader.name} refuses broadcasting consumers (consumeBroadcastEnable=false)`
-      throw new BrokerError('FORBIDDEN', text)
-    }
-    const fence = reader && (await this.#fences.of(reader.id, queue, request.connection))
     const isForeign = (): boolean =>
       request.offset < 0 || request.offset > Math.min(this.#end(queue), fence?.highestOffset ?? Infinity)
     if (isForeign()) {
@@ -57,7 +83,12 @@ export class ClassicOffsets {
       if (isForeign())
         return this.#result('moved', queue, fence?.safeOffset ?? this.#safeOffset(group, queue))
     }
-    const { messages, nextOffset } = await reads.pull(request)
+    const { messages, nextOffset } = await reads.pull(
+      request,
+      () => reader !== undefined && resets.isAwaited(reader.id, queue, connection),
+    )
+    const redirectedMeanwhile = redirect()
+    if (redirectedMeanwhile !== undefined) return redirectedMeanwhile
     const resetMeanwhile = group && this.#pendingReset(group, queue)
     if (resetMeanwhile !== undefined && resetMeanwhile !== request.offset) {
       return this.#result('moved', queue, resetMeanwhile)
@@ -85,6 +116,7 @@ export class ClassicOffsets {
     if (group.classic?.isClassic !== true) return received ?? stored?.offset
     if (stored === undefined) return received
     const { offset } = stored
+    this.#context.resets.fetched(group.id, queue)
     if (stored.reset !== undefined) await this.#confirmReset(group, queue, offset, 'fetched')
     return offset
   }

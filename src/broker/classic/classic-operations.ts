@@ -47,6 +47,13 @@ export interface CommitRequest extends QueueName {
   readonly offset: number
 }
 
+/** The queues of a topic that were reset, and from which no consumer of the group has pulled since. */
+export interface StalledReset {
+  readonly group: string
+  readonly topic: string
+  readonly queues: readonly { readonly queueId: number; readonly offset: number }[]
+}
+
 export interface SendBackRequest {
   /** 16 bytes, the same when the request is forwarded again. */
   readonly requestKey: Uint8Array
@@ -119,6 +126,8 @@ export interface ClassicOperations {
    * Throws ILLEGAL_OFFSET for an offset that does not belong to the queue (`offset-fences.ts`).
    */
   commitOffset(request: CommitRequest): Promise<void>
+  /** Returns each once, a few seconds after the reset. Empty on a follower. */
+  takeStalledResets(): StalledReset[]
   /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
   sendBack(request: SendBackRequest): Promise<'retry' | 'dead'>
   /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */

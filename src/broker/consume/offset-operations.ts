@@ -81,7 +81,7 @@ export interface OffsetOperations {
    * Reads messages from an offset on, without claiming them. An offset below the queue's minimum is raised to it.
    * Throws ILLEGAL_OFFSET beyond the end of the queue.
    */
-  pull(request: PullRequest): Promise<PullResult>
+  pull(request: PullRequest, isInterrupted?: () => boolean): Promise<PullResult>
   /** Throws ILLEGAL_OFFSET beyond the end of the queue. */
   updateOffset(request: UpdateOffsetRequest): Promise<void>
   /** The offset that the group stored, or else its committed offset from receiving. Throws OFFSET_NOT_FOUND. */
@@ -128,7 +128,7 @@ export class QueueReads implements OffsetOperations {
     return this.#passedMessages
   }
 
-  async pull(request: PullRequest): Promise<PullResult> {
+  async pull(request: PullRequest, isInterrupted?: () => boolean): Promise<PullResult> {
     const { log, names, clock, arrivals } = this.#options
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
     await readBarrier(log)
@@ -137,7 +137,8 @@ export class QueueReads implements OffsetOperations {
     // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     if (request.isDetached !== true) await names.contact(request.group, null)
-    const isPollEnded = (): boolean => request.signal.aborted || clock.mono() >= request.pollUntilMono
+    const isPollEnded = (): boolean =>
+      request.signal.aborted || clock.mono() >= request.pollUntilMono || isInterrupted?.() === true
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
       // The topic may have been closed, or the group paused, while the pull waited.

@@ -3,19 +3,21 @@ import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
+import type { RecentResets } from '../classic/recent-resets.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
+import type { Arrivals } from './arrivals.ts'
 
 export interface OffsetResetRequest {
   /** 16 bytes. A retry with the same key has no further effect. */
   readonly requestKey: Uint8Array
   readonly group: string
   readonly topic: string
-  /** earliest, latest, time or offset. */
+  /** earliest, latest, time, offset, or rewind: a time, but no queue moves forward. */
   readonly to: string
   /** The time in milliseconds since 1970, or the offset. */
   readonly value: number
@@ -28,6 +30,8 @@ export interface ResetOptions {
   readonly log: ReplicatedLog
   readonly reader: MessageReader
   readonly names: NameResolver
+  readonly resets: RecentResets
+  readonly arrivals: Pick<Arrivals, 'arrived'>
 }
 
 export class OffsetReset {
@@ -41,11 +45,30 @@ export class OffsetReset {
   async reset(
     request: OffsetResetRequest,
   ): Promise<readonly { readonly queueId: number; readonly offset: number }[]> {
-    const { names, view } = this.#options
+    const { names, view, resets, arrivals } = this.#options
     const topic = await names.topic(request.topic)
     const known = await names.group(request.group)
     // Checked before the contact, which fixes the group's start, so that a refused request changes nothing.
     const places = await this.#places(request, topic, known)
+    const isStored = !keepsOffsetsInFiles(view, known, topic)
+    const queues = isStored ? await this.#store(request, topic, known, places) : places
+    const { isClassic = false, members = [] } = view.groupById(known.id)?.classic ?? {}
+    if (isClassic || members.length > 0) {
+      resets.add(known.id, queues, request.to === 'rewind')
+      arrivals.arrived(new Set([topic.id]))
+    }
+    return queues
+      .filter(({ queue }) => view.queue(queue)?.topicId === topic.id)
+      .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
+  }
+
+  async #store(
+    request: OffsetResetRequest,
+    topic: TopicView,
+    known: GroupView,
+    queues: readonly QueuePlace[],
+  ): Promise<readonly QueuePlace[]> {
+    const { names, view } = this.#options
     const keepsOwn =
       known.classic?.isClassic === true ||
       topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
@@ -54,27 +77,29 @@ export class OffsetReset {
       type: 'resetOffsets',
       request: request.requestKey,
       groupId: group.id,
-      queues: places,
+      queues,
     })
-    const { queues } = expectReply(reply, 'reset')
-    return queues
-      .filter(({ queue }) => view.queue(queue)?.topicId === topic.id)
-      .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
+    return expectReply(reply, 'reset').queues
   }
 
   async #places(request: OffsetResetRequest, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
     const places: QueuePlace[] = []
     for (const queue of queuesOf(this.#options.view, request, topic, group)) {
-      places.push({ queue, offset: await this.#offset(request, queue) })
+      places.push({ queue, offset: await this.#offset(request, group, queue) })
     }
     // Resetting the whole topic to `latest` also skips the group's retry topic.
     const retry = this.#options.view.retryTopic(group.id, topic.id)
     if (request.to !== 'latest' || request.queueId !== undefined || retry === undefined) return places
-    for (const queue of retry.queues) places.push({ queue, offset: await this.#offset(request, queue) })
+    for (const queue of retry.queues)
+      places.push({ queue, offset: await this.#offset(request, group, queue) })
     return places
   }
 
-  async #offset({ to, value }: OffsetResetRequest, number: QueueNumber): Promise<QueueOffset> {
+  async #offset(
+    { to, value }: OffsetResetRequest,
+    group: GroupView,
+    number: QueueNumber,
+  ): Promise<QueueOffset> {
     const queue = this.#options.view.queue(number)
     if (queue === undefined) throw new BrokerError('TOPIC_NOT_FOUND', 'the topic was deleted meanwhile')
     if (!Number.isSafeInteger(value) || value < 0) {
@@ -87,8 +112,14 @@ export class OffsetReset {
         return queue.nextOffset
       case 'time':
         return offsetByTime(this.#options.reader, queue, millis(value))
+      case 'rewind': {
+        const { view, reader } = this.#options
+        const current =
+          view.pullOffset(group.id, number)?.offset ?? view.consumer(group.id, number)?.committed
+        return queueOffset(Math.min(await offsetByTime(reader, queue, millis(value)), current ?? Infinity))
+      }
       case 'offset':
-        return queueOffset(value)
+        return queueOffset(Math.max(queue.minOffset, Math.min(value, queue.nextOffset)))
       default:
         throw new BrokerError(
           'BAD_REQUEST',
@@ -96,6 +127,23 @@ export class OffsetReset {
         )
     }
   }
+}
+
+/**
+ * Whether only broadcasting consumers read the topic. A stored position would then show as lag for ever. Throws
+ * ILLEGAL_OPERATION if they are stopped, because the reset would change nothing.
+ */
+function keepsOffsetsInFiles(view: MachineView, group: GroupView, topic: TopicView): boolean {
+  const { classic, name, id, topics } = group
+  if (classic === undefined || classic.hasClusteringMembers || topics.includes(topic.id)) return false
+  if (topic.queues.some((queue) => view.pullOffset(id, queue) !== undefined)) return false
+  if (!classic.subscriptions.some((one) => one.topic === topic.name)) return false
+  if (classic.members.length > 0) return true
+  if (classic.isClassic || topics.length > 0) return false
+  throw new BrokerError(
+    'ILLEGAL_OPERATION',
+    `consumer group "${name}" has no offsets here, because broadcasting consumers keep their own; reset it while its consumers run`,
+  )
 }
 
 function queuesOf(

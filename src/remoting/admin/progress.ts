@@ -7,7 +7,7 @@ import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { GroupView, TopicView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
-import { integerField, textField } from '../codec/fields.ts'
+import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { isUnusedRetryTopic } from './catalog.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply } from './context.ts'
@@ -130,7 +130,7 @@ async function allConsumeStats(context: AdminContext, call: Call): Promise<Reply
   return jsonReply({ brokerAddr, consumeStatsList, totalDiff, totalInflightDiff })
 }
 
-/** The reset is in the log and reaches clients through their next pull, as in RocketMQ 5, so none gets request 220. */
+/** The reset is in the log and reaches clients through their next pull, as in RocketMQ 5. */
 async function reset(context: AdminContext, call: Call, command: Command): Promise<Reply> {
   if (call.listener === 'alias') return jsonReply({ offsetTable: {} })
   const [topic, group] = [topicOf(command), textField(command, 'group')]
@@ -139,10 +139,14 @@ async function reset(context: AdminContext, call: Call, command: Command): Promi
   const time = integerField(command, 'timestamp', -1)
   // A mistyped group must not be created.
   await context.admin.broker.describeGroup(group)
+  // The request for one queue leaves `isForce` false without meaning it.
+  const isForced = queueId >= 0 || booleanField(command, 'isForce', true)
   const target =
     offset >= 0
       ? { to: 'offset', value: offset }
-      : { to: time < 0 ? 'latest' : 'time', value: Math.max(time, 0) }
+      : isForced
+        ? { to: time < 0 ? 'latest' : 'time', value: Math.max(time, 0) }
+        : { to: 'rewind', value: time < 0 ? context.clock.wall() : time }
   const request = { group, topic, ...target, ...(queueId >= 0 && { queueId }), brokerGroups: [] }
   const { queues } = await context.admin.broker.resetOffsets(request)
   const { brokerName } = context

@@ -18,6 +18,7 @@ export interface ConsumerContext {
   /** The server's byte budget. */
   readonly budget: { replyMemory(signal: Signal): ReplyMemory } | undefined
   readonly cluster: string
+  readonly brokerName: string
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
   readonly delayLevelsMs: readonly number[]

@@ -14,6 +14,7 @@ import { SessionCode } from '../session/internal.ts'
 import { addressText } from '../session/registrations.ts'
 import { type ConsumerContext, requireMayUseGroup } from './context.ts'
 import { Departures } from './departures.ts'
+import { announceStalledResets } from './stalled-resets.ts'
 
 const OK: Reply = { code: ResponseCode.SUCCESS }
 const SWEEP_EVERY_MS = 5_000
@@ -189,13 +190,14 @@ export class Membership {
     this.#cancelTimer = clock.timer(SWEEP_EVERY_MS, () => {
       this.#scheduleSweep()
       clients.local.expire()
+      announceStalledResets(this.#context).catch((error: unknown) => this.#failed(error))
       this.#departures.sweep().catch((error: unknown) => this.#failed(error))
     })
   }
 
   #failed(error: unknown): void {
     rethrowInvariant(error)
-    this.#context.logger.debug({ error: messageOf(error) }, 'departure of a classic consumer not recorded')
+    this.#context.logger.debug({ error: messageOf(error) }, 'upkeep of classic consumer groups failed')
   }
 }
 

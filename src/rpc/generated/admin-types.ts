@@ -664,7 +664,7 @@ export interface GroupDescription {
 export interface ResetOffsetsRequest {
   readonly group: string
   readonly topic: string
-  /** earliest, latest, time or offset. */
+  /** earliest, latest, time, offset, or rewind: a time, but no queue moves forward. */
   readonly to: string
   /** The time in milliseconds since 1970, or the offset. */
   readonly value: number

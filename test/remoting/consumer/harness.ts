@@ -164,6 +164,7 @@ export class ConsumerHarness {
       members,
       budget: undefined,
       cluster: 'c',
+      brokerName: 'a',
       storeAddress: () => addressBytes('127.0.0.1', 10_911),
       delayLevelsMs: [100, 200, 300, 400],
       clock,
