@@ -13,6 +13,7 @@ import type { Signal } from '../base/signal.ts'
 import type { CatalogAdmin, GroupSummary, TopicSummary } from '../broker/catalog/catalog-admin.ts'
 import { requireGroupLevel, requireTopicLevel } from '../broker/catalog/level-checks.ts'
 import type { Broker } from '../broker/broker.ts'
+import { isWritable } from '../broker/catalog/topic-rules.ts'
 import { withBacklog } from '../broker/catalog/queue-backlog.ts'
 import type { SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
 import { ForwardAdmin, type ForwardingRequest } from '../broker/forward/forward-admin.ts'
@@ -243,7 +244,12 @@ export class BrokerAdmin {
         catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
       return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
     })
-    serve(UPDATE_TOPIC, (request) => catalog.updateTopic(request))
+    serve(UPDATE_TOPIC, async (request) => {
+      const { name, permission = 0 } = request
+      if (permission !== 0 && !isWritable({ permission }))
+        await broker.writePermission.beforeClosingTopic(name)
+      return catalog.updateTopic(request)
+    })
     serve(DELETE_TOPIC, ({ name }) => catalog.deleteTopic(name))
     serve(CREATE_GROUP, (request) => catalog.createGroup(request))
     serve(UPDATE_GROUP, (request) => catalog.updateGroup(request))

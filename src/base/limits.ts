@@ -225,8 +225,8 @@ export const UNSETTLED_ROWS_MAX = 32_768
 export const DELETED_TOPICS_PER_GROUP_MAX = 256
 /** Pending delayed messages, at about 6 bytes of memory each. */
 export const TIMERS_MAX = 1 << 23
-/** RocketMQ proxy: maxDelayTimeMills. */
-export const DELAY_MS_DEFAULT = 24 * 3600_000
+/** RocketMQ: timerMaxDelaySec. */
+export const DELAY_MS_DEFAULT = 3 * 24 * 3600_000
 /** The largest configurable maximum delay. */
 export const DELAY_MS_MAX = 40 * 24 * 3600_000
 /** Forwards that can exist at a time. */
@@ -297,6 +297,9 @@ export const LEDGER_PAGES_MAX = 1 << 19
 /** Settings and quotas that are set in one broker group, and in one change. Rule: `apply` depends on both. */
 export const SETTINGS_MAX = 8_192
 export const SETTING_CHANGES_MAX = 256
+/** The keys of the name servers' key-value configuration, and their bytes with namespaces and values. The same rule. */
+export const NAME_VALUES_MAX = 16_384
+export const NAME_VALUES_BYTES_MAX = 1 * MIB
 
 assert(
   MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX < BATCH_BYTES_MAX,

@@ -32,6 +32,7 @@ import { Forwarder } from './forward/forwarder.ts'
 import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
+import { WritePermission } from './groups/write-permission.ts'
 import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { GroupReclaimer } from './catalog/group-reclaimer.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
@@ -143,6 +144,7 @@ export class Broker {
   /** The broker groups in the applied state. A change of a placement is reported by `catalogChanged`. */
   readonly brokerGroups: DirectoryWatch
   readonly clusterChanges: ClusterChanges
+  readonly writePermission: WritePermission
   readonly placementProgress: PlacementProgress
   readonly retention: Retention
   readonly grace: RetentionGrace
@@ -355,6 +357,7 @@ export class Broker {
     const ledNow = (): number => this.time.ledNow()
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
+    this.writePermission = new WritePermission({ view: machine, log, settings, ledNow, logger })
     this.#reclaimer = new GroupReclaimer({
       view: machine,
       log,
@@ -368,6 +371,7 @@ export class Broker {
     this.classic = new ClassicBroker({
       resets,
       leases: this.leases,
+      writePermission: this.writePermission,
       ledNow,
       restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
       view: machine,

@@ -36,6 +36,7 @@ import type { LiteOperations } from './lite/lite-operations.ts'
 import type { MachineView, TopicView } from './machine/view.ts'
 import type { Receivers } from './consume/receivers.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
+import { isGroupClosed } from './machine/cluster/route-grace.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
 import type { GroupProtocols } from './classic/group-protocols.ts'
@@ -88,14 +89,15 @@ export class Operations implements LeaderOperations {
   #requireUnfenced(topic: TopicView, request: SendRequest): void {
     const { view } = this.#options
     const { own } = view.brokerGroups
-    if (own === undefined) return
+    const isClosed = isGroupClosed(view)
+    if (own === undefined && !isClosed) return
     const opensLite = [...(request.liteTopics ?? [])].some(
       (name) => view.liteTopic(topic.id, name) === undefined,
     )
     // The log refuses the send itself, but only after its lite topics were opened.
     const refusal = opensLite ? this.#options.directory.sendRefusal() : null
     if (refusal !== null) throw refusal
-    if (own.state === 'active' && topic.placement?.next === undefined && !opensLite) return
+    if (!isClosed && topic.placement?.next === undefined && !opensLite) return
     const fenced = view.fenceOf(topic, viewOf(Buffer.concat(request.messages)))
     if (fenced !== undefined) throw new BrokerError(fenced.code, fenced.message)
   }

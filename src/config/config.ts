@@ -162,6 +162,8 @@ export interface RemotingConfig {
   readonly delayLevels: readonly number[]
   /** How long a stopping member keeps forwarding after it left the routes, while classic clients are connected. */
   readonly drainMs: number
+  /** How long classic sends are still stored after their queues have left the writable route. */
+  readonly routeGraceMs?: number | undefined
 }
 
 /** Rule: exactly one of `name` and `address` is set. Broker id 0 is that host, with the port of `remoting.advertise`. */
@@ -192,6 +194,7 @@ export const REMOTING_DEFAULTS = {
   delayLevels: '1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h',
   /** Stock clients refresh their routes every 30 s. */
   drainMs: 35_000,
+  routeGraceMs: 35_000,
 } as const
 
 /** How much a program writes to its log file. */

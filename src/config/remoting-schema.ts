@@ -4,7 +4,16 @@ import { parseDurationMs } from '../base/text/human-input.ts'
 import { DELAY_MS_MAX } from '../base/limits.ts'
 import { joinEndpoint, REMOTING_DEFAULTS as DEFAULTS, type RemotingConfig, splitEndpoint } from './config.ts'
 import { checkFailoverKeys, failover, resolveFailover } from './failover-schema.ts'
-import { endpoint, flag, flagSetting, integer, listenAddress, milliseconds, section } from './value-types.ts'
+import {
+  endpoint,
+  flag,
+  flagSetting,
+  integer,
+  listenAddress,
+  milliseconds,
+  numberSetting,
+  section,
+} from './value-types.ts'
 
 const DELAY_LEVELS_MAX = 64
 const DRAIN_MS_MAX = 600_000
@@ -69,6 +78,9 @@ export const remoting = section({
     description: 'The delays of level 1, 2 and so on. Use the same value on all members.',
     defaultText: `\`${DEFAULTS.delayLevels}\``,
   }),
+  routeGraceMs: numberSetting('remoting.routeGraceMs')
+    .optional()
+    .meta({ defaultText: `\`${DEFAULTS.routeGraceMs / 1000}s\`` }),
   drainMs: milliseconds(0, DRAIN_MS_MAX)
     .default(DEFAULTS.drainMs)
     .describe(

@@ -1,5 +1,6 @@
 /** What an open member reports about itself: its status facts, its metrics page and its readiness. */
 import { backupWarnings } from '../admin/backup/last-backup.ts'
+import { writePermissionWarnings } from '../broker/groups/write-permission.ts'
 import { MetricsPage } from '../admin/metrics/metrics-page.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 import { memberMetrics } from '../admin/status/member-metrics.ts'
@@ -44,7 +45,11 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...quotaWarnings(parts.quotas, access.mode !== 'off'),
       // The counts and the time of the last backup are replicated, so one member reports them.
       ...(broker.log.leading
-        ? [...parts.countLimits.warnings(), ...backupWarnings(broker, parts.clock.wall())]
+        ? [
+            ...parts.countLimits.warnings(),
+            ...backupWarnings(broker, parts.clock.wall()),
+            ...writePermissionWarnings(broker.machine),
+          ]
         : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,

@@ -18,8 +18,12 @@ import { nameService } from './service.ts'
 /** Room for the largest registration. A request is decoded, into far more memory, before its parts can be counted. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024
 
-/** Creates what serves each Remoting connection from the route table. */
-export type RemotingFrontEnd = (table: RouteTable, clock: Clock) => OtherProtocol
+/** Creates what serves each Remoting connection from the route table. `trustedCa` gives the current `tls.ca`. */
+export type RemotingFrontEnd = (
+  table: RouteTable,
+  clock: Clock,
+  trustedCa: () => string | Buffer | undefined,
+) => OtherProtocol
 
 /** What the process gives. */
 export interface NameServerDependencies {
@@ -56,7 +60,7 @@ export async function startNameServer(
     clock,
     logger,
     methods: checkedMethods(nameService({ clock, logger, table, guard: security })),
-    otherProtocol: dependencies.remoting?.(table, clock),
+    otherProtocol: dependencies.remoting?.(table, clock, () => security.tls?.ca),
     statusPaths,
     requestBytesMax: REQUEST_BYTES_MAX,
     transport,

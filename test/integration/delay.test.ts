@@ -50,7 +50,7 @@ test('delayed messages come when they are due, once, though the leader is killed
     expect(messageId).not.toBe('')
     expect(await producer.recallMessage(TOPIC, handle)).toEqual({ messageId })
   }
-  await expect(sendLater(producer, 'too far', start + 25 * HOUR_MS)).rejects.toThrow('40012')
+  await expect(sendLater(producer, 'too far', start + 73 * HOUR_MS)).rejects.toThrow('40012')
 
   await sleep(deathMs - Date.now())
   await leader.signal('SIGKILL')

@@ -101,6 +101,7 @@ test('no Remoting request harms a member', SWEEP, async () => {
   for (const code of Object.values(RequestCode)) {
     // An earlier request may have deleted or closed them.
     await admin.request(validRequest(RequestCode.UPDATE_AND_CREATE_TOPIC))
+    await admin.request(validRequest(RequestCode.ADD_WRITE_PERM_OF_BROKER))
     await admin.request(validRequest(RequestCode.HEART_BEAT))
     const sent = await admin.request(validRequest(RequestCode.SEND_MESSAGE))
     expect(sent.code, sent.remark).toBe(ResponseCode.SUCCESS)

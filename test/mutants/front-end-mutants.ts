@@ -6,6 +6,16 @@ export const FRONT_END_MUTANTS = [
     ['ignores the prefix length of a trusted subnet', 'address, Number(bits),', 'address, 0,'],
     ['believes the PROXY header of any address', ' || !this.#trusted.check(from, familyOf(from))', ''],
   ]),
+  ...mutantsOf('broker/groups/write-permission.ts', null, [
+    [
+      'reopens a closed group for another grace period',
+      'if (!isGroupClosed(this.#options.view)) await',
+      'await',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/cluster/send-fence.ts', null, [
+    ['grants gRPC sends the route grace period', 'isClassic && isUpgraded &&', 'isUpgraded &&'],
+  ]),
   ...mutantsOf('routing/retry.ts', null, [
     ['repeats a request that met a defect', " || error.code === 'INTERNAL') return false", ') return false'],
     ['repeats a call that must not be repeated', '    if (!call.repeatable) throw error\n', ''],

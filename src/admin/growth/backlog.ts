@@ -2,6 +2,7 @@
 import { BACKLOGS_LISTED_MAX } from '../../base/cluster/broker-groups.ts'
 import { readersByTopic } from '../../broker/groups/backlog.ts'
 import { drainProgress } from '../../broker/groups/drain-progress.ts'
+import { groupGraceMs } from '../../broker/machine/cluster/route-grace.ts'
 import { isDeadLetterTopic } from '../../broker/machine/index.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { GroupBacklog, TopicBacklog } from '../../rpc/generated/cluster-types.ts'
@@ -28,6 +29,7 @@ export function mergeReaders(readers: readonly TopicReaders[]): Map<string, Set<
 export function backlogOf(view: MachineView, clusterReaders: readonly TopicReaders[]): GroupBacklog {
   const { messages, timers, transactions, deadLetters, forwards, largest } = drainProgress(view)
   const absent = absentReaders(view, clusterReaders)
+  const graceMs = groupGraceMs(view)
   const sumOf = (isDead: boolean): number =>
     absent.reduce((sum, part) => sum + (isDeadLetterTopic(part.topic) === isDead ? part.messages : 0), 0)
   return {
@@ -37,10 +39,11 @@ export function backlogOf(view: MachineView, clusterReaders: readonly TopicReade
     deadLetters: deadLetters + sumOf(true),
     forwards,
     largest: [...largest, ...absent].sort((a, b) => b.messages - a.messages).slice(0, BACKLOGS_LISTED_MAX),
+    ...(graceMs > 0 && { graceMs }),
   }
 }
 
-/** The non-zero counts of a backlog, such as `3 unconsumed messages`. Empty if nothing is left. */
+/** The non-zero counts of a backlog, such as `3 unconsumed messages`, and its grace period. Empty if nothing is left. */
 export function backlogPhrases(backlog: GroupBacklog): string[] {
   const counts: readonly (readonly [count: number, what: string])[] = [
     [backlog.messages, 'unconsumed message'],
@@ -49,9 +52,12 @@ export function backlogPhrases(backlog: GroupBacklog): string[] {
     [backlog.deadLetters, 'dead letter'],
     [backlog.forwards, 'unforwarded message'],
   ]
-  return counts
+  const phrases = counts
     .filter(([count]) => count > 0)
     .map(([count, what]) => `${count} ${what}${count === 1 ? '' : 's'}`)
+  const graceSeconds = Math.ceil((backlog.graceMs ?? 0) / 1000)
+  if (graceSeconds > 0) phrases.push(`its queues open to classic producers for another ${graceSeconds} s`)
+  return phrases
 }
 
 /** A topic without any reader here is counted in the group's own backlog already. */

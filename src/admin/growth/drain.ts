@@ -109,6 +109,8 @@ async function setState(
     .map(([group]) => group)
   if (behind.length === 0) return []
   if (!dryRun)
-    await onEach(behind, `marking ${name} as ${state}`, (group) => at(group).setState({ name, state }))
+    await onEach(behind, `marking ${name} as ${state}`, (group) =>
+      at(group).setState({ name, state, isPlanned: true }),
+    )
   return [`${state === 'draining' ? 'stop' : 'resume'} sends to ${name}`]
 }

@@ -6,13 +6,14 @@ import { deletesData, settingName } from '../../base/attributes/setting-values.t
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
-import type { GroupState, KnownGroup } from '../../base/cluster/broker-groups.ts'
+import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { CatalogAdmin, GroupRequest } from '../../broker/catalog/catalog-admin.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
 import { ForwardAdmin } from '../../broker/forward/forward-admin.ts'
+import type { WritePermission } from '../../broker/groups/write-permission.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
 import type { PlacementProgress } from '../../broker/groups/placement-progress.ts'
 import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
@@ -50,6 +51,7 @@ export interface LeaderStepsOptions {
   readonly log: ReplicatedLog
   readonly catalog: CatalogAdmin
   readonly changes: ClusterChanges
+  readonly writePermission: WritePermission
   readonly progress: PlacementProgress
   readonly settings: SettingsOperations
   readonly facts: () => GroupFacts
@@ -149,10 +151,12 @@ export class LeaderSteps implements GroupSteps {
     ])
   }
 
-  async setState({ name, state }: { readonly name: string; readonly state: GroupState }): Promise<void> {
-    const known = (await this.#read()).brokerGroups.groups.get(name)
-    if (known !== undefined && known.state !== state)
-      await this.#options.changes.updateGroup(known, { state })
+  async setState({ name, state, isPlanned }: Parameters<GroupSteps['setState']>[0]): Promise<void> {
+    const { groups, own } = (await this.#read()).brokerGroups
+    const known = groups.get(name)
+    if (known === undefined || known.state === state) return
+    if (isPlanned === true && known === own) await this.#options.writePermission.beforeClosingGroup()
+    await this.#options.changes.updateGroup(known, { state })
   }
 
   async forget({ names }: { readonly names: readonly string[] }): Promise<void> {

@@ -37,7 +37,12 @@ export interface GroupSteps {
   record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
   /** Makes the list equal to `groups`, cluster ids included. */
   replaceGroups(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
-  setState(request: { readonly name: string; readonly state: GroupState }): Promise<void>
+  /** With `isPlanned`, a group that starts to drain grants classic producers their route grace period. */
+  setState(request: {
+    readonly name: string
+    readonly state: GroupState
+    readonly isPlanned?: boolean
+  }): Promise<void>
   forget(request: { readonly names: readonly string[] }): Promise<void>
   /** As `PlacementPort.read`. */
   progress(request: { readonly topic: string }): Promise<{ readonly shard: ShardProgress | undefined }>

@@ -27,6 +27,7 @@ export function openGrowth(core: Core): MemberGrowth {
     log: broker.log,
     catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,
+    writePermission: broker.writePermission,
     progress: broker.placementProgress,
     settings: new SettingsOperations(broker),
     facts: () => groupFacts(facts(), ledgers),

@@ -1,5 +1,6 @@
 /** RocketMQ's metrics of the catalog, of the member's role, and of what its topics hold. */
 import type { Broker } from '../../broker/broker.ts'
+import { isGroupClosed } from '../../broker/machine/cluster/route-grace.ts'
 import type { TopicId } from '../../broker/machine/commands.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { CreationTimes } from '../../broker/traffic/creation-times.ts'
@@ -45,8 +46,7 @@ export function brokerFamilies(broker: Broker): Family[] {
 
 function permissionOf({ log, machine }: Broker): number {
   if (log.refusal !== null) return 0
-  const isActive = (machine.brokerGroups.own?.state ?? 'active') === 'active'
-  return log.leading && isActive ? READ | WRITE : READ
+  return log.leading && !isGroupClosed(machine) ? READ | WRITE : READ
 }
 
 /** The timers of a deleted topic are left out: they will never be delivered. */

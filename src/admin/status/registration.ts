@@ -1,4 +1,5 @@
 /** What a member tells the name servers. */
+import { isGroupClosed } from '../../broker/machine/cluster/route-grace.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { ClassicRegistration, RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
 import { directoryDigest } from './describe-cluster.ts'
@@ -59,7 +60,7 @@ function classicRegistration({
     unreachableIds: members.members.map(({ id }) => id).filter((id) => id !== config.id && !connected(id)),
     autoCreateTopics: broker.settings.isOn('remoting.autoCreateTopics'),
     autoCreateGroups: broker.settings.isOn('groups.autoCreate'),
-    draining: broker.machine.brokerGroups.own?.state === 'draining',
+    draining: isGroupClosed(broker.machine),
     consumerGroups: leads ? Array.from(broker.machine.groups(), ({ name }) => name) : [],
   }
 }

@@ -102,6 +102,17 @@ export const GROUP_SETTINGS = {
       zh: '经典生产者首次发送时创建主题。',
     },
   },
+  'remoting.routeGraceMs': {
+    ...GROUP,
+    kind: 'milliseconds',
+    min: 0,
+    max: 600_000,
+    label: { en: 'Grace period for classic routes', zh: '经典路由宽限期' },
+    help: {
+      en: 'How long classic sends are still stored after a topic or broker group is closed for sends. Setting it online also shortens running periods.',
+      zh: '主题或 broker 组停止写入后，仍然存储经典客户端所发消息的时长。在线设置也会缩短进行中的宽限期。',
+    },
+  },
   'groups.autoCreate': {
     ...GROUP_FLAG,
     label: { en: 'Create consumer groups automatically', zh: '自动创建消费者组' },
@@ -199,6 +210,9 @@ export const GROUP_SETTING_KEYS = Object.keys(GROUP_SETTINGS) as readonly GroupS
 
 /** The row that records a group's last backup. `view.settings()` omits it, so nothing lists or copies it. */
 export const LAST_BACKUP_KEY = 'backup.lastAtMs'
+
+/** The row that exists while a group has no write permission. It is omitted in the same way. */
+export const SENDS_CLOSED_KEY = 'sends.closed'
 
 /** Every key that this version knows. */
 export const SETTINGS: ReadonlyMap<string, SettingDefinition> = new Map(

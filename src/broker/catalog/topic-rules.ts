@@ -19,7 +19,7 @@ export function isReadable(topic: Pick<TopicView, 'permission'>): boolean {
 }
 
 /** Whether a topic is open for sending. */
-export function isWritable(topic: TopicView): boolean {
+export function isWritable(topic: Pick<TopicView, 'permission'>): boolean {
   return isOpenFor(topic, PERMISSION_WRITE)
 }
 

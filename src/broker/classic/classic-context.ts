@@ -4,6 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { OffsetOperations } from '../consume/offset-operations.ts'
+import type { WritePermission } from '../groups/write-permission.ts'
 import type { LeaderOperations } from '../leader-port.ts'
 import type { Leases } from '../lease/leases.ts'
 import type { ClassicCommand } from '../machine/classic/classic-commands.ts'
@@ -26,6 +27,7 @@ export interface ClassicContext {
   readonly names: NameResolver
   readonly protocols: GroupProtocols
   readonly leases: Leases
+  readonly writePermission: Pick<WritePermission, 'requireForClassic'>
   readonly operations: Pick<LeaderOperations, 'endTransaction'>
   readonly reads: Pick<OffsetOperations, 'pull'>
   readonly resets: RecentResets

@@ -1,7 +1,6 @@
 /** Sends of classic producers. The protocol declares no message type, so a topic's type does not restrict them. */
 import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
-import { requireWritable } from '../catalog/topic-rules.ts'
 import { holdsOldMessages } from '../machine/catalog/topics.ts'
 import type { SentMessage } from '../machine/commands.ts'
 import {
@@ -18,13 +17,13 @@ import { halfToken, queueToken, requireTokenRange, timerToken } from './message-
 
 /** See `ClassicOperations.send`. */
 export async function sendClassic(
-  { view, log, names, space, delays, room }: ClassicContext,
+  { view, log, names, space, delays, room, writePermission }: ClassicContext,
   request: ClassicSendRequest,
 ): Promise<readonly ClassicSendResult[]> {
   space.requireSpace()
   // No `await` for a known topic, so that sends enter the log in the order of the calls.
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
-  requireWritable(topic)
+  writePermission.requireForClassic(topic)
   requireSuitable(topic, request.messageTypes)
   // Log time spreads the sends that choose no queue.
   const queueId = request.queueId < 0 ? view.now % topic.writableCount : request.queueId

@@ -27,6 +27,7 @@ import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { Compact } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
+import type { SetNameValue } from './names/name-values.ts'
 import type { ChangeSettings } from './settings/settings-codec.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
@@ -351,6 +352,7 @@ export type Command =
   | DropPages
   | SetGrace
   | SetLeases
+  | SetNameValue
   | ChangeSettings
   | ReclaimGroups
   | Fire

@@ -112,6 +112,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   94: [INTEGRITY_LEVEL],
   // changeSettings.
   100: [OPERATIONS_LEVEL],
+  // setNameValue.
+  115: [ECOSYSTEM_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),

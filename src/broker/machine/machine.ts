@@ -63,6 +63,7 @@ import {
 import { applyClassic } from './classic/apply-classic.ts'
 import { noteGroupUse } from './catalog/automatic-groups.ts'
 import { reclaimGroups } from './catalog/reclaim-groups.ts'
+import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
@@ -335,6 +336,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return { type: 'done' }
     case 'changeSettings':
       return changeSettings(state, command)
+    case 'setNameValue':
+      return setNameValue(state, command)
     case 'setGrace':
       state.grace.set(state.rows, command)
       return { type: 'done' }

@@ -1,5 +1,10 @@
 /** The shell's read access to the machine's state. Nothing here affects the result of any command. */
-import { LAST_BACKUP_KEY, type Setting, type SettingScope } from '../../base/attributes/settings.ts'
+import {
+  LAST_BACKUP_KEY,
+  SENDS_CLOSED_KEY,
+  type Setting,
+  type SettingScope,
+} from '../../base/attributes/settings.ts'
 import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
@@ -26,6 +31,7 @@ import type { Claim, ClientClaims } from './consume/consumer.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { isAbandoned } from './catalog/reclaim-groups.ts'
+import type { NameValueView } from './names/name-values.ts'
 import { fenceOf } from './cluster/send-fence.ts'
 import type { LeaseView } from './lease/leases.ts'
 import type { Grace } from './retention/grace.ts'
@@ -151,7 +157,11 @@ export class StateView implements MachineView {
   }
 
   settings(): readonly Setting[] {
-    return this.state.settings.list().filter(({ key }) => key !== LAST_BACKUP_KEY)
+    return this.state.settings.list().filter(({ key }) => key !== LAST_BACKUP_KEY && key !== SENDS_CLOSED_KEY)
+  }
+
+  get nameValues(): NameValueView {
+    return this.state.nameValues
   }
 
   get settingsVersion(): number {

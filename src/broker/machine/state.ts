@@ -26,6 +26,7 @@ import { FIRST_LEVEL, RETENTION_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
 import { LiteTopics } from './lite/lite-topics.ts'
 import type { LossRow } from './retention/losses.ts'
 import type { MachineObserver } from './observer.ts'
+import { NameValues } from './names/name-values.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
 import { RowTracker } from './rows/rows.ts'
@@ -69,6 +70,7 @@ export class MachineState {
   readonly leases = new LeaseTable(this.rows)
   readonly users = new Users(this.rows)
   readonly settings = new SettingsTable(this.rows)
+  readonly nameValues = new NameValues(this.rows)
   readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined

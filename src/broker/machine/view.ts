@@ -25,6 +25,7 @@ import type {
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import type { LeaseView } from './lease/leases.ts'
+import type { NameValueView } from './names/name-values.ts'
 import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
 import type { DedupeWindow } from './dedupe/dedupe.ts'
@@ -244,6 +245,8 @@ export interface MachineView {
   settings(): readonly Setting[]
   /** Changes whenever a setting does. It is comparable only within one machine. */
   readonly settingsVersion: number
+  /** The key-value configuration of the name servers. */
+  readonly nameValues: NameValueView
   /** The recorded grace period. */
   readonly grace: Grace
   /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */

@@ -1,13 +1,19 @@
 /** The values in effect of the keys that apply to a whole broker group: what the log sets, or else the configuration. */
 import type { GroupSettingKey, SettingChange } from '../../base/attributes/settings.ts'
 import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
-import { type BrokerConfig, CONFIG_DEFAULTS, type RetentionConfig } from '../../config/config.ts'
+import {
+  type BrokerConfig,
+  CONFIG_DEFAULTS,
+  REMOTING_DEFAULTS,
+  type RemotingConfig,
+  type RetentionConfig,
+} from '../../config/config.ts'
 import type { MachineView } from '../machine/view.ts'
 
 /** The part of a member's configuration that the log can override. */
 export interface GroupConfig
   extends Pick<BrokerConfig, 'retention' | 'transactions' | 'messages' | 'topics' | 'groups' | 'backup'> {
-  readonly remoting?: { readonly autoCreateTopics?: boolean | undefined } | undefined
+  readonly remoting?: Pick<RemotingConfig, 'autoCreateTopics' | 'routeGraceMs'> | undefined
 }
 
 /** A flag is 0 or 1. Only the retention size can be unlimited. */
@@ -89,6 +95,9 @@ function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number 
     'remoting.autoCreateTopics':
       stored('remoting.autoCreateTopics') ??
       (remoting === undefined ? 0 : Number(remoting.autoCreateTopics ?? createsTopics)),
+    'remoting.routeGraceMs':
+      stored('remoting.routeGraceMs') ??
+      (remoting === undefined ? 0 : (remoting.routeGraceMs ?? REMOTING_DEFAULTS.routeGraceMs)),
     'groups.autoCreate': stored('groups.autoCreate') ?? Number(config.groups.autoCreate),
     'messages.delayMsMax': stored('messages.delayMsMax') ?? config.messages.delayMsMax,
     'transactions.checkAfterMs': stored('transactions.checkAfterMs') ?? transactions.checkAfterMs,

@@ -5,6 +5,7 @@ import { catalogHandlers } from './catalog.ts'
 import { connectionHandlers } from './connections.ts'
 import type { AdminContext } from './context.ts'
 import { messageHandlers } from './messages.ts'
+import { nameServerHandlers } from './name-server.ts'
 import { progressHandlers } from './progress.ts'
 import { runtimeHandlers } from './runtime.ts'
 
@@ -15,6 +16,7 @@ export function adminHandlers(context: AdminContext): Handler[] {
     progressHandlers,
     connectionHandlers,
     messageHandlers,
+    nameServerHandlers,
     accessHandlers,
     runtimeHandlers,
   ]

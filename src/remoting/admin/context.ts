@@ -3,6 +3,7 @@ import type { Administration } from '../../admin/administration.ts'
 import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import type { QueryAdmin } from '../../admin/query-admin.ts'
 import type { MemberFacts } from '../../admin/status/describe-member.ts'
+import type { AccessControl } from '../../auth/access-control.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -22,6 +23,7 @@ export interface AdminContext {
   readonly brokerName: string
   readonly clusterName: string
   readonly broker: Broker
+  readonly access: AccessControl
   readonly admin: Pick<Administration, 'broker' | 'access'>
   readonly queries: Queries
   readonly queryAdmin: Pick<QueryAdmin, 'read'>

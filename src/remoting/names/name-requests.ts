@@ -1,6 +1,6 @@
 /**
- * What a name server answers to each Remoting request. No request changes it: routes follow only the registrations of
- * members, so the port needs no credentials. Pure.
+ * What a name server answers to the requests that it does not relay. No request changes it: routes follow only the
+ * registrations of members, so the port needs no credentials. Pure.
  */
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
@@ -17,22 +17,16 @@ const QUOTED_LENGTH_MAX = 255
 
 /** Codes that only name servers receive. */
 const REGISTER_BROKER = 103
-const WIPE_WRITE_PERM_OF_BROKER = 205
 const GET_UNIT_TOPIC_LIST = 311
 const GET_HAS_UNIT_SUB_TOPIC_LIST = 312
 const GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST = 313
-const ADD_WRITE_PERM_OF_BROKER = 327
 
-const USE_DRAIN = 'write permission follows the brokers; use "dledger-cli cluster drain" or updateTopicPerm'
 const REFUSALS: ReadonlyMap<number, string> = new Map([
-  [RequestCode.PUT_KV_CONFIG, 'a dledger name server stores no key-value configuration'],
   [
     RequestCode.UPDATE_NAMESRV_CONFIG,
     'the configuration cannot be changed remotely; edit the file and send SIGHUP',
   ],
   [REGISTER_BROKER, 'only dledger members can register with a dledger name server'],
-  [WIPE_WRITE_PERM_OF_BROKER, USE_DRAIN],
-  [ADD_WRITE_PERM_OF_BROKER, USE_DRAIN],
 ])
 
 /** What the answers are made of. */
@@ -46,12 +40,13 @@ export function answerNameRequest(facts: NameFacts, command: Command): Reply {
   try {
     return answer(facts, command)
   } catch (error) {
-    if (error instanceof RemotingError) return { code: error.code, remark: error.message }
-    return {
-      code: ResponseCode.SYSTEM_ERROR,
-      remark: asBrokerError(error, { request: command.code }).message,
-    }
+    return errorReply(error, command)
   }
+}
+
+export function errorReply(error: unknown, { code }: Command): Reply {
+  if (error instanceof RemotingError) return { code: error.code, remark: error.message }
+  return { code: ResponseCode.SYSTEM_ERROR, remark: asBrokerError(error, { request: code }).message }
 }
 
 function answer({ routes, listenPort }: NameFacts, command: Command): Reply {
@@ -70,13 +65,9 @@ function answer({ routes, listenPort }: NameFacts, command: Command): Reply {
     case GET_HAS_UNIT_SUB_TOPIC_LIST:
     case GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST:
       return success({ topicList: [] })
-    // Tools send these after deleting a topic on the brokers, whose next registration removes the route.
+    // Tools send this after deleting a topic on the brokers, whose next registration removes the route.
     case RequestCode.DELETE_TOPIC_IN_NAMESRV:
-    case RequestCode.DELETE_KV_CONFIG:
       return { code: ResponseCode.SUCCESS }
-    case RequestCode.GET_KV_CONFIG:
-    case RequestCode.GET_KVLIST_BY_NAMESPACE:
-      return { code: ResponseCode.QUERY_NOT_FOUND, remark: REFUSALS.get(RequestCode.PUT_KV_CONFIG) }
     case RequestCode.GET_NAMESRV_CONFIG:
       return {
         code: ResponseCode.SUCCESS,

@@ -227,12 +227,14 @@ export interface GroupBacklog {
   readonly forwards: number
   /** The largest parts of `messages` and `dead_letters`, at most 10. */
   readonly largest: readonly TopicBacklog[]
+  /** Present while the group still stores the sends of classic producers with an older route: the time that is left. */
+  readonly graceMs?: number
 }
 
 export interface DrainGroupResponse {
   readonly changes: readonly string[]
   readonly backlog: GroupBacklog | null
-  /** The group is draining and its backlog is empty. */
+  /** The group is draining, its grace period has passed and its backlog is empty. */
   readonly drained: boolean
 }
 

@@ -151,6 +151,7 @@ export class World {
       log: broker.log,
       catalog: sim.admin,
       changes: broker.clusterChanges,
+      writePermission: broker.writePermission,
       progress: broker.placementProgress,
       settings: new SettingsOperations(broker),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),

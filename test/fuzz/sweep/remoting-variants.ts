@@ -1,6 +1,7 @@
 /** The variants of a valid Remoting request: each header field, message property and JSON value with each edge value. */
 import { dirname, join } from 'node:path/posix'
 import type { Prng } from '../../../src/base/prng.ts'
+import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { commandOf, type Request } from '../../../src/remoting/codec/command.ts'
 import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode, requestName } from '../../../src/remoting/codes.ts'
@@ -27,6 +28,7 @@ const VALID: Fields = {
   topic: TOPIC,
   topicList: TOPIC,
   statsKey: TOPIC,
+  brokerName: CONFIG_DEFAULTS.group,
   statsName: 'TOPIC_PUT_NUMS',
   consumerGroup: GROUP,
   group: GROUP,

@@ -104,7 +104,7 @@ test('the topics of a cluster are those of its own brokers', () => {
   expect(['c', 'other'].map((cluster) => routesOf({}).topics(cluster))).toEqual([['%RETRY%g', 't'], []])
 })
 
-test.each([100, 103, 205, 318])('request %i, which would change a name server, is refused', (code) => {
+test.each([103, 318])('request %i, which would change a name server, is refused', (code) => {
   expect(answerNameRequest({ routes: routesOf({}), listenPort: 1 }, commandOf({ code })).code).toBe(3)
 })
 

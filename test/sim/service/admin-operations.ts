@@ -147,6 +147,15 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
     },
   ],
   changeSettings: [2, changeSettings],
+  setNameValue: [
+    1,
+    async ({ broker }, scratch) => {
+      const [key, value] = [scratch.anyTopic(), scratch.prng.pick([null, 'a:4', 'a:4;b:4'])]
+      await broker.log.propose(
+        encodeCommand({ type: 'setNameValue', request: scratch.key(), namespace: 'n', key, value }),
+      )
+    },
+  ],
   changeBrokerGroup: [1, changeBrokerGroup],
   setPlacement: [
     1,
@@ -192,6 +201,7 @@ async function changeSettings({ broker }: Service, scratch: Scratch): Promise<vo
   const change = prng.pick<SettingChange>([
     { ...group, key: 'retention.awayBytes', value: prng.pick([undefined, 0, LOG_SHAPE.segmentBytes]) },
     { ...group, key: 'transactions.checkIntervalMs', value: prng.pick([undefined, 4000]) },
+    { ...group, key: 'remoting.routeGraceMs', value: prng.pick([0, 2000]) },
     { scope: 'topic', name: scratch.anyTopic(), ...quota },
     { scope: 'user', name: prng.pick(['alice', 'bob']), ...quota },
     { scope: 'namespace', name: 'n', ...quota },
@@ -247,7 +257,7 @@ function userChange(scratch: Scratch): ChangeRequest {
 
 /** Adds, removes or drains a broker group. A drain is brief, because the local group rejects all sends during its own. */
 async function changeBrokerGroup(
-  { broker: { clusterChanges, machine } }: Service,
+  { broker: { clusterChanges, machine, writePermission } }: Service,
   scratch: Scratch,
 ): Promise<void> {
   const { prng, cluster } = scratch
@@ -258,6 +268,7 @@ async function changeBrokerGroup(
   if (known === undefined) return clusterChanges.setGroup(group, OWN_GROUP)
   if (prng.chance(0.3)) return clusterChanges.forgetGroup(name)
   cluster.spawn(endDrain(scratch, name))
+  if (name === OWN_GROUP) await writePermission.beforeClosingGroup()
   await clusterChanges.updateGroup(known, { state: 'draining', members })
 }
 

@@ -32,6 +32,7 @@ import {
 import { readClassic } from '../classic/classic-codec.ts'
 import { NEWEST_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
 import { commandReader } from './command-reader.ts'
+import { readSetNameValue } from '../names/name-values.ts'
 import { readChangeSettings } from '../settings/settings-codec.ts'
 
 /** Decodes the body of a command. Its byte arrays are views of `body`, not copies. */
@@ -130,6 +131,8 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       }
     case COMMAND_KINDS.changeSettings:
       return readChangeSettings(body)
+    case COMMAND_KINDS.setNameValue:
+      return readSetNameValue(body)
     case COMMAND_KINDS.setLeases:
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:

@@ -51,6 +51,7 @@
  * 102 compact          u64 position
  * 103 purge            as trim
  * 104 purgeTimers      as fire
+ * 115 setNameValue     see `name-values.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -104,6 +105,7 @@ import {
 import type { MovedHalf, MoveTransactions } from '../transaction/transaction-commands.ts'
 import { CLASSIC_KINDS, isClassicCommand, writeClassic } from '../classic/classic-codec.ts'
 import type { ClassicCommand } from '../classic/classic-commands.ts'
+import { NAME_VALUE_KINDS, writeSetNameValue } from '../names/name-values.ts'
 import { SETTINGS_KINDS, writeChangeSettings } from '../settings/settings-codec.ts'
 
 export const COMMAND_VERSION = 1
@@ -155,6 +157,7 @@ export const COMMAND_KINDS = {
   ...CLUSTER_KINDS,
   ...CLASSIC_KINDS,
   ...SETTINGS_KINDS,
+  ...NAME_VALUE_KINDS,
   compact: 102,
   purge: 103,
   purgeTimers: 104,
@@ -389,6 +392,9 @@ function writeBody(
       return
     case 'changeSettings':
       writeChangeSettings(into, command)
+      return
+    case 'setNameValue':
+      writeSetNameValue(into, command)
       return
     case 'setLeases':
       into.uint32(command.ttlMs).uint32(command.names.length)

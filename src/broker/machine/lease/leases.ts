@@ -33,6 +33,15 @@ export class LeaseTable {
     }
   }
 
+  /** Lets the leases whose names start with `prefix` expire at `expiresAt` at the latest. */
+  shorten(prefix: string, expiresAt: number): void {
+    for (const row of this.byName.values()) {
+      if (!row.name.startsWith(prefix) || row.expiresAt <= expiresAt) continue
+      row.expiresAt = expiresAt
+      this.#rows.touch(row)
+    }
+  }
+
   /** Loads a row. Throws `BytesError`. */
   restore(key: Uint8Array, value: Uint8Array): void {
     const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]

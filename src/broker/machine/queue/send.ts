@@ -67,7 +67,7 @@ export function send(
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   }
   const chosen = chosenId === undefined ? undefined : topic.chosenQueue(chosenId)
-  const fenced = fenceOf(state, topic, entry, first, end, !isToQueue)
+  const fenced = fenceOf(state, topic, entry, first, end, isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   if (isLite && !areOpen(state, topicId, entry, first, count)) {

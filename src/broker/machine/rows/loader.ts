@@ -57,6 +57,7 @@ import {
   TABLE_LOSS,
   TABLE_META,
   TABLE_MOVED,
+  TABLE_NAME_VALUE,
   TABLE_PAGE,
   TABLE_PARKED,
   TABLE_PLACEMENT,
@@ -78,6 +79,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_GRACE,
   TABLE_LEASE,
   TABLE_SETTING,
+  TABLE_NAME_VALUE,
   TABLE_LOSS,
   TABLE_TOPIC,
   TABLE_GROUP,
@@ -236,6 +238,7 @@ export class StateLoader {
     yield* this.#each(TABLE_LOSS, ({ key, value }) => readLossRow(state, key, value))
     yield* this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
     yield* this.#each(TABLE_SETTING, ({ key, value }) => state.settings.restore(key, value))
+    yield* this.#each(TABLE_NAME_VALUE, ({ key, value }) => state.nameValues.restore(key, value))
     yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
     yield* this.#loadRings(meta)

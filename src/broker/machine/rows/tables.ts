@@ -82,6 +82,7 @@ export const TABLE_LEASE = 83
 export const TABLE_SETTING = 85
 export const TABLE_COMPACTION = 86
 export const TABLE_REDRIVEN = 87
+export const TABLE_NAME_VALUE = 91
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -5,7 +5,9 @@
 import type { UserDirectory } from '../../../base/access/access.ts'
 import type { SettingChange, SettingId } from '../../../base/attributes/settings.ts'
 import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base/limits.ts'
+import { ROUTE_GRACE_LEASE } from '../cluster/route-grace.ts'
 import type { Refused, Reply } from '../commands.ts'
+import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import { type ChangeSettings, SETTINGS_KINDS } from './settings-codec.ts'
 
@@ -20,6 +22,8 @@ export function changeSettings(state: MachineState, { request, changes }: Change
   for (const { value, ...id } of changes) {
     if (value === undefined) state.settings.unset(id)
     else state.settings.set({ ...id, value })
+    if (id.key === 'remoting.routeGraceMs' && value !== undefined && state.level >= ECOSYSTEM_LEVEL)
+      state.leases.shorten(ROUTE_GRACE_LEASE, state.ledNow + value)
   }
   state.markCatalogChanged()
   state.requests.rememberDone(request, kind, state.ledNow)

@@ -191,6 +191,9 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     const changes = [{ scope: 'topic', name: random.pick(TOPICS), key: 'quota.storedBytes', value }] as const
     return [{ type: 'changeSettings', request, changes }]
   },
+  ({ request, text, random }) => [
+    { type: 'setNameValue', request, namespace: 'n', key: text, value: random.pick([null, '', text]) },
+  ],
   syncLite,
   syncLite,
   ({ machine, queue }) => [{ type: 'dropLite', leases: [...machine.liteSubscriptions()], queues: [queue] }],

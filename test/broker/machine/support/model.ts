@@ -97,6 +97,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'moveTransactions':
       case 'reclaimGroups':
       case 'setLeases':
+      case 'setNameValue':
       case 'changeSettings':
       case 'setGrace':
       case 'activate':

@@ -172,6 +172,8 @@ export const SAMPLES: readonly Command[] = [
       { scope: 'namespace', name: 'é', key: 'quota.connections', value: undefined },
     ],
   },
+  { type: 'setNameValue', request: Buffer.from(requestKey(5)), namespace: 'é', key: 'k', value: 'a:4;é:4' },
+  { type: 'setNameValue', request: Buffer.from(requestKey(6)), namespace: 'n', key: '', value: null },
   { type: 'setLeases', ttlMs: 65_000, names: ['lock/1/2', 'member/1/é'] },
   { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },

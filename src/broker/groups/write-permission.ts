@@ -1,0 +1,95 @@
+/** Takes queues out of the writable routes without losing a send (`machine/cluster/route-grace.ts`), on the leader. */
+import { SENDS_CLOSED_KEY } from '../../base/attributes/settings.ts'
+import type { LogIndex } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { isWritable, requireWritable } from '../catalog/topic-rules.ts'
+import {
+  isGroupClosed,
+  isWriteWiped,
+  ROUTE_GRACE_LEASE,
+  topicGraceLease,
+} from '../machine/cluster/route-grace.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
+import type { RequestKey } from '../machine/primitives.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
+
+export interface WritePermissionOptions {
+  readonly view: MachineView
+  readonly log: Pick<ReplicatedLog, 'propose'>
+  readonly settings: Pick<GroupSettings, 'value'>
+  /** The leader's reading of `MachineView.ledNow`. */
+  readonly ledNow: () => number
+  readonly logger: Logger
+}
+
+export class WritePermission {
+  readonly #options: WritePermissionOptions
+
+  constructor(options: WritePermissionOptions) {
+    this.#options = options
+  }
+
+  /** Call it before the group is closed for sends. A group that is closed already gets no new grace period. */
+  async beforeClosingGroup(): Promise<void> {
+    if (!isGroupClosed(this.#options.view)) await this.#beginGrace(ROUTE_GRACE_LEASE)
+  }
+
+  /** The same, before a topic loses its write permission. */
+  async beforeClosingTopic(name: string): Promise<void> {
+    const topic = this.#options.view.topic(name)
+    if (topic !== undefined && isWritable(topic)) await this.#beginGrace(topicGraceLease(topic.id))
+  }
+
+  /** As `requireWritable`, for a classic send: a topic passes during its grace period. */
+  requireForClassic(topic: TopicView): void {
+    if (isWritable(topic)) return
+    const { view, ledNow } = this.#options
+    if ((view.leases.get(topicGraceLease(topic.id))?.expiresAt ?? 0) <= ledNow()) requireWritable(topic)
+  }
+
+  /**
+   * Gives or takes the write permission of the whole group, and returns the index of the entry. A drain is not
+   * affected. Throws NOT_IMPLEMENTED below `ECOSYSTEM_LEVEL`.
+   */
+  async setGroupWritable(request: RequestKey, writable: boolean): Promise<LogIndex> {
+    const { view, log, logger } = this.#options
+    if (view.level < ECOSYSTEM_LEVEL) {
+      const text = `the write permission of a broker group needs format level ${ECOSYSTEM_LEVEL}: upgrade all its members`
+      throw new BrokerError('NOT_IMPLEMENTED', text)
+    }
+    if (!writable) await this.beforeClosingGroup()
+    const changes = [
+      { scope: 'group', name: '', key: SENDS_CLOSED_KEY, value: writable ? undefined : 1 },
+    ] as const
+    const { index, reply } = await log.propose(encodeCommand({ type: 'changeSettings', request, changes }))
+    expectReply(reply, 'done')
+    logger.info({ writable }, 'write permission of the broker group set')
+    return index
+  }
+
+  async #beginGrace(lease: string): Promise<void> {
+    const { view, log, settings } = this.#options
+    const ttlMs = settings.value('remoting.routeGraceMs')
+    if (ttlMs === 0 || view.level < ECOSYSTEM_LEVEL) return
+    try {
+      const { reply } = await log.propose(encodeCommand({ type: 'setLeases', ttlMs, names: [lease] }))
+      expectReply(reply, 'done')
+    } catch (error) {
+      // A full group stores no send anyway, and it must be possible to drain it.
+      if (!(error instanceof BrokerError && error.code === 'DISK_FULL')) throw error
+    }
+  }
+}
+
+/** A sentence for `status` while the group has no write permission. */
+export function writePermissionWarnings(view: Pick<MachineView, 'setting'>): string[] {
+  if (!isWriteWiped(view)) return []
+  return [
+    'the broker group has no write permission and takes no new messages: "mqadmin addWritePerm" restores it',
+  ]
+}

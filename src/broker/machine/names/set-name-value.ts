@@ -1,0 +1,20 @@
+/** Applies `setNameValue` at most once for each request. */
+import { NAME_VALUES_BYTES_MAX, NAME_VALUES_MAX } from '../../../base/limits.ts'
+import type { Reply } from '../commands.ts'
+import { type MachineState, refused } from '../state.ts'
+import { NAME_VALUE_KINDS, nameValueFault, type SetNameValue } from './name-values.ts'
+
+const DONE: Reply = { type: 'done' }
+
+export function setNameValue({ requests, nameValues, ledNow }: MachineState, command: SetNameValue): Reply {
+  const kind = NAME_VALUE_KINDS.setNameValue
+  if (requests.find(command.request, kind, ledNow) >= 0) return DONE
+  const fault = nameValueFault(command)
+  if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  if (!nameValues.set(command)) {
+    const text = `the key-value configuration holds at most ${NAME_VALUES_MAX} keys and ${NAME_VALUES_BYTES_MAX} bytes`
+    return refused('LIMIT_REACHED', text)
+  }
+  requests.rememberDone(command.request, kind, ledNow)
+  return DONE
+}
