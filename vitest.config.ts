@@ -53,6 +53,7 @@ const CONCURRENT = integration([
   'traffic-metrics',
   'bench',
   'broker-conf',
+  'classic-failover',
   'cli-input',
   'cluster-administration',
   'cluster-consumer-calls',

@@ -185,6 +185,11 @@ export function failoverHost({ name, address = '' }: FailoverConfig): string {
   return name ?? address.replace(/\/\d+$/, '')
 }
 
+/** The host name of a member as a name server of the zone `name`. */
+export function nameServerOf(name: string, memberId: number): string {
+  return `ns${memberId}.${name}`
+}
+
 /** What holds where the `remoting` section says nothing. */
 export const REMOTING_DEFAULTS = {
   port: 10911,

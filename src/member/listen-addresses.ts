@@ -5,20 +5,23 @@ import { addressOf } from '../routing/peer-link.ts'
 
 type Dependencies = Pick<BindOptions, 'clock' | 'logger'>
 
-/** The configuration with the client and peer addresses to bind to. Rejects as `bindHost` does. */
+/** The configuration with the client, peer and Remoting addresses to bind to. Rejects as `bindHost` does. */
 export async function withBindAddresses(
   config: BrokerConfig,
   dependencies: Dependencies,
 ): Promise<BrokerConfig> {
   const client = await bindEndpoint(config, 'client', config.listen.client, dependencies)
   const peer = await bindEndpoint(config, 'peer', config.listen.peer, dependencies)
-  return { ...config, listen: { ...config.listen, client, peer } }
+  const bound = { ...config, listen: { ...config.listen, client, peer } }
+  if (config.remoting === undefined) return bound
+  const listen = await bindEndpoint(config, 'remoting', config.remoting.listen, dependencies)
+  return { ...bound, remoting: { ...config.remoting, listen } }
 }
 
 /** The `host:port` to bind to for one listener. Rejects as `bindHost` does. */
 export async function bindEndpoint(
   config: BrokerConfig,
-  listener: keyof BrokerConfig['listen'],
+  listener: keyof BrokerConfig['listen'] | 'remoting',
   endpoint: string,
   { clock, logger }: Dependencies,
 ): Promise<string> {

@@ -8,6 +8,8 @@ import type { FrontEnd, FrontEndFacts, StoppingMember } from '../core/front-end.
 import type { Family } from '../observe/prometheus.ts'
 import type { ListenerName } from './api.ts'
 import { withAliasAnswers } from './failover/alias.ts'
+import type { MemberName } from './failover/member-name.ts'
+import { resetOnClose } from './failover/reset-on-close.ts'
 import { drainClassicClients } from './failover/planned-stop.ts'
 import { advertisedAddresses } from './failover/route-presence.ts'
 import { GroupRequests } from './server/group-requests.ts'
@@ -37,6 +39,7 @@ class RemotingFrontEnd implements FrontEnd {
   readonly #listeners: RpcServer[] = []
   readonly #ports = new Map<ListenerName, number>()
   #storeAddress = addressBytes('', 0)
+  #name: MemberName | undefined
   #isLeaving = false
 
   constructor(core: Core) {
@@ -75,7 +78,7 @@ class RemotingFrontEnd implements FrontEnd {
     this.clients = this.#features.clients
     const port = config.remoting && addressOf(config.remoting.listen).port
     const isShared = port !== 0 && port === addressOf(config.listen.client).port
-    this.clientPortProtocol = isShared ? this.#server.protocol('main') : undefined
+    this.clientPortProtocol = isShared ? this.#protocol('main') : undefined
   }
 
   checkRelay(others: CheckRelay): CheckRelay {
@@ -92,7 +95,9 @@ class RemotingFrontEnd implements FrontEnd {
   }
 
   metrics(): Family[] {
-    return this.#core.config.remoting === undefined ? [] : this.#server.metrics()
+    return this.#core.config.remoting === undefined
+      ? []
+      : [...this.#server.metrics(), ...(this.#name?.metrics() ?? [])]
   }
 
   setTls(tls: ServerTls): void {
@@ -109,10 +114,9 @@ class RemotingFrontEnd implements FrontEnd {
     if (remoting.aliasPort !== undefined)
       this.#ports.set('alias', await this.#bind('alias', host, remoting.aliasPort, tls))
     const { address, stableAddress } = advertisedAddresses(remoting, this.#ports.get('main') ?? port)
-    // The members' name stands for whichever member answers, and may not resolve before they have started.
-    await this.#resolveStoreAddress(
-      remoting.failover?.name === undefined ? stableAddress || address : address,
-    )
+    const { name, dnsListen = '' } = remoting.failover ?? {}
+    if (name === undefined) await this.#resolveStoreAddress(stableAddress || address)
+    else await this.#answerName(name, dnsListen, address)
     if (!remoting.vip) return
     for (const [listener, bound] of this.#ports) {
       const vipPort = bound - REMOTING_DEFAULTS.vipPortOffset
@@ -127,22 +131,41 @@ class RemotingFrontEnd implements FrontEnd {
 
   start(): void {
     this.#features.start()
+    this.#name?.start()
   }
 
   async drain(member: StoppingMember, hurry: AbortSignal): Promise<void> {
     const { config, clock, logger } = this.#core
     if (config.remoting === undefined) return
     this.#isLeaving = true
+    this.#name?.leave()
     const connections = (): number => this.#server.connectionCount
     const { drainMs } = config.remoting
     await drainClassicClients({ ...member, connections }, { drainMs, clock, logger }, hurry)
   }
 
   async disconnect(graceMs: number): Promise<void> {
+    await this.#name?.close()
     this.#features.stop()
     this.#server.stop()
     await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))
     this.#group.close()
+  }
+
+  #protocol(listener: ListenerName): OtherProtocol {
+    const serve = this.#server.protocol(listener)
+    return (socket, gate) => {
+      void resetOnClose(gate.socket, this.#logger)
+      return serve(socket, gate)
+    }
+  }
+
+  /** The name has no fixed address, so offset message ids get that of this member. */
+  async #answerName(name: string, dnsListen: string, advertised: string): Promise<void> {
+    const { MemberName } = await import('./failover/member-name.ts')
+    const { host, port } = addressOf(advertised)
+    this.#name = new MemberName(this.#core, { name, dnsListen, host })
+    this.#storeAddress = addressBytes(await this.#name.listen(), port)
   }
 
   /** An offset message id has room only for an IP address, and clients connect to it. */
@@ -162,7 +185,7 @@ class RemotingFrontEnd implements FrontEnd {
       host,
       port,
       methods: [],
-      otherProtocol: this.#server.protocol(name),
+      otherProtocol: this.#protocol(name),
       tls,
       proxyProtocol: config.proxyProtocol,
       isEnforcing: () => access.mode === 'enforce',

@@ -3,6 +3,8 @@
  * name to 127.0.1.1, and other systems to 127.0.0.1, so binding to the resolved address would hide the listener from
  * the machines that know it by that name. IP addresses and `localhost` are always used as written.
  */
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { lookup } from 'node:dns/promises'
 import { BlockList, isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
@@ -12,6 +14,7 @@ import type { Clock, Logger } from '../base/ports.ts'
 /** How long a listener waits for its own name: Kubernetes publishes a pod's name after the pod has started. */
 export const RESOLVE_MS_MAX = 30_000
 const RESOLVE_RETRY_MS = 500
+const DISCARD_PORT = 9
 const LOOPBACK = new BlockList()
 LOOPBACK.addSubnet('127.0.0.0', 8)
 LOOPBACK.addAddress('::1', 'ipv6')
@@ -62,6 +65,33 @@ export async function bindHost(host: string, options: BindOptions): Promise<stri
   const bind = network.wildcard()
   logger.info({ host, address, bind }, 'host name resolves to loopback; listening on all interfaces')
   return bind
+}
+
+/**
+ * The IP address by which other machines know `host`, a name or an address of this one. For a name that resolves to
+ * loopback here, that is the address from which this machine reaches its peers. Rejects if the name does not resolve.
+ */
+export async function reachableAddress(host: string, peerHosts: readonly string[]): Promise<string> {
+  const { address } = await lookup(host)
+  if (!isLoopback(address) || isLoopback(host)) return address
+  for (const peer of peerHosts) {
+    const source = await sourceAddressFor(peer).catch(() => undefined)
+    if (source !== undefined && !isLoopback(source)) return source
+  }
+  return address
+}
+
+/** Connecting a UDP socket chooses a route, and sends nothing. */
+async function sourceAddressFor(host: string): Promise<string> {
+  const { address, family } = await lookup(host)
+  const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
+  try {
+    socket.connect(DISCARD_PORT, address)
+    await once(socket, 'connect')
+    return socket.address().address
+  } finally {
+    socket.close()
+  }
 }
 
 /** The error of a listener that could not bind. The exit code depends on its cause. */

@@ -2,6 +2,13 @@
 import { mutantsOf } from './mutant.ts'
 
 export const CLASSIC_MUTANTS = [
+  ...mutantsOf('remoting/failover/reset-on-close.ts', null, [
+    ['closes the duplicate without setting SO_LINGER', ' && duplicate.reset() !== 0)', ')'],
+  ]),
+  ...mutantsOf('remoting/failover/dns-zone.ts', null, [
+    ['lets resolvers cache the address of a member', 'zone.ownAddress(), 0)', 'zone.ownAddress(), 30)'],
+    ['answers for names that only end like its zone', 'endsWith(`.${zone.name}`)', 'endsWith(zone.name)'],
+  ]),
   ...mutantsOf('broker/classic/queue-locks.ts', null, [
     [
       'skips the first queue when it renews locks',

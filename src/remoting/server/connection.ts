@@ -25,6 +25,8 @@ import { type Answer, answerOf } from './status.ts'
 
 /** A connection that completes no frame for this long is closed. Clients send heartbeats every 30 s. */
 export const IDLE_MS_MAX = 120_000
+/** How long a client may take to read the last responses of a drained connection and close it. */
+export const CLOSING_MS_MAX = 10_000
 /** Reading pauses at this many running requests, not counting long polls, or at this many of their bytes. */
 const RUNNING_MAX = 1_024
 const RUNNING_BYTES_MAX = 16 * 1024 * 1024
@@ -229,6 +231,7 @@ export class RemotingConnection implements Connection {
   }
 
   #onData(chunk: Buffer): void {
+    if (this.#socket.writableEnded) return
     try {
       this.#reader.push(chunk)
       if (!this.#isClosed && !this.#chargeInput()) this.closeFor('memory')
@@ -308,6 +311,9 @@ export class RemotingConnection implements Connection {
   #endIfDrained(): void {
     if (!this.#isDraining || this.#unanswered > 0 || this.#outbox.length > 0 || this.#reader.heldBytes > 0)
       return
-    this.#socket.end(() => this.close())
+    if (this.#isClosed || this.#socket.writableEnded) return
+    // Closing resets the connection, which would discard what the kernel has not sent yet. The client closes first.
+    this.#socket.end().resume()
+    this.onClose(this.#host.clock.timer(CLOSING_MS_MAX, () => this.close()))
   }
 }

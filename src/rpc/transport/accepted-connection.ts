@@ -27,7 +27,8 @@ type TlsEnds = Pick<Ends, 'isTls'> & { readonly clientCertificate?: unknown }
 
 export class AcceptedConnection implements BudgetedConnection, CallGate {
   readonly host: string | undefined
-  readonly #socket: Socket
+  /** The TCP socket, also under TLS. */
+  readonly socket: Socket
   readonly #policy: AdmissionPolicy
   readonly #onDestroy: () => void
   #session: Session | undefined
@@ -35,10 +36,10 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
   #tlsRefusal: GrpcFailure | undefined
   #isAuthenticated = false
 
-  /** `socket` is the TCP socket. `onDestroy` is called when a budget closes it, before its `close` event. */
+  /** `onDestroy` is called when a budget closes it, before its `close` event. */
   constructor(socket: Socket, policy: AdmissionPolicy, onDestroy: () => void) {
     this.host = socket.remoteAddress
-    this.#socket = socket
+    this.socket = socket
     this.#policy = policy
     this.#onDestroy = onDestroy
     socket.once('close', () => this.#liftBudget())
@@ -46,7 +47,7 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
   }
 
   get bytesRead(): number {
-    return this.#socket.bytesRead
+    return this.socket.bytesRead
   }
 
   /** Attaches the protocol session. */
@@ -58,7 +59,7 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
 
   /** Applies the current TLS mode and enforcement, which a reload can change. */
   review(): void {
-    if (this.#socket.destroyed) return
+    if (this.socket.destroyed) return
     const wasAllowed = this.#tlsRefusal === undefined
     this.#tlsRefusal = this.#session && tlsRefusalOf(this.#policy.tlsMode(), this.#session.ends)
     if (wasAllowed && this.#tlsRefusal !== undefined) this.drain()
@@ -103,7 +104,7 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
 
   destroy(): void {
     this.#session?.destroy()
-    this.#socket.destroy()
+    this.socket.destroy()
     this.#onDestroy()
   }
 

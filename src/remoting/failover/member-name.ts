@@ -1,0 +1,140 @@
+/** `remoting.failover.name` on one member: the addresses in its zone, and when it directs clients to itself. */
+import { lookup } from 'node:dns/promises'
+import type { NodeId } from '../../base/brand.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { Core } from '../../core/core.ts'
+import type { Family } from '../../observe/prometheus.ts'
+import { addressOf } from '../../routing/peer-link.ts'
+import { reachableAddress } from '../../rpc/bind-address.ts'
+import { DnsServer } from './dns-server.ts'
+
+/** The interval at which the host names of the members are resolved. */
+const RESOLVE_EVERY_MS = 30_000
+
+export interface MemberNameOptions {
+  readonly name: string
+  readonly dnsListen: string
+  /** The advertised host of this member. */
+  readonly host: string
+}
+
+/** What decides whether a member can serve a new client. */
+export interface Standing {
+  readonly ownId: number
+  readonly isRefused: boolean
+  readonly hasLeader: boolean
+  readonly members: readonly { readonly id: number; readonly role: string }[]
+  readonly connectedPeers: readonly number[]
+}
+
+/** A member that reaches a majority is not cut off during an election, which is when the clients of a dead leader ask. */
+export function isCutOff({ ownId, isRefused, hasLeader, members, connectedPeers }: Standing): boolean {
+  if (isRefused || !members.some(({ id }) => id === ownId)) return true
+  const voters = members.filter(({ role }) => role !== 'learner')
+  const reached = voters.filter(({ id }) => id === ownId || connectedPeers.includes(id))
+  return !hasLeader && 2 * reached.length <= voters.length
+}
+
+export class MemberName {
+  readonly #core: Core
+  readonly #options: MemberNameOptions
+  /** By member id. */
+  readonly #addresses = new Map<number, string>()
+  #server: DnsServer | undefined
+  /** Whether a peer is connected. Set from the start of the member until it begins to stop. */
+  #isConnected: ((peer: NodeId) => boolean) | undefined
+  #wasDirecting = true
+  #cancelTimer: (() => void) | undefined
+
+  constructor(core: Core, options: MemberNameOptions) {
+    this.#core = core
+    this.#options = options
+  }
+
+  /** Returns the IP address that the member answers with. Rejects with `BrokerError` CONFIG_INVALID. */
+  async listen(): Promise<string> {
+    const { members, ownId, clock, logger } = this.#core
+    const { name, dnsListen } = this.#options
+    const { host, port } = addressOf(dnsListen)
+    const peers = members.members.filter(({ id }) => id !== ownId).map(({ peer }) => addressOf(peer).host)
+    const ownAddress = await reachableAddress(this.#options.host, peers).catch((cause: unknown) => {
+      const message = `remoting.failover.name needs the IP address of this member, but its advertised host does not resolve (${messageOf(cause)})`
+      throw new BrokerError('CONFIG_INVALID', message, { cause })
+    })
+    const zone = {
+      name,
+      ownAddress: () => (this.#directsClients() ? ownAddress : undefined),
+      servers: () =>
+        members.members.map(({ id }) => ({
+          id,
+          address: id === ownId ? ownAddress : this.#addresses.get(id),
+        })),
+    }
+    try {
+      this.#server = await DnsServer.listen({
+        zone,
+        host: await reachableAddress(host, peers),
+        port,
+        clock,
+        logger,
+      })
+    } catch (error) {
+      const cause = error instanceof BrokerError ? error.cause : error
+      const hint = messageOf(cause).includes('EACCES') ? '; a port below 1024 needs CAP_NET_BIND_SERVICE' : ''
+      const message = `cannot answer DNS queries on ${dnsListen} (${messageOf(cause)}): check remoting.failover.dnsListen${hint}`
+      throw new BrokerError('CONFIG_INVALID', message, { cause })
+    }
+    this.#resolvePeriodically()
+    return ownAddress
+  }
+
+  start(): void {
+    this.#isConnected = this.#core.facts().connected
+  }
+
+  /** The member is stopping. Clients that cached its address have forgotten it by the end of `remoting.drainMs`. */
+  leave(): void {
+    this.#isConnected = undefined
+  }
+
+  metrics(): Family[] {
+    return this.#server?.metrics() ?? []
+  }
+
+  async close(): Promise<void> {
+    const server = this.#server
+    this.#server = undefined
+    this.#cancelTimer?.()
+    await server?.close()
+  }
+
+  #directsClients(): boolean {
+    if (this.#isConnected === undefined) return false
+    const { ownId, cluster, members, logger } = this.#core
+    const directs = !isCutOff({
+      ownId,
+      isRefused: cluster.leaderPlace() === 'never',
+      hasLeader: cluster.leaderId() !== 0,
+      members: members.members,
+      connectedPeers: members.members.map(({ id }) => id).filter(this.#isConnected),
+    })
+    if (directs !== this.#wasDirecting) {
+      if (directs) logger.info({}, 'answering the failover name again')
+      else logger.warn({}, 'not answering the failover name: this member is cut off from its group')
+    }
+    this.#wasDirecting = directs
+    return directs
+  }
+
+  /** A host that does not resolve keeps its last address. */
+  #resolvePeriodically(): void {
+    const { members, clock } = this.#core
+    this.#cancelTimer = clock.timer(RESOLVE_EVERY_MS, () => this.#resolvePeriodically())
+    for (const { id, client } of members.members) {
+      lookup(addressOf(client).host).then(
+        ({ address }) => this.#addresses.set(id, address),
+        () => undefined,
+      )
+    }
+  }
+}
