@@ -49,6 +49,8 @@ export interface ReceiveRequest {
   readonly messagesMax: number
   readonly invisibleMs: number
   readonly autoRenew: boolean
+  /** The receiver is a classic consumer, to which the topic has been handed (`consume-modes.ts`). */
+  readonly isPop?: boolean
   /** Monotonic time at which an empty answer is due. */
   readonly pollUntilMono: number
   /** Aborts when the client is gone. */

@@ -148,13 +148,14 @@ export class Operations implements LeaderOperations {
     const topic = await this.#names.topic(request.topic)
     requireReadable(topic)
     const { protocols, receivers } = this.#options
-    if (protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
+    const isGrpc = request.isPop !== true
+    if (isGrpc && protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
     const group = await this.#names.contact(request.group, topic)
-    protocols.receiveStarted(group.id)
+    if (isGrpc) protocols.receiveStarted(group.id)
     try {
       return await receivers.receive(group.id, topic.id, request)
     } finally {
-      protocols.receiveEnded(group.id)
+      if (isGrpc) protocols.receiveEnded(group.id)
     }
   }
 

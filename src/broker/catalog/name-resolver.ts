@@ -2,7 +2,7 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
-import type { Millis, QueueOffset } from '../../base/brand.ts'
+import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type ConsumerGroupPeers, clusterStart } from '../consume/cluster-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
@@ -61,8 +61,11 @@ export class NameResolver {
     return group
   }
 
-  /** Ensures that the group exists and that its start in `topic`, if given, is fixed. Throws GROUP_NOT_FOUND. */
-  async contact(name: string, topic: TopicView | null): Promise<GroupView> {
+  /**
+   * Ensures that the group exists and that its start in `topic`, if given, is fixed. `startsAtOldest` is the client's
+   * wish, which only a group without a start policy follows. Throws GROUP_NOT_FOUND.
+   */
+  async contact(name: string, topic: TopicView | null, startsAtOldest = false): Promise<GroupView> {
     const { view } = this.#options
     const known = view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
@@ -70,7 +73,19 @@ export class NameResolver {
     const start = this.peers?.isJoined
       ? await this.#startInCluster(this.peers, name, topic)
       : { timeOffsets: await this.#timeOffsets(topic, startTimeOf(known)) }
-    const reply = await this.#propose({ type: 'contact', group: name, topicId: topic?.id ?? null, ...start })
+    const isOldest = startsAtOldest && (view.group(name)?.start.from ?? 'default') === 'default'
+    // With a start time, offsets are an upper bound on the start, whatever the policy.
+    const bounded = isOldest && {
+      startedAt: millis(0),
+      ...start,
+      timeOffsets: topic?.queues.map(() => queueOffset(0)) ?? [],
+    }
+    const reply = await this.#propose({
+      type: 'contact',
+      group: name,
+      topicId: topic?.id ?? null,
+      ...(bounded || start),
+    })
     expectReply(reply, 'group')
     const group = view.group(name)
     if (group === undefined) throw new BrokerError('GROUP_NOT_FOUND', groupMissing(name))

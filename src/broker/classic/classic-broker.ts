@@ -2,9 +2,12 @@
 import { BrokerError } from '../../base/errors.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
+import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { RecallRequest } from '../leader-port.ts'
+import type { RecallRequest, ReceivedMessage } from '../leader-port.ts'
 import { CLASSIC_LEVEL } from '../machine/index.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
+import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import type { ClassicContext } from './classic-context.ts'
 import { ClassicOffsets } from './classic-offsets.ts'
@@ -13,6 +16,7 @@ import type {
   ClassicMember,
   ClassicMessage,
   ClassicOperations,
+  ClassicPopRequest,
   ClassicPullRequest,
   ClassicPullResult,
   ClassicSendRequest,
@@ -20,11 +24,13 @@ import type {
   ClassicSubscription,
   CommitRequest,
   LockRequest,
+  ModeRequest,
   SendBackRequest,
   SendRetryRequest,
   StalledReset,
 } from './classic-operations.ts'
 import { sendClassic } from './classic-send.ts'
+import { ConsumeModes } from './consume-modes.ts'
 import { GroupMembers } from './group-members.ts'
 import { QueueLocks } from './queue-locks.ts'
 import { transferRetries } from './retry-transfer.ts'
@@ -37,6 +43,7 @@ const TRANSFER_BATCHES_MAX = 16
 
 export class ClassicBroker implements ClassicOperations {
   readonly #context: ClassicContext
+  readonly #modes: ConsumeModes
   readonly #offsets: ClassicOffsets
   readonly #locks: QueueLocks
   readonly #members: GroupMembers
@@ -45,7 +52,8 @@ export class ClassicBroker implements ClassicOperations {
 
   constructor(context: ClassicContext) {
     this.#context = context
-    this.#offsets = new ClassicOffsets(context)
+    this.#modes = new ConsumeModes(context)
+    this.#offsets = new ClassicOffsets(context, this.#modes)
     this.#locks = new QueueLocks(context)
     this.#members = new GroupMembers(context)
     this.#job = new LeaderJob({
@@ -65,6 +73,7 @@ export class ClassicBroker implements ClassicOperations {
   /** Called when this member becomes the leader. */
   start(): void {
     this.#context.protocols.start()
+    this.#modes.start()
     this.#job.start()
   }
 
@@ -118,6 +127,30 @@ export class ClassicBroker implements ClassicOperations {
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
     this.#requireReady()
     return this.#offsets.pull(request)
+  }
+
+  async pop(request: ClassicPopRequest): Promise<readonly ReceivedMessage[]> {
+    this.#requireReady()
+    const { view, names, protocols, operations } = this.#context
+    if (view.level < ECOSYSTEM_LEVEL)
+      throw new BrokerError('NOT_IMPLEMENTED', 'pop is not served until all members are upgraded')
+    const topic = await names.topic(request.topic)
+    requireReadable(topic)
+    if (isRetryTopic(topic.name))
+      throw new BrokerError('FORBIDDEN', `the retry topic "${topic.name}" can only be pulled`)
+    const group = await names.contact(request.group, null)
+    if (request.needsOrder && !group.fifo) {
+      throw new BrokerError('BAD_REQUEST', `an ordered pop needs a FIFO group, which "${group.name}" is not`)
+    }
+    await protocols.admitClassic(group)
+    await names.contact(group.name, topic, request.startsAtOldest)
+    await this.#modes.admit(group, topic, 'POP', request.pollUntilMono)
+    return operations.receive({ ...request, clientId: '', autoRenew: false, isPop: true })
+  }
+
+  async setMode(request: ModeRequest): Promise<void> {
+    this.#requireReady()
+    await this.#modes.set(request)
   }
 
   async getOffset(group: string, queue: QueueName): Promise<number | undefined> {
@@ -193,6 +226,7 @@ export class ClassicBroker implements ClassicOperations {
   async #round(): Promise<void> {
     const { view, log, space, protocols } = this.#context
     protocols.sweep()
+    this.#modes.sweep()
     this.#offsets.sweep()
     const failures: unknown[] = []
     for (const group of [...view.groups()].filter(({ classic }) => classic !== undefined)) {

@@ -28,7 +28,7 @@ export interface ClassicContext {
   readonly protocols: GroupProtocols
   readonly leases: Leases
   readonly writePermission: Pick<WritePermission, 'requireForClassic'>
-  readonly operations: Pick<LeaderOperations, 'endTransaction'>
+  readonly operations: Pick<LeaderOperations, 'endTransaction' | 'receive'>
   readonly reads: Pick<OffsetOperations, 'pull'>
   readonly resets: RecentResets
   readonly delays: MessageRecall

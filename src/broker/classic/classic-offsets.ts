@@ -14,6 +14,7 @@ import type {
   CommitRequest,
   StalledReset,
 } from './classic-operations.ts'
+import type { ConsumeModes } from './consume-modes.ts'
 import { queueToken, requireTokenRange } from './message-token.ts'
 import { OffsetFences } from './offset-fences.ts'
 
@@ -22,12 +23,14 @@ const NO_REQUEST = new Uint8Array(16)
 
 export class ClassicOffsets {
   readonly #context: ClassicContext
+  readonly #modes: ConsumeModes
   readonly #fences: OffsetFences
   /** How many commits are in the log and not applied, by group id and queue number. */
   readonly #committing = new Map<string, number>()
 
-  constructor(context: ClassicContext) {
+  constructor(context: ClassicContext, modes: ConsumeModes) {
     this.#context = context
+    this.#modes = modes
     this.#fences = new OffsetFences(context)
   }
 
@@ -53,7 +56,7 @@ export class ClassicOffsets {
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
     const { view, log, reads, resets } = this.#context
     const queue = await this.#queue(request)
-    const group = request.isDetached === true ? undefined : await this.#admit(request.group)
+    const group = request.isDetached === true ? undefined : await this.#admit(request.group, request)
     const { connection } = request
     const reader = group ?? (connection === undefined ? undefined : view.group(request.group))
     if (group === undefined && reader?.policy.denyBroadcast === true) {
@@ -126,7 +129,7 @@ export class ClassicOffsets {
       throw new BrokerError('ILLEGAL_OFFSET', `an offset must be a non-negative integer, not ${offset}`)
     }
     const queue = await this.#queue(queueName)
-    const group = await this.#admit(name)
+    const group = await this.#admit(name, queueName)
     const fence = await this.#fences.of(group.id, queue)
     if (fence !== undefined && offset > fence.highestOffset) {
       const text = `offset ${offset} may be from before topic "${queueName.topic}" was created again or restored; to move the group, reset it`
@@ -181,9 +184,13 @@ export class ClassicOffsets {
     return proposeClassic(this.#context, { type: 'commitOffset', request: NO_REQUEST, ...place, event })
   }
 
-  async #admit(name: string): Promise<GroupView> {
-    const group = await this.#context.names.contact(name, null)
-    await this.#context.protocols.admitClassic(group)
+  async #admit(name: string, request: QueueName & { readonly pollUntilMono?: number }): Promise<GroupView> {
+    const { view, names, protocols, clock } = this.#context
+    const group = await names.contact(name, null)
+    await protocols.admitClassic(group)
+    const topic = view.topic(request.topic)
+    if (topic !== undefined)
+      await this.#modes.admit(group, topic, 'PULL', request.pollUntilMono ?? clock.mono())
     return group
   }
 

@@ -3,7 +3,13 @@
  * Minimum, maximum and by-time offsets are `broker.queueReads.queryOffset`, and a reset is `broker.offsetReset.reset`.
  */
 import type { PullRequest, PulledMessage, QueueName } from '../consume/offset-operations.ts'
-import type { RecallRequest, SendRequest, SendResult } from '../leader-port.ts'
+import type {
+  RecallRequest,
+  ReceivedMessage,
+  ReceiveRequest,
+  SendRequest,
+  SendResult,
+} from '../leader-port.ts'
 import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 
@@ -38,6 +44,24 @@ export interface ClassicPullResult {
   readonly minOffset: number
   /** The offset that the next message gets. */
   readonly maxOffset: number
+}
+
+export interface ClassicPopRequest extends Omit<ReceiveRequest, 'clientId' | 'autoRenew' | 'isPop'> {
+  /** Where a group without a position or a start policy begins. Otherwise it begins as a gRPC consumer would. */
+  readonly startsAtOldest: boolean
+  /** The client relies on the broker for the order of messages, which needs a FIFO group. */
+  readonly needsOrder: boolean
+}
+
+/** RocketMQ: MessageRequestMode. */
+export type ConsumeMode = 'PULL' | 'POP'
+
+export interface ModeRequest {
+  readonly group: string
+  readonly topic: string
+  readonly mode: ConsumeMode
+  /** RocketMQ: popShareQueueNum. */
+  readonly shareCount: number
 }
 
 export interface CommitRequest extends QueueName {
@@ -119,6 +143,13 @@ export interface ClassicOperations {
    * names its first topic, and `reconsumeTimesOf` (`retry-message.ts`) gives its count.
    */
   pull(request: ClassicPullRequest): Promise<ClassicPullResult>
+  /**
+   * As `LeaderOperations.receive`, whose `ack` and `changeInvisible` take the receipts. Throws FORBIDDEN while gRPC
+   * consumers receive for the group, or classic ones pull the topic (`consume-modes.ts`).
+   */
+  pop(request: ClassicPopRequest): Promise<readonly ReceivedMessage[]>
+  /** Stores the mode that assignments name. Creates the group. */
+  setMode(request: ModeRequest): Promise<void>
   /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
   getOffset(group: string, queue: QueueName): Promise<number | undefined>
   /**

@@ -30,13 +30,12 @@ export async function transferRetries(context: ClassicContext, group: GroupView)
   return commands.length > 0
 }
 
-async function* toClassic(
-  context: ClassicContext,
-  { id: groupId, topics }: GroupView,
-): AsyncGenerator<Requeue> {
+async function* toClassic(context: ClassicContext, group: GroupView): AsyncGenerator<Requeue> {
   const { view, reader } = context
+  const { id: groupId, topics } = group
   const common = { type: 'requeue', groupId, target: 'retry', topicId: 0 } as const
   for (const topic of topics.flatMap((id) => view.topicById(id) ?? [])) {
+    if (!group.isPulled(topic.id)) continue
     for (const queue of topic.queues) {
       for (const { offset, attempt, visibleAt } of view.claimsIn(groupId, queue, BATCH_MESSAGES_MAX)) {
         const read = await reader.read(queue, offset)

@@ -108,11 +108,11 @@ export class Receivers {
     return this.#expired
   }
 
-  /** The clients with a receive in progress for the group. */
+  /** The clients with a receive in progress for the group. A pop does not name its client. */
   clientsOf(groupId: GroupId): string[] {
     const waitLists = [...this.#waitLists.all()].filter((waitList) => waitList.groupId === groupId)
     const clients = waitLists.flatMap((waitList) =>
-      Array.from(waitList.waiting, ({ request }) => request.clientId),
+      [...waitList.waiting].flatMap(({ request }) => (request.isPop === true ? [] : request.clientId)),
     )
     return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])]
   }
@@ -273,6 +273,10 @@ export class Receivers {
     const refusal = deliveryRefusal(group, topic)
     if (refusal !== undefined) {
       this.#failWaitList(waitList, refusal)
+      return
+    }
+    if (group.isPulled(topic.id)) {
+      for (const waiting of waitList.waiting) if (!waiting.claiming) this.#end(waitList, waiting, [])
       return
     }
     const { busy, fetched } = waitList

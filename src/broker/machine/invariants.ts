@@ -120,7 +120,7 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
     }
   }
   retryFaults(state, group, faults)
-  classicFaults(group, faults)
+  classicFaults(state, group, faults)
   rule(faults, places === group.consumers.size, 'a group has no other places')
   for (const consumer of group.consumers.values()) consumerFaults(state, consumer, faults)
   for (const [number, { offset }] of group.pullOffsets) {
@@ -130,12 +130,15 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
   for (const laneSet of group.laneSets()) faults.push(...laneSetFaults(state, group, laneSet))
 }
 
-function classicFaults({ classic, consumers, pullOffsets, fifo }: Group, faults: string[]): void {
+function classicFaults(state: MachineState, group: Group, faults: string[]): void {
+  const { classic, consumers, pullOffsets, fifo } = group
   if (classic === undefined) return
   faults.push(...classic.faults())
   rule(faults, !classic.gone, 'a classic group has a row')
-  if (!classic.isClassic) return
+  for (const id of classic.popModes.keys()) rule(faults, state.topics.byId.has(id), 'a mode has a topic')
+  for (const id of classic.popped) rule(faults, group.topics.includes(id), 'a group reads what it pops')
   for (const { queue, cursor, inFlight, parked } of consumers.values()) {
+    if (!group.isPulled(queue.topicId)) continue
     rule(faults, !fifo || inFlight.size + parked === 0, 'a classic FIFO group has no lanes')
     const offset = pullOffsets.get(queue.queue)?.offset ?? cursor
     rule(faults, cursor === Math.max(offset, queue.minOffset), 'a cursor follows the classic offset')

@@ -119,6 +119,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),
   ...Object.fromEntries(Object.values(CLUSTER_KINDS).map((kind) => [kind, [CLUSTER_LEVEL]])),
   ...Object.fromEntries(Object.values(CLASSIC_KINDS).map((kind) => [kind, [CLASSIC_LEVEL]])),
+  [CLASSIC_KINDS.setConsumeMode]: [ECOSYSTEM_LEVEL],
+  [CLASSIC_KINDS.setPopped]: [ECOSYSTEM_LEVEL],
   // compact, purge and purgeTimers.
   102: [OPERATIONS_LEVEL],
   103: [OPERATIONS_LEVEL],

@@ -16,7 +16,7 @@ import { removeDangling } from './catalog/dangling.ts'
 import { applyCluster } from './cluster/apply-cluster.ts'
 import { decodeCommand } from './codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/command-encode.ts'
-import type { Command, Reply } from './commands.ts'
+import type { Claim, ClaimInOrder, Command, Reply } from './commands.ts'
 import { deadLetter, forwardDead } from './consume/dead-letters.ts'
 import { commandEnd, readEntryHeader } from './codec/entry-codec.ts'
 import { compact, dropPages, floor, trim } from './retention/floor.ts'
@@ -276,8 +276,15 @@ function applyBytes(
   return reply
 }
 
-function isClassic(state: MachineState, groupId: number): boolean {
-  return state.groups.byId.get(groupId)?.classic?.isClassic === true
+/** A claim that was planned before classic consumers began to pull its topic claims nothing. */
+function isPulled({ groups, topics }: MachineState, command: Claim | ClaimInOrder): boolean {
+  const group = groups.byId.get(command.groupId)
+  if (group?.classic?.isClassic !== true) return false
+  if (command.type === 'claimInOrder') return group.isPulled(command.topicId)
+  const { parts } = command
+  return (
+    parts.length === 0 || parts.some(({ queue }) => group.isPulled(topics.queues.get(queue)?.topicId ?? 0))
+  )
 }
 
 /** `position` is the log position of the command's body. */
@@ -296,9 +303,9 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'contact':
       return contact(state, command)
     case 'claim':
-      return isClassic(state, command.groupId) ? NOTHING_CLAIMED : claim(state, command)
+      return isPulled(state, command) ? NOTHING_CLAIMED : claim(state, command)
     case 'claimInOrder':
-      return isClassic(state, command.groupId) ? NOTHING_CLAIMED : claimInOrder(state, command)
+      return isPulled(state, command) ? NOTHING_CLAIMED : claimInOrder(state, command)
     case 'ack':
       return ack(state, command)
     case 'changeInvisible':
@@ -402,6 +409,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'leaveGroup':
     case 'setLocks':
     case 'setProtocol':
+    case 'setConsumeMode':
+    case 'setPopped':
     case 'commitOffset':
     case 'requeue':
       return applyClassic(state, command, position)

@@ -66,6 +66,8 @@ export interface GroupView {
   readonly startTimes: ReadonlyMap<TopicId, Millis>
   /** `undefined` until a classic client uses the group. */
   readonly classic: ClassicGroupView | undefined
+  /** Whether the offsets of classic consumers are its positions in the topic, so that nothing is claimed there. */
+  isPulled(topicId: TopicId): boolean
   /** The messages that its consumers acknowledged or committed. It counts no bytes. */
   readonly consumed: Pick<RecentRate, 'at'>
   /** Set while the group is one that a client created and that may be reclaimed. */

@@ -36,7 +36,7 @@ const RULES: ReadonlyMap<string, { readonly what: string; readonly rule: Rule }>
       [GROUP, ['consumerGroup', 'producerGroup', 'group', 'groupName', 'a']],
       [CLIENT_ID, ['clientID', 'clientId', 'clientAddr']],
       [KEY, ['key']],
-      [FILTER, ['subscription']],
+      [FILTER, ['subscription', 'exp']],
       [
         INT32,
         ['queueId', 'e', 'maxMsgNums', 'maxNum', 'delayLevel', 'perm', 'readQueueNums', 'writeQueueNums'],

@@ -1,10 +1,13 @@
-/** The Remoting requests of classic consumers: membership, pulls, offsets, queue locks and retries. */
+/** The Remoting requests of classic consumers: membership, assignments, pulls, pops, offsets, queue locks and retries. */
 import type { Handler } from '../api.ts'
+import { assignmentHandlers } from './assignment.ts'
 import type { ConsumerContext } from './context.ts'
 import { filterCheckHandler } from './filters.ts'
 import { lockHandlers } from './locks.ts'
 import { Membership } from './membership.ts'
 import { offsetHandlers } from './offsets.ts'
+import { popAckHandlers } from './pop-ack.ts'
+import { popHandler } from './pop.ts'
 import { pullHandlers } from './pull.ts'
 import { sendBackHandler } from './send-back.ts'
 
@@ -20,7 +23,10 @@ export function consumerFeature(context: ConsumerContext): ConsumerFeature {
   return {
     handlers: [
       ...membership.handlers(),
+      ...assignmentHandlers(context),
       ...pullHandlers(context),
+      popHandler(context),
+      ...popAckHandlers(context),
       ...offsetHandlers(context),
       ...lockHandlers(context),
       sendBackHandler(context),

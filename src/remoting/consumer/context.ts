@@ -7,9 +7,13 @@ import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { QueueName } from '../../broker/consume/offset-operations.ts'
 import type { QueueView } from '../../broker/machine/view.ts'
+import type { TopicRoutes } from '../../routing/groups/api.ts'
 import type { Call, Command, Members } from '../api.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import type { ClassicClients } from '../session/classic-clients.ts'
+
+/** The time for an election and the answer, beside the time that a pull or pop waits. Clients allow 10 s. */
+export const ANSWER_MS = 8_000
 
 export interface ConsumerContext {
   readonly broker: Broker
@@ -19,6 +23,7 @@ export interface ConsumerContext {
   readonly budget: { replyMemory(signal: Signal): ReplyMemory } | undefined
   readonly cluster: string
   readonly brokerName: string
+  readonly routes: TopicRoutes
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
   readonly delayLevelsMs: readonly number[]

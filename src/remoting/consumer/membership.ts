@@ -24,7 +24,7 @@ const MEMBERSHIP_MS = 15_000
 export class Membership {
   readonly #context: ConsumerContext
   readonly #departures: Departures
-  /** The members and topics that this member's connections were last told about, by group. */
+  /** The members, topics and modes that this member's connections were last told about, by group. */
   readonly #announced = new Map<string, string>()
   #cancelTimer: (() => void) | undefined
   #unwatch: (() => void) | undefined
@@ -171,6 +171,7 @@ export class Membership {
     const state = JSON.stringify([
       members.map(({ clientId }) => clientId),
       subscriptions.map(({ topic }) => topic).sort(),
+      [...(broker.machine.group(consumerGroup)?.classic?.popModes ?? [])],
     ])
     if (this.#announced.get(consumerGroup) === state) return
     if (members.length === 0) this.#announced.delete(consumerGroup)

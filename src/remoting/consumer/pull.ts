@@ -13,7 +13,14 @@ import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord } from '../message/record.ts'
 import { subscriptionVersion } from '../session/bodies.ts'
 import { addressText } from '../session/registrations.ts'
-import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
+import {
+  ANSWER_MS,
+  type ConsumerContext,
+  consumes,
+  queueNameOf,
+  queueViewOf,
+  requireMayUseGroup,
+} from './context.ts'
 import { classicFilter } from './filters.ts'
 
 /** Bits of the request's `sysFlag`. */
@@ -23,8 +30,6 @@ const HAS_SUBSCRIPTION = 4
 
 /** The most messages in one reply. */
 export const PULL_MESSAGES_MAX = 1024
-/** The time for an election and the answer, beside the time that a pull waits. Clients allow 10 s. */
-const ANSWER_MS = 8_000
 /** After a rebalance, a client pulls with a new subscription version just before its heartbeat announces it. */
 const HEARTBEAT_WAIT_MS = 2_000
 const HEARTBEAT_CHECK_MS = 25

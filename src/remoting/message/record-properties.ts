@@ -25,6 +25,7 @@ const REDELIVERY_TOPIC = /^%(?:RETRY|DLQ)%/
 interface Target {
   readonly topic: string
   readonly cluster: string
+  readonly popReceipt?: string | undefined
   readonly isHalf?: boolean | undefined
 }
 
@@ -53,6 +54,8 @@ export class RecordProperties {
       if (!this.#hasRetryTopic && sentTo !== target.topic) this.#addText('RETRY_TOPIC', sentTo)
       if (!this.#hasOrigin) this.#add('ORIGIN_MESSAGE_ID', this.#messageId)
     }
+    // Clients keep the last value of a name, so this replaces the receipt of a popped message that was sent on.
+    if (target.popReceipt !== undefined) this.#addText('POP_CK', target.popReceipt)
     this.#addText('CLUSTER', target.cluster)
     this.#addText('MSG_REGION', REGION)
     this.#addText('TRACE_ON', 'true')

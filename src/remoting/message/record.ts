@@ -34,6 +34,8 @@ export interface RecordSource {
   readonly cluster: string
   /** Absent: the count of a stored retry or dead letter, or else what the producer sent. */
   readonly reconsumeTimes?: number | undefined
+  /** The value of `POP_CK`, for a popped message. */
+  readonly popReceipt?: string | undefined
   /** The message of an open transaction. */
   readonly isHalf?: boolean | undefined
 }

@@ -113,6 +113,18 @@ const ROWS: readonly Row[] = [
     requests: ['UPDATE_CONSUMER_OFFSET', 'HEART_BEAT', 'UNREGISTER_CLIENT', 'END_TRANSACTION'],
   },
   {
+    // After an error Java keeps its assignment, and pops again in 3 s. It only logs a failed acknowledgement or change of
+    // invisibility, and the message returns when its invisible time ends.
+    requests: [
+      'QUERY_ASSIGNMENT',
+      'SET_MESSAGE_REQUEST_MODE',
+      'POP_MESSAGE',
+      'ACK_MESSAGE',
+      'BATCH_ACK_MESSAGE',
+      'CHANGE_MESSAGE_INVISIBLETIME',
+    ],
+  },
+  {
     // Java (MQAdminImpl.queryMessage) reports "no message" after an error and after a timeout. No answer is safe.
     requests: ['QUERY_MESSAGE'],
   },

@@ -1,7 +1,8 @@
-/** Reads the JSON bodies of consumers' requests: heartbeats, filter checks and queue locks. */
+/** Reads the JSON bodies of consumers' requests: heartbeats, filter checks, queue locks, assignments and batches of receipts. */
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
 import { REQUEST_FIELDS_MAX } from '../../base/limits.ts'
+import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { Command } from '../api.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'
 import {
@@ -91,20 +92,22 @@ const heartbeat = z.object({
     GROUPS_PER_CONNECTION_MAX,
   ),
   consumerDataSet: listOf(
-    z.object({
-      groupName: name,
-      consumeType: constantOf(['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY']),
-      messageModel: constantOf(['BROADCASTING', 'CLUSTERING']).transform((model) => model.toUpperCase()),
-      consumeFromWhere: constantOf([
-        'CONSUME_FROM_LAST_OFFSET',
-        'CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST',
-        'CONSUME_FROM_MIN_OFFSET',
-        'CONSUME_FROM_MAX_OFFSET',
-        'CONSUME_FROM_FIRST_OFFSET',
-        'CONSUME_FROM_TIMESTAMP',
-      ]),
-      subscriptionDataSet: listOf(subscription, SUBSCRIPTIONS_MAX),
-    }),
+    z
+      .object({
+        groupName: name,
+        consumeType: constantOf(['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY']),
+        messageModel: constantOf(['BROADCASTING', 'CLUSTERING']).transform((model) => model.toUpperCase()),
+        consumeFromWhere: constantOf([
+          'CONSUME_FROM_LAST_OFFSET',
+          'CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST',
+          'CONSUME_FROM_MIN_OFFSET',
+          'CONSUME_FROM_MAX_OFFSET',
+          'CONSUME_FROM_FIRST_OFFSET',
+          'CONSUME_FROM_TIMESTAMP',
+        ]),
+        subscriptionDataSet: listOf(subscription, SUBSCRIPTIONS_MAX),
+      })
+      .transform(withoutPopRetries),
     GROUPS_PER_CONNECTION_MAX,
   ),
 })
@@ -115,6 +118,44 @@ const lockRequest = z.object({
   consumerGroup: name,
   clientId: name,
   mqSet: listOf(z.object({ topic: name, brokerName: name, queueId: z.int32().min(0) }), REQUEST_FIELDS_MAX),
+})
+
+const assignmentRequest = z.object({
+  topic: name,
+  consumerGroup: name,
+  clientId: name,
+  strategyName: constantOf(['AVG']),
+  messageModel: constantOf(['CLUSTERING']),
+})
+
+const modeRequest = z.object({
+  topic: name,
+  consumerGroup: name,
+  mode: z.enum(['PULL', 'POP']).default('PULL'),
+  popShareQueueNum: z.int32().default(0),
+})
+
+const timeOrOffset = z
+  .int()
+  .min(0)
+  .max(10 ** 15)
+
+/** `BatchAck`: group, topic, retry mark, first offset, queue id, revive queue id, pop time, invisible time and bit set. */
+const batchAck = z.object({
+  acks: listOf(
+    z.object({
+      c: name,
+      t: name,
+      r: z.enum(['0', '1', '2']),
+      so: timeOrOffset,
+      q: z.int32().min(0),
+      rq: z.int32(),
+      pt: timeOrOffset,
+      it: timeOrOffset,
+      b: z.base64(),
+    }),
+    REQUEST_FIELDS_MAX,
+  ),
 })
 
 /** A `subVersion` in milliseconds. Java sends milliseconds and Go nanoseconds, which are not safe integers. */
@@ -136,6 +177,31 @@ export function filterCheckOf(command: Command): z.output<typeof filterCheck> {
 /** The body of LOCK_BATCH_MQ and UNLOCK_BATCH_MQ. */
 export function lockRequestOf(command: Command): z.output<typeof lockRequest> {
   return read(lockRequest, command)
+}
+
+/** The body of QUERY_ASSIGNMENT. */
+export function assignmentRequestOf(command: Command): z.output<typeof assignmentRequest> {
+  return read(assignmentRequest, command)
+}
+
+/** The body of SET_MESSAGE_REQUEST_MODE. */
+export function modeRequestOf(command: Command): z.output<typeof modeRequest> {
+  return read(modeRequest, command)
+}
+
+/** The body of BATCH_ACK_MESSAGE. */
+export function batchAckOf(command: Command): z.output<typeof batchAck> {
+  return read(batchAck, command)
+}
+
+/**
+ * A consumer that the broker tells to pull a topic also subscribes to `%RETRY%group_topic`, where RocketMQ keeps the retries
+ * of its pops. Here they are in `%RETRY%group`, and the name would belong to the group `group_topic`.
+ */
+function withoutPopRetries(data: ConsumerData): ConsumerData {
+  const { groupName, subscriptionDataSet: all } = data
+  const names = new Set(all.map(({ topic }) => `${RETRY_PREFIX}${groupName}_${topic}`))
+  return { ...data, subscriptionDataSet: all.filter(({ topic }) => !names.has(topic)) }
 }
 
 function read<Schema extends z.ZodType>(schema: Schema, { body }: Command): z.output<Schema> {

@@ -37,6 +37,10 @@ const VALID: Fields = {
   clientId: CLIENT,
   subscription: '*',
   expressionType: 'TAG',
+  expType: 'TAG',
+  exp: '*',
+  invisibleTime: 1_000,
+  extraInfo: `0 ${2 ** 42} 1000 1 0 broker-a 0 0`,
   sysFlag: 5,
   maxMsgNums: 4,
   maxNum: 4,
@@ -86,6 +90,15 @@ const BODIES: Readonly<Record<number, readonly object[]>> = {
   [RequestCode.CHECK_CLIENT_CONFIG]: [{ group: GROUP, subscriptionData: SUBSCRIPTION }],
   [RequestCode.LOCK_BATCH_MQ]: [LOCKS],
   [RequestCode.UNLOCK_BATCH_MQ]: [LOCKS],
+  [RequestCode.QUERY_ASSIGNMENT]: [
+    { topic: TOPIC, consumerGroup: GROUP, clientId: CLIENT, strategyName: 'AVG', messageModel: 'CLUSTERING' },
+  ],
+  [RequestCode.SET_MESSAGE_REQUEST_MODE]: [
+    { topic: TOPIC, consumerGroup: GROUP, mode: 'PULL', popShareQueueNum: 1 },
+  ],
+  [RequestCode.BATCH_ACK_MESSAGE]: [
+    { acks: [{ c: GROUP, t: TOPIC, r: '0', so: 0, q: 0, rq: 1, pt: 2 ** 42, it: 1_000, b: 'AQ==' }] },
+  ],
   [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP]: [
     groupConfig({ type: 'EXPONENTIAL', exponentialRetryPolicy: BACKOFF }),
     groupConfig({ type: 'CUSTOMIZED', customizedRetryPolicy: { next: [1_000] } }),

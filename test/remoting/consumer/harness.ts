@@ -16,6 +16,7 @@ import { RequestCode } from '../../../src/remoting/codes.ts'
 import { consumerFeature } from '../../../src/remoting/consumer/consumers.ts'
 import { addressBytes } from '../../../src/remoting/message/address.ts'
 import { ClassicClients } from '../../../src/remoting/session/classic-clients.ts'
+import type { TopicRoute } from '../../../src/routing/groups/api.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 export class FakeConnection implements Connection {
@@ -60,6 +61,8 @@ interface FrontEnd {
 /** Member 1 leads. Topic `t` has one queue. */
 export class ConsumerHarness {
   readonly sim: SimBroker
+  /** What the cluster reports for every topic, once the broker group has joined one. */
+  route: TopicRoute | undefined
   readonly #frontEnds = new Map<NodeId, FrontEnd>()
 
   private constructor(sim: SimBroker) {
@@ -165,6 +168,7 @@ export class ConsumerHarness {
       budget: undefined,
       cluster: 'c',
       brokerName: 'a',
+      routes: { cached: () => this.route, lookUp: async () => this.route, onChange: () => () => undefined },
       storeAddress: () => addressBytes('127.0.0.1', 10_911),
       delayLevelsMs: [100, 200, 300, 400],
       clock,

@@ -38,6 +38,8 @@ export function noteGroupUse(state: MachineState, command: Command, reply: Reply
     unmarkAutomatic(state, groups.named(command.name))
   } else if (command.type === 'createTopic' || command.type === 'updateTopic') {
     unmarkAutomatic(state, ownerOf(state, command.name))
+  } else if (command.type === 'setConsumeMode') {
+    unmarkAutomatic(state, groups.byId.get(command.groupId))
   } else if (command.type === 'contact' || command.type === 'leaveTopic') {
     restartIdleTime(state, groups.named(command.group))
   } else if (

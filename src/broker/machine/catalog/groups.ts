@@ -72,6 +72,13 @@ export class Group extends Row implements GroupView {
     return this.policy.fifo
   }
 
+  isPulled(topicId: TopicId): boolean {
+    if (this.classic?.isClassic !== true) return false
+    for (const id of this.classic.popped)
+      if (id === topicId || this.retryTopics.get(id) === topicId) return false
+    return true
+  }
+
   /** The group's ordering state for a topic; `undefined` unless the group is FIFO. */
   laneSet(topicId: TopicId): LaneSet<Claim> | undefined {
     if (!this.fifo) return undefined

@@ -67,6 +67,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
 export function forgetDeletedTopic(state: MachineState, group: Group, topic: Topic): void {
   const isReader = group.consumers.has(topic.queues[0] ?? 0) && !isRetryTopic(topic.name)
   if (isReader && state.level >= RECREATED_TOPICS_LEVEL) state.deletedTopics.add(group.id, topic.name)
+  if (group.classic?.popModes.delete(topic.id) === true) state.rows.touch(group.classic)
   forgetTopic(state, group, topic)
 }
 
@@ -76,6 +77,7 @@ export function forgetTopic(state: MachineState, group: Group, topic: Topic): vo
   if (!group.topics.includes(topic.id)) return
   group.topics = group.topics.filter((id) => id !== topic.id)
   group.startTimes.delete(topic.id)
+  if (group.classic?.popped.delete(topic.id) === true) state.rows.touch(group.classic)
   state.rows.touch(group)
   if (topic.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
   for (const queue of topic.queues) {

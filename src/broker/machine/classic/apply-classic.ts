@@ -4,6 +4,7 @@ import type { Reply } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { ClassicGroupCommand } from './classic-commands.ts'
 import { joinGroup, leaveGroup, setLocks } from './membership.ts'
+import { setConsumeMode, setPopped } from './pop-mode.ts'
 import { commitOffset, setProtocol } from './positions.ts'
 import { requeue } from './requeue.ts'
 
@@ -20,6 +21,10 @@ export function applyClassic(state: MachineState, command: ClassicGroupCommand, 
       return setLocks(state, group, command)
     case 'setProtocol':
       return setProtocol(state, group, command)
+    case 'setConsumeMode':
+      return setConsumeMode(state, group, command)
+    case 'setPopped':
+      return setPopped(state, group, command)
     case 'commitOffset':
       return commitOffset(state, group, command)
     case 'requeue':

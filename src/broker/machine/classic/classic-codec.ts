@@ -10,6 +10,8 @@
  *  85 setProtocol   u32 group id, u8 classic
  *  86 commitOffset  16 request, u32 group id, u32 queue, u64 offset, u8 event (0 commit, 1 pulled, 2 fetched)
  *  87 deferChecks   u64 next time, list of u64 transactions
+ * 112 setConsumeMode  u32 group id, u32 topic id, u8 pop, u32 share count
+ * 113 setPopped     u32 group id, u32 topic id, u8 popped
  *
  * member: client id, address, language, u32 version, consume type, start position, u8 broadcasting.
  * subscription: topic, expression type, expression, u64 version.
@@ -32,6 +34,8 @@ export const CLASSIC_KINDS = {
   setProtocol: 85,
   commitOffset: 86,
   deferChecks: 87,
+  setConsumeMode: 112,
+  setPopped: 113,
 } as const
 
 /** The size of the fields that precede the stored message in the body of a `requeue`. */
@@ -71,6 +75,13 @@ export function writeClassic(into: Writer, command: ClassicCommand): void {
     case 'setProtocol':
       into.uint32(command.groupId).uint8(Number(command.isClassic))
       return
+    case 'setConsumeMode':
+      into.uint32(command.groupId).uint32(command.topicId).uint8(Number(command.isPop))
+      into.uint32(command.shareCount)
+      return
+    case 'setPopped':
+      into.uint32(command.groupId).uint32(command.topicId).uint8(Number(command.isPopped))
+      return
     case 'commitOffset':
       into.raw(command.request).uint32(command.groupId).uint32(command.queue).uint64(command.offset)
       into.uint8(EVENTS.indexOf(command.event))
@@ -105,6 +116,17 @@ export function readClassic(kind: number, body: Reader): ClassicCommand | undefi
     }
     case CLASSIC_KINDS.setProtocol:
       return { type: 'setProtocol', groupId: body.uint32(), isClassic: readBoolean(body) }
+    case CLASSIC_KINDS.setConsumeMode: {
+      const [groupId, topicId] = [body.uint32(), body.uint32()]
+      return { type: 'setConsumeMode', groupId, topicId, isPop: readBoolean(body), shareCount: body.uint32() }
+    }
+    case CLASSIC_KINDS.setPopped:
+      return {
+        type: 'setPopped',
+        groupId: body.uint32(),
+        topicId: body.uint32(),
+        isPopped: readBoolean(body),
+      }
     case CLASSIC_KINDS.commitOffset:
       return {
         type: 'commitOffset',

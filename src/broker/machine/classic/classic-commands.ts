@@ -65,6 +65,24 @@ export interface SetProtocol {
   readonly isClassic: boolean
 }
 
+/** Stores the mode in which a group's consumers are told to read a topic (RocketMQ: MessageRequestMode). */
+export interface SetConsumeMode {
+  readonly type: 'setConsumeMode'
+  readonly groupId: GroupId
+  readonly topicId: TopicId
+  readonly isPop: boolean
+  /** RocketMQ: popShareQueueNum. 0: every consumer pops from every queue. */
+  readonly shareCount: number
+}
+
+/** Hands a classic group's positions in one topic to its pops, or back to its pulls. */
+export interface SetPopped {
+  readonly type: 'setPopped'
+  readonly groupId: GroupId
+  readonly topicId: TopicId
+  readonly isPopped: boolean
+}
+
 /** Stores a classic group's offset. After a reset it is ignored until a client has caught up (`pull-offset.ts`). */
 export interface CommitOffset {
   readonly type: 'commitOffset'
@@ -106,6 +124,14 @@ export interface DeferChecks {
 }
 
 /** The commands that change one consumer group. */
-export type ClassicGroupCommand = JoinGroup | LeaveGroup | SetLocks | SetProtocol | CommitOffset | Requeue
+export type ClassicGroupCommand =
+  | JoinGroup
+  | LeaveGroup
+  | SetLocks
+  | SetProtocol
+  | SetConsumeMode
+  | SetPopped
+  | CommitOffset
+  | Requeue
 
 export type ClassicCommand = SendToQueue | ClassicGroupCommand | DeferChecks

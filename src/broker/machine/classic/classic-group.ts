@@ -2,12 +2,13 @@
  * The state of a consumer group that a classic client has used: its protocol, members, subscriptions and queue locks.
  *
  * Row, under u32 group id: u8 version, u8 classic, list of members, list of subscriptions (`classic-codec.ts`), list of
- * locks: u32 queue, client id. Each list is sorted by its first field.
+ * locks: u32 queue, client id; in version 2 then a list of pop modes: u32 topic id, u32 share count, and a list of the
+ * u32 ids of popped topics. Each list is sorted by its first field.
  */
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
-import type { GroupId, QueueNumber } from '../primitives.ts'
+import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import { Row } from '../rows/rows.ts'
-import { ROW_VERSION, startKey, TABLE_CLASSIC_GROUP } from '../rows/tables.ts'
+import { CLASSIC_POP_VERSION, ROW_VERSION, startKey, TABLE_CLASSIC_GROUP } from '../rows/tables.ts'
 import {
   readBoolean,
   readList,
@@ -34,6 +35,10 @@ export interface ClassicGroupView {
   readonly subscriptions: readonly ClassicSubscription[]
   /** The client id of each holder. A lock can outlive its queue until its lease expires. */
   readonly locks: ReadonlyMap<QueueNumber, string>
+  /** The topics whose stored mode is POP, each with its share count. The mode of all others is PULL. */
+  readonly popModes: ReadonlyMap<TopicId, number>
+  /** The topics whose positions are claims, as for gRPC consumers. Rule: the group reads them, and `isClassic` holds. */
+  readonly popped: ReadonlySet<TopicId>
   /** Whether a member shares the group's offsets, which a broadcasting one does not. */
   readonly hasClusteringMembers: boolean
 }
@@ -44,6 +49,8 @@ export class ClassicGroup extends Row implements ClassicGroupView {
   members: readonly ClassicMember[] = []
   subscriptions: readonly ClassicSubscription[] = []
   readonly locks = new Map<QueueNumber, string>()
+  readonly popModes = new Map<TopicId, number>()
+  readonly popped = new Set<TopicId>()
 
   constructor(groupId: GroupId) {
     super()
@@ -59,6 +66,10 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     row.members = readList(value, readMember)
     row.subscriptions = readList(value, readSubscription)
     readList(value, () => row.locks.set(value.uint32(), value.text16()))
+    if (valueBytes[0] === CLASSIC_POP_VERSION) {
+      readList(value, () => row.popModes.set(value.uint32(), value.uint32()))
+      readList(value, () => row.popped.add(value.uint32()))
+    }
     key.end()
     value.end()
     const [fault] = row.faults()
@@ -76,11 +87,13 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     if (!isAscending(this.members.map(({ clientId }) => clientId))) faults.push('members are sorted')
     if (!isAscending(this.subscriptions.map(({ topic }) => topic))) faults.push('subscriptions are sorted')
     if ([...this.locks.values()].includes('')) faults.push('a lock has a holder')
+    if (!this.isClassic && this.popped.size > 0) faults.push('only classic consumers pop')
     return faults
   }
 
   override sizeHint(): number {
-    return 20 + 128 * (this.members.length + this.subscriptions.length) + 64 * this.locks.size
+    const pops = 8 * (this.popModes.size + this.popped.size)
+    return 28 + 128 * (this.members.length + this.subscriptions.length) + 64 * this.locks.size + pops
   }
 
   override writeKey(into: Writer): void {
@@ -88,7 +101,9 @@ export class ClassicGroup extends Row implements ClassicGroupView {
   }
 
   override writeValue(into: Writer): void {
-    into.uint8(ROW_VERSION).uint8(Number(this.isClassic)).uint32(this.members.length)
+    const hasPops = this.popModes.size + this.popped.size > 0
+    into.uint8(hasPops ? CLASSIC_POP_VERSION : ROW_VERSION)
+    into.uint8(Number(this.isClassic)).uint32(this.members.length)
     for (const member of this.members) writeMember(into, member)
     into.uint32(this.subscriptions.length)
     for (const subscription of this.subscriptions) writeSubscription(into, subscription)
@@ -96,6 +111,13 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     for (const [queue, clientId] of [...this.locks].sort(([one], [other]) => one - other)) {
       into.uint32(queue).text16(clientId)
     }
+    if (!hasPops) return
+    into.uint32(this.popModes.size)
+    for (const [topicId, shareCount] of [...this.popModes].sort(([one], [other]) => one - other)) {
+      into.uint32(topicId).uint32(shareCount)
+    }
+    into.uint32(this.popped.size)
+    for (const topicId of [...this.popped].sort((one, other) => one - other)) into.uint32(topicId)
   }
 }
 

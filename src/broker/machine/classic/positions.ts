@@ -1,7 +1,7 @@
 /**
  * The positions of a group that classic consumers use. One protocol owns them at a time. While it is the classic one,
  * nothing is claimed and each cursor follows the committed offset, so lag, retention and a return to gRPC need no
- * special case.
+ * special case. Topics that the group pops are exempt (`pop-mode.ts`).
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { boundTopic } from '../catalog/catalog-commands.ts'
@@ -15,6 +15,7 @@ import { type MachineState, refused } from '../state.ts'
 import type { PullOffsetView } from '../view.ts'
 import { CLASSIC_KINDS } from './classic-codec.ts'
 import type { CommitOffset, SetProtocol } from './classic-commands.ts'
+import type { ClassicGroup } from './classic-group.ts'
 import { changeClassicGroup } from './membership.ts'
 import { classicRetryTopic } from './requeue.ts'
 
@@ -25,23 +26,40 @@ export function setProtocol(state: MachineState, group: Group, { isClassic }: Se
   // Offset and consumer rows will be written again under keys that are deleted here.
   state.rows.expectKeysAgain()
   if (isClassic) return toClassic(state, group)
-  changeClassicGroup(state, group).isClassic = false
-  for (const { queue } of group.consumers.values()) {
-    forgetPullOffset(state, group, queue.queue)
-    state.arrived.add(queue.topicId)
-  }
+  const classic = changeClassicGroup(state, group)
+  classic.isClassic = false
+  classic.popped.clear()
+  handToClaims(state, group, [...group.consumers.values()])
   return DONE
 }
 
-/**
- * Offsets start at the cursors, and the leader turns the remaining claims into retries. A retry would break the order
- * of a FIFO group, so such a group rewinds to its oldest unacknowledged message instead.
- */
 function toClassic(state: MachineState, group: Group): Reply {
   if (boundTopic(state, group) !== undefined) {
     return refused('FORBIDDEN', `consumer group "${group.name}" reads lite topics, which need a gRPC client`)
   }
-  const consumers = [...group.consumers.values()]
+  return handToPulls(state, group, [...group.consumers.values()], (classic) => {
+    classic.isClassic = true
+  })
+}
+
+/** The cursors have followed the offsets, so claims continue where pulls stopped. */
+export function handToClaims(state: MachineState, group: Group, consumers: readonly Consumer[]): void {
+  for (const { queue } of consumers) {
+    forgetPullOffset(state, group, queue.queue)
+    state.arrived.add(queue.topicId)
+  }
+}
+
+/**
+ * Offsets start at the cursors, and the leader turns the remaining claims into retries. A retry would break the order
+ * of a FIFO group, so such a group rewinds to its oldest unacknowledged message instead. `markPulled` records the new owner.
+ */
+export function handToPulls(
+  state: MachineState,
+  group: Group,
+  consumers: readonly Consumer[],
+  markPulled: (classic: ClassicGroup) => void,
+): Reply {
   if (group.fifo) {
     const starts = consumers.map((consumer) => ({ consumer, offset: consumer.committed() }))
     if (starts.some(({ consumer, offset }) => offset < consumer.queue.minOffset)) {
@@ -51,9 +69,11 @@ function toClassic(state: MachineState, group: Group): Reply {
     for (const consumer of consumers) endConsumer(state, consumer)
     for (const { consumer, offset } of starts) resetPlace(state, group, consumer.queue, offset, consumer)
   }
-  changeClassicGroup(state, group).isClassic = true
+  markPulled(changeClassicGroup(state, group))
   // Treat this as a reset, because a client that waited for the group may hold an older offset.
-  for (const { queue, cursor } of group.consumers.values()) resetPlace(state, group, queue, cursor, undefined)
+  for (const { queue, cursor } of consumers) {
+    resetPlace(state, group, queue, group.consumers.get(queue.queue)?.cursor ?? cursor, undefined)
+  }
   classicRetryTopic(state, group)
   return DONE
 }
@@ -70,6 +90,9 @@ export function commitOffset(state: MachineState, group: Group, command: CommitO
   if (queue === undefined) return refused('TOPIC_NOT_FOUND', `queue ${command.queue} does not exist`)
   if (group.classic?.isClassic !== true) {
     return refused('FORBIDDEN', `gRPC consumers have taken over consumer group "${group.name}"`)
+  }
+  if (!group.isPulled(queue.topicId)) {
+    return refused('FORBIDDEN', `consumer group "${group.name}" has begun to pop the topic`)
   }
   const stored = group.pullOffsets.get(queue.queue)
   if (event !== 'commit') {

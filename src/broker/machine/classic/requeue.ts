@@ -65,8 +65,8 @@ function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): 
   const isClassic = group.classic?.isClassic === true
   const consumer = group.consumers.get(source.queue)
   if (source.kind === 'claim') {
-    const claim = isClassic ? consumer?.inFlight.get(source.offset) : undefined
-    return claim && ((): void => endClaim(state, claim))
+    const claim = consumer && group.isPulled(consumer.queue.topicId) && consumer.inFlight.get(source.offset)
+    return claim ? (): void => endClaim(state, claim) : undefined
   }
   const queue = state.topics.queues.get(source.queue)
   if (queue === undefined || source.offset >= queue.nextOffset) return undefined
@@ -76,7 +76,7 @@ function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): 
     if (stored === undefined || Math.max(stored.offset, queue.minOffset) !== source.offset) return undefined
     return () => storePullOffset(state, group, source.queue, next)
   }
-  if (consumer?.cursor !== source.offset) return undefined
+  if (consumer?.cursor !== source.offset || !group.isPulled(queue.topicId)) return undefined
   return () => {
     consumer.cursor = next
     state.rows.touch(consumer)

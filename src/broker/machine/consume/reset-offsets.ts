@@ -94,7 +94,8 @@ export function resetPlace(
   }
   const { isClassic = false, hasClusteringMembers = false } = group.classic ?? {}
   // Classic consumers do not read the retry topics of gRPC consumers.
-  const isPulled = isClassic && !isRetryTopic(state.topics.byId.get(queue.topicId)?.name ?? '')
+  const isPulled =
+    group.isPulled(queue.topicId) && !isRetryTopic(state.topics.byId.get(queue.topicId)?.name ?? '')
   if (!isPulled && !group.pullOffsets.has(queue.queue)) return
   storePullOffset(
     state,

@@ -134,6 +134,8 @@ export const CHOSEN_QUEUE_VERSION = 2
 export const TIMER_WIDE_QUEUE_VERSION = 3
 /** The version of a stored offset whose clients have not caught up with a reset. */
 export const PULL_OFFSET_RESET_VERSION = 2
+/** The version of the row of a classic group that pops a topic or is told to. */
+export const CLASSIC_POP_VERSION = 2
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
@@ -147,6 +149,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_TIMER]: TIMER_WIDE_QUEUE_VERSION,
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
+  [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,
 }
 
 /** Reads the version of a value. Throws `UnknownVersionError` for one that is not known. */

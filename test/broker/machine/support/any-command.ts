@@ -208,6 +208,10 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     { type: 'commitOffset', request, groupId, queue, offset, event: 'commit' },
   ],
   ({ groupId, random }) => [{ type: 'setProtocol', groupId, isClassic: random.chance(0.6) }],
+  ({ groupId, topicId, random }) => [
+    { type: 'setConsumeMode', groupId, topicId, isPop: random.chance(0.6), shareCount: 2 },
+    { type: 'setPopped', groupId, topicId, isPopped: random.chance(0.6) },
+  ],
   ({ groupId, text, queue }) => [{ type: 'setLocks', groupId, clientId: text, queues: [queue] }],
   ({ random, machine, request, groupId, topicId, queue, offset }) => [
     {

@@ -153,6 +153,8 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'leaveGroup':
       case 'setLocks':
       case 'setProtocol':
+      case 'setConsumeMode':
+      case 'setPopped':
       case 'commitOffset':
       case 'requeue':
       case 'deferChecks':

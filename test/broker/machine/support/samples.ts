@@ -371,6 +371,8 @@ export const SAMPLES: readonly Command[] = [
   { type: 'leaveGroup', groupId: 1, clientId: 'c' },
   { type: 'setLocks', groupId: 1, clientId: 'c', queues: [1, 2] },
   { type: 'setProtocol', groupId: 1, isClassic: true },
+  { type: 'setConsumeMode', groupId: 1, topicId: 2, isPop: true, shareCount: 8 },
+  { type: 'setPopped', groupId: 1, topicId: 2, isPopped: true },
   {
     type: 'commitOffset',
     request: user.request,

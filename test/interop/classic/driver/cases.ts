@@ -3,6 +3,7 @@ import { ADMINISTRATION } from './cases/administration.ts'
 import { CONSUMING } from './cases/consuming.ts'
 import { CROSS_PROTOCOL } from './cases/cross-protocol.ts'
 import { FAILOVER } from './cases/failover.ts'
+import { POPPING } from './cases/popping.ts'
 import { PRODUCING } from './cases/producing.ts'
 import { SECURITY } from './cases/security.ts'
 import type { Case } from './scenario.ts'
@@ -10,6 +11,7 @@ import type { Case } from './scenario.ts'
 export const CASES: readonly Case[] = [
   ...PRODUCING,
   ...CONSUMING,
+  ...POPPING,
   ...CROSS_PROTOCOL,
   ...ADMINISTRATION,
   ...SECURITY,

@@ -15,6 +15,7 @@ export type Feature =
   | 'request-reply'
   | 'pull'
   | 'lite-pull'
+  | 'pop'
   | 'strategies'
   | 'machine-room'
   | 'acl'
@@ -48,7 +49,7 @@ export const MQADMIN: Client = java(
 export const CLIENTS: readonly Client[] = [
   // After `setCompressType`, 4.9.8 still compresses with zlib but labels the body with the new type.
   java('java4', 'rocketmq-client 4.9.8', ['ClientAgent', 'Messages'], JAVA_FEATURES),
-  java('java5', 'rocketmq-client 5.5.0', ['ClientAgent', 'Messages'], [...JAVA_FEATURES, 'codecs']),
+  java('java5', 'rocketmq-client 5.5.0', ['ClientAgent', 'Messages'], [...JAVA_FEATURES, 'codecs', 'pop']),
   java(
     'spring',
     'rocketmq-spring-boot-starter 2.3.4',

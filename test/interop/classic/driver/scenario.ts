@@ -68,6 +68,8 @@ export interface ConsumerOptions extends ClientOptions {
   readonly expression?: string
   readonly sql?: boolean
   readonly broadcast?: boolean
+  /** `setClientRebalance(false)`. */
+  readonly brokerRebalance?: boolean
   readonly strategy?: 'average' | 'circle' | 'machine-room'
   /** Default: `first`. */
   readonly from?: 'first' | 'last' | 'timestamp'

@@ -141,6 +141,8 @@ public final class ClientAgent {
         new DefaultMQPushConsumer(request.group, signer(request), strategy(request.strategy), request.trace, null);
     connect(consumer, request);
     Messages.configure(consumer, request);
+    // Only 5.x has this setter.
+    if (request.brokerRebalance) consumer.getClass().getMethod("setClientRebalance", boolean.class).invoke(consumer, false);
     if (request.broadcast) {
       // MessageModel is in a different package in each version.
       Class<?> model = consumer.getMessageModel().getDeclaringClass();
