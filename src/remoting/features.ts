@@ -7,6 +7,7 @@ import type { Logger } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../config/remoting-schema.ts'
+import { serveReadCounts } from '../routing/groups/read-counts.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
 import { Rates } from './admin/rates.ts'
 import type { Handler, Members } from './api.ts'
@@ -73,6 +74,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   const consumers = consumerFeature({
     ...parts,
     budget: parts.overload.budget,
+    readCounts: serveReadCounts(links, broker.machine),
     cluster,
     brokerName,
     delayLevelsMs,

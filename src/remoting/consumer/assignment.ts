@@ -84,7 +84,7 @@ async function assign(context: ConsumerContext, call: Call, command: Command): P
 
 /** In all broker groups of the cluster, sorted; `undefined` if none has the topic. */
 async function readableQueues(
-  { broker, brokerName, routes }: ConsumerContext,
+  { broker, brokerName, routes, readCounts }: ConsumerContext,
   call: Call,
   topic: string,
 ): Promise<MessageQueue[] | undefined> {
@@ -92,11 +92,12 @@ async function readableQueues(
   const shards = broker.names.peers?.isJoined
     ? (routes.cached(topic) ?? (await routes.lookUp(topic, call.signal)))?.shards
     : own && [{ group: brokerName, queueCount: own.queues.length, permission: own.permission }]
-  return shards
-    ?.filter(isReadable)
-    .flatMap(({ group, queueCount: length }) =>
-      Array.from({ length }, (_, queueId) => ({ topic, brokerName: group, queueId })),
-    )
+  if (shards === undefined) return undefined
+  const queues = shards.filter(isReadable).map(async ({ group, queueCount }) => {
+    const length = (await readCounts(group, topic)) ?? queueCount
+    return Array.from({ length }, (_, queueId) => ({ topic, brokerName: group, queueId }))
+  })
+  return (await Promise.all(queues)).flat()
 }
 
 /** Whether RocketMQ would keep the retries of the group's pops under this name. Here no such topic belongs to the group. */

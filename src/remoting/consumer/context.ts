@@ -8,6 +8,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { QueueName } from '../../broker/consume/offset-operations.ts'
 import type { QueueView } from '../../broker/machine/view.ts'
 import type { TopicRoutes } from '../../routing/groups/api.ts'
+import type { ReadCounts } from '../../routing/groups/read-counts.ts'
 import type { Call, Command, Members } from '../api.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import type { ClassicClients } from '../session/classic-clients.ts'
@@ -24,6 +25,7 @@ export interface ConsumerContext {
   readonly cluster: string
   readonly brokerName: string
   readonly routes: TopicRoutes
+  readonly readCounts: ReadCounts
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
   readonly delayLevelsMs: readonly number[]

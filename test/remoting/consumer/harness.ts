@@ -63,6 +63,7 @@ export class ConsumerHarness {
   readonly sim: SimBroker
   /** What the cluster reports for every topic, once the broker group has joined one. */
   route: TopicRoute | undefined
+  readonly readCounts = new Map<string, number>()
   readonly #frontEnds = new Map<NodeId, FrontEnd>()
 
   private constructor(sim: SimBroker) {
@@ -168,6 +169,7 @@ export class ConsumerHarness {
       budget: undefined,
       cluster: 'c',
       brokerName: 'a',
+      readCounts: async (group) => this.readCounts.get(group),
       routes: { cached: () => this.route, lookUp: async () => this.route, onChange: () => () => undefined },
       storeAddress: () => addressBytes('127.0.0.1', 10_911),
       delayLevelsMs: [100, 200, 300, 400],

@@ -141,6 +141,8 @@ test('an assignment covers the readable queues of all broker groups, in the stor
   }))
   group.route = { shards, placement: undefined }
   expect(await assignment(group, 'b')).toEqual(['PULL c/0', 'PULL c/1'])
+  group.readCounts.set('a', 1)
+  expect(await assignment(group, 'b')).toEqual(['PULL c/1'])
   const notified = connection.received.length
   await setMode(group, 'POP', { popShareQueueNum: 8 })
   expect(connection.received.length).toBe(notified + 1)
@@ -185,6 +187,10 @@ test('a waiting pop gets a new message, and ends empty when the group begins to 
   await group.sim.send('t', ['pulled'])
   expect((await group.sim.finish(ending)).code).toBe(210)
   expect(group.sim.clock.mono() - startMono).toBeLessThan(2_000)
+})
+
+test('a paused group pops nothing', async () => {
+  await expect(pop(await start('POP', { paused: true }))).rejects.toThrow(/is paused/)
 })
 
 test('a batch acknowledges the offsets whose bits are set', async () => {
