@@ -22,7 +22,7 @@ const ADDRESSES = {
   'peer member peer': '3 4 5 8 12 18 28 29 30',
   'cluster leader peer': '33',
   'cluster member peer': '32 34',
-  'link leader peer': '40 41 44 48 49 56 57',
+  'link leader peer': '40 41 44 48 49 56 57 102',
   'link leader administrative': '64 65 80 81 82 94',
   'link member administrative': '72 73 90 91',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup

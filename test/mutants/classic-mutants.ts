@@ -89,14 +89,14 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/consume/group-lags.ts', null, [
     ['counts lag for broadcasting consumers', ': classic.hasClusteringMembers', ': true'],
   ]),
-  ...mutantsOf('remoting/consumer/pop-ack.ts', 'test/remoting/consumer/pop.test.ts', [
+  ...mutantsOf('remoting/consumer/pop-ack.ts', null, [
     [
       'accepts a receipt from before its topic was created',
       'popped.popTime < createdAt',
       'popped.popTime < 0',
     ],
   ]),
-  ...mutantsOf('broker/classic/consume-modes.ts', 'test/remoting/consumer/pop.test.ts', [
+  ...mutantsOf('broker/classic/consume-modes.ts', null, [
     ['lets pulls take a topic that is being popped', 'clock.mono() < usedUntil', 'clock.mono() < 0'],
   ]),
   ...mutantsOf('broker/machine/lease/leases.ts', null, [

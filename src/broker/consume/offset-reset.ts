@@ -52,8 +52,9 @@ export class OffsetReset {
     const places = await this.#places(request, topic, known)
     const isStored = !keepsOffsetsInFiles(view, known, topic)
     const queues = isStored ? await this.#store(request, topic, known, places) : places
-    const { isClassic = false, members = [] } = view.groupById(known.id)?.classic ?? {}
-    if (isClassic || members.length > 0) {
+    const { isClassic = false, members = [], popped } = view.groupById(known.id)?.classic ?? {}
+    // Pops follow the cursors, which have moved already.
+    if ((isClassic || members.length > 0) && popped?.has(topic.id) !== true) {
       resets.add(known.id, queues, request.to === 'rewind')
       arrivals.arrived(new Set([topic.id]))
     }
