@@ -193,22 +193,24 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('remoting/consumer/membership.ts', null, [
     ['answers with an empty list of consumers', 'consumerIdList.length > 0', 'consumerIdList.length >= 0'],
   ]),
-  ...mutantsOf('remoting/admin/catalog.ts', null, [
+  ...mutantsOf('remoting/admin/catalog-upserts.ts', null, [
     [
       'drops the permission of a topic that mqadmin creates',
-      'if (permission === PERMISSION_READ_WRITE) return SUCCESS',
-      'if (permission > 0) return SUCCESS',
+      'if (isSame(TOPIC_RULES, {}, settings)) return',
+      'if (permission > 0) return',
     ],
     [
       'lets Create change a topic through mqadmin',
-      "existingType === undefined ? 'Create' : 'Update'",
-      "'Create'",
+      "onTopic(name, existing === undefined ? 'Create' : 'Update')",
+      "onTopic(name, 'Create')",
     ],
     [
       'lets Update create a group through mqadmin',
-      "existing === undefined ? 'Create' : 'Update'",
-      "'Update'",
+      "onGroup(name, existing === undefined ? 'Create' : 'Update')",
+      "onGroup(name, 'Update')",
     ],
+  ]),
+  ...mutantsOf('remoting/admin/catalog.ts', null, [
     ['fails when mqadmin deletes a topic twice', "unless(['TOPIC_NOT_FOUND']", "unless(['GROUP_NOT_FOUND']"],
   ]),
   ...mutantsOf('remoting/admin/progress.ts', null, [

@@ -6,6 +6,8 @@ import { isSame } from '../../base/attributes/attribute.ts'
 import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../base/cluster/placement.ts'
+import { isTypeChangeInCluster } from '../../broker/machine/catalog/topic-changes.ts'
+import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
 import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { mergeReaders } from './backlog.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
@@ -107,7 +109,7 @@ class CatchUp {
     const template = templateOf(source)
     const copies = new Map(topic.copies)
     for (const [group, { messageType }] of topic.copies) {
-      if (this.#current.has(group) || messageType === template.messageType) continue
+      if (this.#current.has(group) || !this.#isRecreated(messageType, template.messageType)) continue
       const change = `delete topic ${name} in ${group}, because the cluster has created it again with another type`
       await this.step(group, change, () => at(group).deleteTopic({ name }))
       copies.delete(group)
@@ -117,7 +119,9 @@ class CatchUp {
     for (const group of this.#survey.inventories.keys()) {
       const copy = copies.get(group)
       const isWanted = !this.#current.has(group) && (topic.copies.has(group) || owners.includes(group))
-      if (isWanted && (copy === undefined || (source !== topic && settingsDiffer(copy, template)))) {
+      const isStale =
+        copy?.messageType !== template.messageType || (source !== topic && settingsDiffer(copy, template))
+      if (isWanted && isStale) {
         const change = `${copy === undefined ? 'create' : 'update the settings of'} topic ${name} in ${group}`
         await this.step(group, change, () => at(group).addTopic({ topic: template, placement, readers }))
       }
@@ -144,6 +148,13 @@ class CatchUp {
         this.#access.at(name).stopForward(forward),
       )
     }
+  }
+
+  /** Whether only deleting a topic and creating it again explains its change of type. */
+  #isRecreated(before: number, after: number): boolean {
+    const inventories = [...this.#survey.inventories.values()]
+    if (inventories.every(({ formatLevel }) => formatLevel < ECOSYSTEM_LEVEL)) return before !== after
+    return !isTypeChangeInCluster(before, after)
   }
 
   /**

@@ -256,6 +256,7 @@ export class LeaderSteps implements GroupSteps {
     await catalog.updateTopic({
       name,
       queueCount: queueCount > (topic?.queues.length ?? 0) ? queueCount : 0,
+      messageType,
       ...changedSettings(TOPIC_RULES, topic ?? {}, request.topic),
     })
   }

@@ -186,7 +186,7 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
           advice: repeat,
         })
       } else if (copy.messageType !== topic.messageType) {
-        const advice = `delete the topic in the groups where its type is wrong, and create it again (${see})`
+        const advice = `repeat "topic update --type", or delete the topic in the groups where its type is wrong, and create it again (${see})`
         findings.push({ reason: `${subject} has another message type in group ${other}`, advice })
       } else if (placementText(copy) !== placementText(topic)) {
         const reason = `${subject} has ${placementText(topic)} here and ${placementText(copy)} in group ${other}`

@@ -1,4 +1,5 @@
 /** The readers of a topic in this broker group, and the backlog of each. Reads only memory. */
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
@@ -71,6 +72,7 @@ export function largest(backlogs: readonly TopicBacklog[]): readonly TopicBacklo
 /** 0 exactly if the group has finished every message before `end`; otherwise an upper bound. */
 function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: number): number {
   const consumer = view.consumer(group, queue)
+  if (consumer === undefined && isHiddenFrom(view, group, queue)) return 0
   const unpulled = retained(view, queue, view.pullOffset(group, queue)?.offset ?? 0, end)
   if (consumer === undefined) return unpulled
   // A pull consumer that announces its subscription also gets a cursor, which never moves.
@@ -80,6 +82,15 @@ function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: 
   // `committed` walks the lanes of a FIFO group, so it is read only if later messages contribute to the lag.
   if (end === view.queue(queue)?.nextOffset) return lag
   return Math.min(lag, Math.max(0, end - consumer.committed))
+}
+
+/** A classic group that arrived after a topic shrank never sees the queues from the read count on. */
+function isHiddenFrom(view: MachineView, group: GroupId, queue: QueueNumber): boolean {
+  const { topicId = 0, queueId = 0 } = view.queue(queue) ?? {}
+  const topic = view.topicById(topicId)
+  const isNew =
+    view.groupById(group)?.classic?.isClassic === true && view.pullOffset(group, queue) === undefined
+  return isNew && topic !== undefined && queueId >= queueCountsOf(topic).readQueueNums
 }
 
 function retained(view: MachineView, queue: QueueNumber, start: number, end: number): number {

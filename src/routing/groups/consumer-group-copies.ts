@@ -1,10 +1,13 @@
 /**
  * The call with which a member asks the other broker groups about a consumer group.
  *
- *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1)
+ *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1;
+ *            4: it can store tagged attributes, which are otherwise left out)
  *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start
  *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
  */
+import { withDefaults } from '../../base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import type { Millis } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -19,12 +22,14 @@ import {
   readCreateGroup,
   writeCreateGroup,
 } from '../../broker/machine/catalog/catalog-codec.ts'
+import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
 
 const READS_TOPIC = 1
 const AUTOMATIC = 2
+const TAGGED_ATTRIBUTES = 4
 
 interface CopyRequest {
   readonly group: string
@@ -60,15 +65,19 @@ const COPIES_CALL: Call<CopyRequest, readonly ConsumerGroupCopy[]> = {
 export class ConsumerGroupCopies implements ConsumerGroupPeers {
   readonly #links: GroupLinks
   readonly #routes: TopicRoutes
+  readonly #view: MachineView
 
   /** `now` is log time. */
   constructor(links: GroupLinks, routes: TopicRoutes, view: MachineView, now: () => Millis) {
     this.#links = links
     this.#routes = routes
+    this.#view = view
     links.calls.serve(COPIES_CALL, ({ group, topic, knownFlags }) => {
       const copy = localCopy(view, group, topic, now())
       if (copy === undefined) return []
-      return [(knownFlags & AUTOMATIC) === 0 ? { ...copy, isAutomatic: false } : copy]
+      const untagged = (knownFlags & TAGGED_ATTRIBUTES) === 0 && withDefaults(GROUP_TAGGED_OPTIONS)
+      const isAutomatic = copy.isAutomatic === true && (knownFlags & AUTOMATIC) !== 0
+      return [{ ...copy, definition: { ...copy.definition, ...untagged }, isAutomatic }]
     })
   }
 
@@ -78,7 +87,8 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
 
   async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
     const { directory, ownGroup } = this.#links
-    const request = { group, topic: topic ?? '', knownFlags: READS_TOPIC | AUTOMATIC }
+    const tagged = this.#view.level >= ECOSYSTEM_LEVEL ? TAGGED_ATTRIBUTES : 0
+    const request = { group, topic: topic ?? '', knownFlags: READS_TOPIC | AUTOMATIC | tagged }
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
     const shards = topic === undefined ? undefined : this.#routes.cached(topic)?.shards

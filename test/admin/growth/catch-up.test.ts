@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest'
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
 import { drainIfRemoved } from '../../../src/admin/growth/removal-watch.ts'
-import { encodeCommand, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import {
+  encodeCommand,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_NORMAL,
+} from '../../../src/broker/machine/index.ts'
 import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
 import { bodyText, groupRequest } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
@@ -188,6 +193,20 @@ test('a restored group returns after a forced removal without its ordered keys',
     expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
     expect(machine(world, 'b').topic('f')?.placement?.groups).toEqual(['a'])
   }
+})
+
+test('a topic whose type and write count changed after the backup keeps its messages', async () => {
+  const world = await start()
+  const backup = await world.backUp('b')
+  const { admin } = world.at('a').sim
+  const change = { messageType: MESSAGE_TYPE_DELAY, queueCount: 4, writeQueueCount: 2 }
+  await world.finish(admin.updateTopic({ name: 't', ...change }))
+  await expect(
+    world.finish(admin.updateTopic({ name: 't', messageType: MESSAGE_TYPE_FIFO })),
+  ).rejects.toThrow('in a cluster')
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  expect(world.at('b').sim.admin.describeTopic('t').summary).toMatchObject({ ...change, messageCount: 1 })
 })
 
 test('topics that were deleted or created again after the backup end with one type and one placement', async () => {

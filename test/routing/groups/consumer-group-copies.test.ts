@@ -1,13 +1,22 @@
 import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
 import type { GroupLinks, TopicRoutes } from '../../../src/routing/groups/api.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
-import { bodyText, groupRequest, message, SimBroker } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  groupRequest,
+  message,
+  SimBroker,
+  type SimBrokerOptions,
+} from '../../support/sim-broker.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { leaderCalls } from '../../support/test-calls.ts'
 
 /** Two brokers with the topic `t`, over an in-memory link. */
-async function linked(): Promise<{ a: SimBroker; b: SimBroker; down: Set<string> }> {
-  const sims = { a: await SimBroker.start(), b: await SimBroker.start() }
+async function linked(
+  optionsOfB: SimBrokerOptions = {},
+): Promise<{ a: SimBroker; b: SimBroker; down: Set<string> }> {
+  const sims = { a: await SimBroker.start(), b: await SimBroker.start(optionsOfB) }
   const leaders = new Map<string, Calls>()
   const down = new Set<string>()
   for (const [ownGroup, sim] of Object.entries(sims)) {
@@ -51,6 +60,18 @@ test('while the group that knows the start is down, a consumer group starts at i
   await b.run(1_000)
   await send(b, 'new')
   expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])
+})
+
+test.each([
+  [10, undefined],
+  [11, true],
+])('a broker group of level %i copies the attributes that it can store', async (level, denyBroadcast) => {
+  const { a, b } = await linked({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  await a.finish(a.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 3), denyBroadcast: true }))
+  await send(b, 'm')
+  expect((await b.finish(b.receive())).map(bodyText)).toEqual(['m'])
+  const policy = b.broker.machine.group('g')?.policy
+  expect([policy?.attemptsMax, policy?.denyBroadcast]).toEqual([3, denyBroadcast])
 })
 
 function send(sim: SimBroker, body: string): Promise<unknown> {

@@ -4,6 +4,7 @@ import { nodeId } from '../../../../src/base/brand.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import type { TopicUpdate } from '../../../../src/broker/catalog/catalog-admin.ts'
 import { queueOf } from '../../../../src/broker/catalog/topic-queues.ts'
+import { endsOf, topicBacklogs } from '../../../../src/broker/groups/backlog.ts'
 import type { SendRequest } from '../../../../src/broker/leader-port.ts'
 import { ForwardAdmin } from '../../../../src/broker/forward/forward-admin.ts'
 import { RequestCode } from '../../../../src/remoting/codes.ts'
@@ -66,6 +67,15 @@ describe('queue counts', () => {
     await update(sim, shrink)
     await harness.heartbeat(new FakeConnection(), 'b', { groupName: 'later' })
     expect(sim.admin.listGroups()).toMatchObject([{ lag: 0 }, { name: 'later', lag: 0 }])
+    await harness.ask({
+      code: RequestCode.UPDATE_CONSUMER_OFFSET,
+      fields: { consumerGroup: 'later', topic: 't', queueId: 0, commitOffset: 0 },
+    })
+    const { machine } = sim.broker
+    const backlogs = [...machine.topics()].flatMap((topic) =>
+      topicBacklogs(machine, topic, machine.groups(), endsOf(machine, topic.queues)),
+    )
+    expect(backlogs).toEqual([])
   })
 
   test('a FIFO group gets each message group in order while the write count falls and rises', () => {
