@@ -13,6 +13,7 @@ import type { LedgerMachine } from '../broker/machine/ledger/index.ts'
 import type { BrokerConfig, LogLevel } from '../config/config.ts'
 import type { EffectiveValue } from '../config/effective-config.ts'
 import type { KnownMembers } from '../dledger/membership/known-members.ts'
+import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import type { RequestMeter } from '../observe/request-meter.ts'
 import type { Calls } from '../routing/calls/calls.ts'
@@ -43,6 +44,8 @@ export interface Core {
 
   /** The members of this broker group. */
   readonly members: KnownMembers
+  /** What the connections to them reveal. */
+  readonly connections: Pick<ConnectionMonitor, 'hasExited'>
   /** The location of this group's leader. */
   readonly cluster: GroupCluster
   /** Makes and serves calls between members, in any broker group. */

@@ -10,6 +10,8 @@ import type { ListenerName } from './api.ts'
 import { withAliasAnswers } from './failover/alias.ts'
 import type { MemberName } from './failover/member-name.ts'
 import { resetOnClose } from './failover/reset-on-close.ts'
+import type { FloatingAddress } from './failover/floating-address.ts'
+import { openFloatingAddress } from './failover/open-floating-address.ts'
 import { drainClassicClients } from './failover/planned-stop.ts'
 import { advertisedAddresses } from './failover/route-presence.ts'
 import { GroupRequests } from './server/group-requests.ts'
@@ -36,6 +38,7 @@ class RemotingFrontEnd implements FrontEnd {
   readonly #group: GroupRequests
   readonly #server: RemotingServer
   readonly #features: RemotingFeatures
+  readonly #floating: FloatingAddress | undefined
   readonly #listeners: RpcServer[] = []
   readonly #ports = new Map<ListenerName, number>()
   #storeAddress = addressBytes('', 0)
@@ -76,6 +79,7 @@ class RemotingFrontEnd implements FrontEnd {
     })
     handlers.add(withAliasAnswers(this.#features.handlers))
     this.clients = this.#features.clients
+    this.#floating = openFloatingAddress(core, this.#server, logger)
     const port = config.remoting && addressOf(config.remoting.listen).port
     const isShared = port !== 0 && port === addressOf(config.listen.client).port
     this.clientPortProtocol = isShared ? this.#protocol('main') : undefined
@@ -91,13 +95,21 @@ class RemotingFrontEnd implements FrontEnd {
     const port = this.#ports.get('main')
     if (remoting === undefined || port === undefined) return {}
     const connections = this.#server.connectionCount
-    return { classic: { ...advertisedAddresses(remoting, port), isLeaving: this.#isLeaving, connections } }
+    const holdsAddress = this.#floating?.isHeld
+    return {
+      classic: {
+        ...advertisedAddresses(remoting, port),
+        isLeaving: this.#isLeaving,
+        connections,
+        holdsAddress,
+      },
+      jobs: this.#floating?.jobs ?? [],
+    }
   }
 
   metrics(): Family[] {
-    return this.#core.config.remoting === undefined
-      ? []
-      : [...this.#server.metrics(), ...(this.#name?.metrics() ?? [])]
+    if (this.#core.config.remoting === undefined) return []
+    return [...this.#server.metrics(), ...((this.#name ?? this.#floating)?.metrics() ?? [])]
   }
 
   setTls(tls: ServerTls): void {
@@ -132,6 +144,7 @@ class RemotingFrontEnd implements FrontEnd {
   start(): void {
     this.#features.start()
     this.#name?.start()
+    this.#floating?.start()
   }
 
   async drain(member: StoppingMember, hurry: AbortSignal): Promise<void> {
@@ -139,6 +152,7 @@ class RemotingFrontEnd implements FrontEnd {
     if (config.remoting === undefined) return
     this.#isLeaving = true
     this.#name?.leave()
+    this.#floating?.leave()
     const connections = (): number => this.#server.connectionCount
     const { drainMs } = config.remoting
     await drainClassicClients({ ...member, connections }, { drainMs, clock, logger }, hurry)
@@ -146,6 +160,7 @@ class RemotingFrontEnd implements FrontEnd {
 
   async disconnect(graceMs: number): Promise<void> {
     await this.#name?.close()
+    await this.#floating?.close()
     this.#features.stop()
     this.#server.stop()
     await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))

@@ -41,6 +41,8 @@ export interface ClassicFacts {
   /** The member is stopping and has left the routes. */
   readonly isLeaving: boolean
   readonly connections: number
+  /** Whether the member has the floating address. Absent if none is configured. */
+  readonly holdsAddress?: boolean | undefined
 }
 
 export interface MemberFacts {
@@ -156,6 +158,7 @@ export function describeMember(
     ...(facts.classic && {
       remotingEndpoint: facts.classic.address,
       remotingConnections: facts.classic.connections,
+      ...(facts.classic.holdsAddress !== undefined && { holdsFloatingAddress: facts.classic.holdsAddress }),
     }),
     brokerGroups,
     ...(brokerGroups.length > 0 && broker.log.leading ? { catalog: summarize(broker.machine) } : {}),

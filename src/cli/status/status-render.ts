@@ -110,7 +110,8 @@ function remotingLines(members: readonly MemberFacts[]): string[] {
   return members.flatMap(({ id, status }) => {
     if (status?.remotingEndpoint === undefined) return []
     const connections = countText(status.remotingConnections ?? 0, 'connection')
-    return [`Remoting endpoint of member ${id}: ${status.remotingEndpoint} (${connections}).`]
+    const held = status.holdsFloatingAddress === true ? ', holds the floating address' : ''
+    return [`Remoting endpoint of member ${id}: ${status.remotingEndpoint} (${connections}${held}).`]
   })
 }
 

@@ -16,6 +16,7 @@ export interface WatchedLog {
 
 export class ConnectionMonitor {
   readonly #refusals = new Map<NodeId, { readonly reason: string; readonly mono: number }>()
+  readonly #exited = new Set<NodeId>()
   readonly #watch = new PeerFailureDetector()
   readonly #log: WatchedLog
   readonly #clock: Clock
@@ -32,9 +33,18 @@ export class ConnectionMonitor {
     return isConnected && this.#clock.mono() - refusal.mono > REFUSAL_STALE_MS ? '' : refusal.reason
   }
 
+  /** Whether the peer's process was seen to exit, and has not connected since. Silence does not count. */
+  hasExited(peer: NodeId): boolean {
+    return this.#exited.has(peer)
+  }
+
   changed(event: ConnectionEvent): void {
-    if (this.#watch.sees(event)) this.#log.gone(event.peer)
+    if (this.#watch.sees(event)) {
+      this.#exited.add(event.peer)
+      this.#log.gone(event.peer)
+    }
     if (event.type === 'up') {
+      this.#exited.delete(event.peer)
       this.#refusals.delete(event.peer)
       return
     }

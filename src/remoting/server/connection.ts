@@ -38,7 +38,7 @@ const AWAITED_MAX = 1_024
 const GATHER_BYTES_MAX = 64 * 1024
 
 /** Why the server closes a connection. */
-export const CLOSE_REASONS = ['malformed', 'idle', 'memory', 'revoked', 'unavailable'] as const
+export const CLOSE_REASONS = ['malformed', 'idle', 'memory', 'revoked', 'unavailable', 'moved'] as const
 export type CloseReason = (typeof CLOSE_REASONS)[number]
 
 /** What the connections of one server share. */
@@ -103,6 +103,11 @@ export class RemotingConnection implements Connection {
 
   get isClosed(): boolean {
     return this.#isClosed
+  }
+
+  /** The IP address of this host that the client connected to. */
+  get localAddress(): string {
+    return this.#socket.localAddress ?? ''
   }
 
   send(request: Request): boolean {

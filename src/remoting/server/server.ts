@@ -2,6 +2,7 @@
  * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
  * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
  */
+import { BlockList, isIPv6 } from 'node:net'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
@@ -104,6 +105,17 @@ export class RemotingServer implements ConnectionHost {
   stop(): void {
     this.#isStopping = true
     for (const cancel of this.#waiting) cancel()
+  }
+
+  /** Closes the connections to an IP address that is leaving this host. Nothing more can arrive on them. */
+  closeConnectionsTo(host: string): void {
+    const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv6(address) ? 'ipv6' : 'ipv4')
+    const moved = new BlockList()
+    moved.addAddress(host, familyOf(host))
+    for (const connection of this.#connections) {
+      const { localAddress } = connection
+      if (moved.check(localAddress, familyOf(localAddress))) connection.closeFor('moved')
+    }
   }
 
   received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void {

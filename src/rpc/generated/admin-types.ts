@@ -181,6 +181,8 @@ export interface MemberStatus {
   /** Where classic clients reach this member, and how many connections they have. Absent if it does not serve them. */
   readonly remotingEndpoint?: string
   readonly remotingConnections?: number
+  /** Whether this member has the floating address. Absent without remoting.failover.address. */
+  readonly holdsFloatingAddress?: boolean
   /**
    * stored: the group has or had users. pending: it has none yet, and this member can store auth.firstUserFile.
    * Otherwise empty, as from a member of an older version.
