@@ -31,6 +31,8 @@ export interface FrontEnd {
 
   /** A topic or consumer group has changed. */
   catalogChanged?(): void
+  /** Another member of the broker group has exited or fallen silent. */
+  memberLost?(): void
   /** Log entries were applied. This is on the hot path. */
   applied?(): void
   /** The certificate or the TLS mode of the client port has changed. */

@@ -13,7 +13,11 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
       if (founding.admitsRaft()) broker.log.received(from, body)
     },
     onConnection: (event) => {
+      const hadExited = parts.connections.hasExited(event.peer)
       parts.connections.changed(event)
+      const isSilent = event.type === 'down' && event.channel === 'raft' && event.ending === 'silent'
+      if (isSilent || (!hadExited && parts.connections.hasExited(event.peer)))
+        parts.frontEnds.tell((frontEnd) => frontEnd.memberLost?.())
       founding.connectionChanged(event)
       const isChange = (event.type === 'up' || event.type === 'down') && event.channel === 'raft'
       // Only the registration for classic clients lists the unreachable members.

@@ -36,6 +36,8 @@ export interface RemotingFeatures {
   checkRelay(grpc: CheckRelay): CheckRelay
   /** Call it once the broker has started. */
   start(): void
+  /** Call it when clients may have lost their connections to broker id 0. */
+  restartLostPulls(): void
   /** Call it before the connections close. */
   stop(): void
 }
@@ -71,10 +73,13 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
       return broker.settings.value('transactions.checkAfterMs')
     },
   }
+  const external = remoting?.stableAddress === undefined ? undefined : 'external'
+  const stableAddressKind = remoting?.failover === undefined ? external : 'members'
   const consumers = consumerFeature({
     ...parts,
     budget: parts.overload.budget,
     readCounts: serveReadCounts(links, broker.machine),
+    stableAddressKind,
     cluster,
     brokerName,
     delayLevelsMs,
@@ -102,6 +107,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
       consumers.start()
       if (remoting !== undefined) rates.start(() => admin.broker.caughtUp(AbortSignal.timeout(READ_MS)))
     },
+    restartLostPulls: () => consumers.restartLostPulls(),
     stop: () => {
       consumers.stop()
       rates.stop()

@@ -79,7 +79,7 @@ class RemotingFrontEnd implements FrontEnd {
     })
     handlers.add(withAliasAnswers(this.#features.handlers))
     this.clients = this.#features.clients
-    this.#floating = openFloatingAddress(core, this.#server, logger)
+    this.#floating = openFloatingAddress(core, { server: this.#server, features: this.#features, logger })
     const port = config.remoting && addressOf(config.remoting.listen).port
     const isShared = port !== 0 && port === addressOf(config.listen.client).port
     this.clientPortProtocol = isShared ? this.#protocol('main') : undefined
@@ -110,6 +110,10 @@ class RemotingFrontEnd implements FrontEnd {
   metrics(): Family[] {
     if (this.#core.config.remoting === undefined) return []
     return [...this.#server.metrics(), ...((this.#name ?? this.#floating)?.metrics() ?? [])]
+  }
+
+  memberLost(): void {
+    this.#features.restartLostPulls()
   }
 
   setTls(tls: ServerTls): void {

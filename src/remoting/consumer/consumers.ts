@@ -4,6 +4,7 @@ import { assignmentHandlers } from './assignment.ts'
 import type { ConsumerContext } from './context.ts'
 import { filterCheckHandler } from './filters.ts'
 import { lockHandlers } from './locks.ts'
+import { LostPulls } from './lost-pulls.ts'
 import { Membership } from './membership.ts'
 import { offsetHandlers } from './offsets.ts'
 import { popAckHandlers } from './pop-ack.ts'
@@ -14,16 +15,20 @@ import { sendBackHandler } from './send-back.ts'
 export interface ConsumerFeature {
   readonly handlers: readonly Handler[]
   start(): void
+  /** Call it when clients may have lost their connections to broker id 0. */
+  restartLostPulls(): void
   /** Call it before the member closes its connections: their clients have not left their groups. */
   stop(): void
 }
 
 export function consumerFeature(context: ConsumerContext): ConsumerFeature {
   const membership = new Membership(context)
+  const lostPulls = new LostPulls(context)
   return {
     handlers: [
       ...membership.handlers(),
       ...assignmentHandlers(context),
+      ...lostPulls.handlers(),
       ...pullHandlers(context),
       popHandler(context),
       ...popAckHandlers(context),
@@ -33,6 +38,10 @@ export function consumerFeature(context: ConsumerContext): ConsumerFeature {
       filterCheckHandler(),
     ],
     start: () => membership.start(),
-    stop: () => membership.stop(),
+    restartLostPulls: () => lostPulls.suspect(),
+    stop: () => {
+      membership.stop()
+      lostPulls.stop()
+    },
   }
 }

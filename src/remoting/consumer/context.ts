@@ -28,6 +28,8 @@ export interface ConsumerContext {
   readonly readCounts: ReadCounts
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
+  /** Who keeps broker id 0 reachable: the members (`remoting.failover`), or a load balancer (`remoting.stableAddress`). */
+  readonly stableAddressKind?: 'members' | 'external' | undefined
   readonly delayLevelsMs: readonly number[]
   readonly clock: Clock
   readonly logger: Logger

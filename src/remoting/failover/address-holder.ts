@@ -25,6 +25,8 @@ export interface AddressHolderOptions {
   readonly mover: AddressMover
   /** Resets the client connections to the floating address. */
   readonly resetConnections: () => void
+  /** The address has moved to this member. */
+  readonly onTaken?: () => void
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -120,6 +122,7 @@ export class AddressHolder {
     this.#phase = 'held'
     this.#takes++
     logger.info({}, 'took the floating address')
+    this.#options.onTaken?.()
   }
 
   async #release(): Promise<void> {

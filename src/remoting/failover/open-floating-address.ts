@@ -2,6 +2,7 @@
 import type { Logger } from '../../base/ports.ts'
 import { failoverHost } from '../../config/config.ts'
 import type { Core } from '../../core/core.ts'
+import type { RemotingFeatures } from '../features.ts'
 import type { RemotingServer } from '../server/server.ts'
 import { addressMover } from './address-movers.ts'
 import { FloatingAddress } from './floating-address.ts'
@@ -9,8 +10,7 @@ import { FloatingAddress } from './floating-address.ts'
 /** `undefined` without `remoting.failover.address`. */
 export function openFloatingAddress(
   core: Core,
-  server: RemotingServer,
-  logger: Logger,
+  { server, features, logger }: { server: RemotingServer; features: RemotingFeatures; logger: Logger },
 ): FloatingAddress | undefined {
   const { config, ownId, broker, members, connections, calls, clock } = core
   const failover = config.remoting?.failover
@@ -34,6 +34,7 @@ export function openFloatingAddress(
     calls,
     mover: addressMover({ ...failover, address }),
     resetConnections: () => server.closeConnectionsTo(failoverHost(failover)),
+    onTaken: () => features.restartLostPulls(),
     clock,
     logger: logger.child({ address }),
   })

@@ -130,6 +130,17 @@ export class Registrations {
     return Array.from(this.#byConsumerGroup, ([group, sessions]) => [group, Array.from(sessions, idOf)])
   }
 
+  /** Each connection that has a consumer and may receive a request now, with one of its groups. */
+  consumerConnections(): { connection: Connection; library: Library; consumerGroup: string }[] {
+    return [...this.#sessions.values()].flatMap((session) => {
+      const { connection, library, consumers } = session
+      const consumerGroup = [...consumers.keys()].find((group) =>
+        this.#mayReceive(session, onGroup(group, 'Sub')),
+      )
+      return consumerGroup === undefined ? [] : [{ connection, library, consumerGroup }]
+    })
+  }
+
   /** The matching connections that may receive a request now, the most recently heard first. */
   connections(query: ClientQuery): Connection[] {
     const needs = query.consumerGroup === undefined ? [] : [onGroup(query.consumerGroup, 'Sub')]

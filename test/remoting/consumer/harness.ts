@@ -14,6 +14,7 @@ import { commandOf, RemotingError } from '../../../src/remoting/codec/command.ts
 import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
 import { consumerFeature } from '../../../src/remoting/consumer/consumers.ts'
+import type { ConsumerContext } from '../../../src/remoting/consumer/context.ts'
 import { addressBytes } from '../../../src/remoting/message/address.ts'
 import { ClassicClients } from '../../../src/remoting/session/classic-clients.ts'
 import type { TopicRoute } from '../../../src/routing/groups/api.ts'
@@ -55,6 +56,7 @@ export class FakeConnection implements Connection {
 interface FrontEnd {
   readonly clients: ClassicClients
   readonly handlers: readonly Handler[]
+  restartLostPulls(): void
   stop(): void
 }
 
@@ -66,15 +68,18 @@ export class ConsumerHarness {
   readonly readCounts = new Map<string, number>()
   readonly #frontEnds = new Map<NodeId, FrontEnd>()
 
-  private constructor(sim: SimBroker) {
+  readonly #stableAddressKind: ConsumerContext['stableAddressKind']
+
+  private constructor(sim: SimBroker, stableAddressKind: ConsumerContext['stableAddressKind']) {
     this.sim = sim
+    this.#stableAddressKind = stableAddressKind
     for (const id of [1, 2]) this.#frontEnds.set(nodeId(id), this.#frontEnd(nodeId(id)))
   }
 
-  static async start(): Promise<ConsumerHarness> {
+  static async start(stableAddressKind?: ConsumerContext['stableAddressKind']): Promise<ConsumerHarness> {
     const sim = await SimBroker.start()
     await sim.finish(sim.admin.createTopic('t', 0, 1))
-    return new ConsumerHarness(sim)
+    return new ConsumerHarness(sim, stableAddressKind)
   }
 
   member(id: number): FrontEnd {
@@ -171,12 +176,13 @@ export class ConsumerHarness {
       brokerName: 'a',
       readCounts: async (group) => this.readCounts.get(group),
       routes: { cached: () => this.route, lookUp: async () => this.route, onChange: () => () => undefined },
+      stableAddressKind: this.#stableAddressKind,
       storeAddress: () => addressBytes('127.0.0.1', 10_911),
       delayLevelsMs: [100, 200, 300, 400],
       clock,
       logger,
     })
     feature.start()
-    return { clients, handlers: [...clients.handlers(), ...feature.handlers], stop: () => feature.stop() }
+    return { ...feature, clients, handlers: [...clients.handlers(), ...feature.handlers] }
   }
 }
