@@ -19,6 +19,7 @@ export interface MemberStatus {
   readonly digests: readonly { readonly index: number; readonly digest: string }[]
   readonly peers: readonly { readonly id: number; readonly connected: boolean; readonly refusal: string }[]
   readonly problems: readonly string[]
+  readonly holdsFloatingAddress?: boolean
   readonly dedupeConflicts: number
   readonly memoryBytes: number
   readonly logBytes: number

@@ -36,7 +36,7 @@ type request struct {
 	Check, Mode, Key, End                        string
 	Messages                                     []outgoing
 	Kind, Strategy, From, Expression             string
-	Sql, Broadcast, Reply, Trace                 bool
+	Sql, Broadcast, Reply, Trace, DefaultTimeout bool
 	MaxRetries                                   int32
 	RetryLevel                                   int
 	Timestamp                                    int64
@@ -171,8 +171,11 @@ func (s selector) Select(m *primitive.Message, queues []*primitive.MessageQueue,
 func newProducer(r request) client {
 	options := []producer.Option{
 		producer.WithNsResolver(resolver()), producer.WithGroupName(r.Group), producer.WithInstanceName(r.Name),
-		producer.WithCredentials(credentials(r)), producer.WithSendMsgTimeout(timeout),
+		producer.WithCredentials(credentials(r)),
 		producer.WithQueueSelector(selector{producer.NewHashQueueSelector(), producer.NewRoundRobinQueueSelector()}),
+	}
+	if !r.DefaultTimeout {
+		options = append(options, producer.WithSendMsgTimeout(timeout))
 	}
 	if r.Trace {
 		options = append(options, producer.WithTrace(tracing(r)))

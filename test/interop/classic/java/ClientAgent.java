@@ -63,7 +63,7 @@ public final class ClientAgent {
         ? new DefaultMQProducer(request.group, signer(request), request.trace, null)
         : transactional(request);
     connect(producer, request);
-    producer.setSendMsgTimeout(TIMEOUT_MS);
+    if (!request.defaultTimeout) producer.setSendMsgTimeout(TIMEOUT_MS);
     if (request.compression != null) {
       // 5.x moved the setter from the implementation to the producer.
       boolean moved = List.of(DefaultMQProducer.class.getMethods()).stream()

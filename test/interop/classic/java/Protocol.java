@@ -34,7 +34,7 @@ final class Protocol {
     String check, compression, mode, key, end;
     List<Outgoing> messages;
     String kind, strategy, from = "first", expression = "*";
-    boolean sql, broadcast, brokerRebalance, reply, trace;
+    boolean sql, broadcast, brokerRebalance, reply, trace, defaultTimeout;
     int maxRetries = -1, retryLevel;
     long timestamp;
     List<String> args;
