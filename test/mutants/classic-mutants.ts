@@ -232,4 +232,15 @@ export const CLASSIC_MUTANTS = [
       'wanted[0] !== undefined || wanted.includes(name)',
     ],
   ]),
+  ...mutantsOf('remoting/failover/address-arbiter.ts', null, [
+    ['moves the floating address to every new leader', '(id === incumbent?.id ? 2 : 0)', '0'],
+    ['waits for a killed holder to fall silent', '!hasExited && silentMs', 'silentMs'],
+  ]),
+  ...mutantsOf('remoting/consumer/lost-pulls.ts', null, [
+    [
+      'restarts the pulls of every new Go connection',
+      'restart !== null && mono < restart.endMono',
+      'restart !== null',
+    ],
+  ]),
 ]
