@@ -1,6 +1,6 @@
 /** The two ways to move the floating address to this host: `ip` with an announcement, or the operator's hook. */
 import { spawn } from 'node:child_process'
-import { BlockList, isIPv6 } from 'node:net'
+import { BlockList, isIPv6, SocketAddress } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { messageOf } from '../../base/errors.ts'
 import { type FailoverConfig, failoverHost } from '../../config/config.ts'
@@ -17,7 +17,11 @@ const ERROR_LENGTH_MAX = 300
 type AddressConfig = FailoverConfig & { readonly address: string }
 type Run = (command: readonly [string, ...string[]], timeoutMs: number) => Promise<void>
 
-export function addressMover(config: AddressConfig, run: Run = runProgram): AddressMover {
+export function addressMover(
+  config: AddressConfig,
+  run: Run = runProgram,
+  interfaces = networkInterfaces,
+): AddressMover {
   const { address, hook } = config
   if (hook !== undefined) {
     const rest = [address, ...(config.interface === undefined ? [] : [config.interface])]
@@ -28,7 +32,7 @@ export function addressMover(config: AddressConfig, run: Run = runProgram): Addr
     }
   }
   const host = failoverHost(config)
-  const device = (): string => config.interface ?? interfaceFor(host, networkInterfaces())
+  const device = (): string => config.interface ?? interfaceFor(host, interfaces())
   // A deprecated address is never the source of an outgoing connection. Duplicate address detection would find the
   // address on the host of a killed holder.
   const flags = [
@@ -38,9 +42,16 @@ export function addressMover(config: AddressConfig, run: Run = runProgram): Addr
     '0',
     ...(isIPv6(host) ? ['nodad'] : []),
   ]
+  let isTaken = false
   return {
     renewMs: RENEW_MS,
-    take: async () => run(['ip', 'address', 'replace', address, 'dev', device(), ...flags], PROGRAM_MS_MAX),
+    take: async () => {
+      // A lifetime would make the host lose an address that its administrator or DHCP has given it.
+      if (!isTaken && hasAddress(host, interfaces()))
+        throw new Error(`${host} is an address of this host already`)
+      isTaken = true
+      await run(['ip', 'address', 'replace', address, 'dev', device(), ...flags], PROGRAM_MS_MAX)
+    },
     announce: async () =>
       run(
         isIPv6(host)
@@ -48,10 +59,17 @@ export function addressMover(config: AddressConfig, run: Run = runProgram): Addr
           : ['arping', '-q', '-U', '-c', '1', '-I', device(), host],
         PROGRAM_MS_MAX,
       ),
-    // Unlike `delete`, `flush` succeeds if the address is absent.
+    // Unlike `delete`, `flush` succeeds if the address is absent, and spares one without the flags of `take`.
     release: async () =>
-      run(['ip', 'address', 'flush', 'dev', device(), 'to', host, 'dynamic'], PROGRAM_MS_MAX),
+      run(['ip', 'address', 'flush', 'dev', device(), 'to', host, 'dynamic', 'deprecated'], PROGRAM_MS_MAX),
   }
+}
+
+function hasAddress(host: string, interfaces: ReturnType<typeof networkInterfaces>): boolean {
+  const { address: canonical } = new SocketAddress({ address: host, family: isIPv6(host) ? 'ipv6' : 'ipv4' })
+  return Object.values(interfaces).some((addresses) =>
+    addresses?.some(({ address }) => address === canonical),
+  )
 }
 
 /** The interface that has another address in a network that contains `host`. Throws if there is none. */

@@ -2,9 +2,16 @@ import type { NetworkInterfaceInfo } from 'node:os'
 import { expect, test } from 'vitest'
 import { addressMover, interfaceFor, runProgram } from '../../../src/remoting/failover/address-movers.ts'
 
-async function commandsOf(config: Parameters<typeof addressMover>[0]): Promise<string[]> {
+async function commandsOf(
+  config: Parameters<typeof addressMover>[0],
+  own: NetworkInterfaceInfo[] = [],
+): Promise<string[]> {
   const commands: string[] = []
-  const mover = addressMover(config, async (command) => void commands.push(command.join(' ')))
+  const mover = addressMover(
+    config,
+    async (command) => void commands.push(command.join(' ')),
+    () => ({ eth1: own }),
+  )
   await mover.take()
   await mover.announce?.()
   await mover.release()
@@ -15,13 +22,20 @@ test('an address gets a lifetime, is announced, and is removed only if it has a 
   expect(await commandsOf({ address: '10.0.0.100/24', interface: 'eth1' })).toEqual([
     'ip address replace 10.0.0.100/24 dev eth1 valid_lft 10 preferred_lft 0',
     'arping -q -U -c 1 -I eth1 10.0.0.100',
-    'ip address flush dev eth1 to 10.0.0.100 dynamic',
+    'ip address flush dev eth1 to 10.0.0.100 dynamic deprecated',
   ])
   expect(await commandsOf({ address: 'fd00::100/64', interface: 'eth1' })).toEqual([
     'ip address replace fd00::100/64 dev eth1 valid_lft 10 preferred_lft 0 nodad',
     'ndptool -t na -U -i eth1 -T fd00::100 send',
-    'ip address flush dev eth1 to fd00::100 dynamic',
+    'ip address flush dev eth1 to fd00::100 dynamic deprecated',
   ])
+})
+
+test('an address that the host has for another reason is left alone', async () => {
+  const own = [{ address: 'fd00::100' } as NetworkInterfaceInfo]
+  await expect(commandsOf({ address: 'FD00:0::100/64', interface: 'eth1' }, own)).rejects.toThrow(
+    'is an address of this host already',
+  )
 })
 
 test('a hook replaces all other programs', async () => {
