@@ -14,7 +14,10 @@ import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import type { ConsumerContext } from './context.ts'
 
-/** A rebalance fails until id 0 leads to a live member, so the notification is repeated. */
+/**
+ * A rebalance fails until id 0 leads to a live member, so the notification is repeated. The first one waits too, so that
+ * its rebalance does not use a connection that the previous holder of a floating address is about to reset.
+ */
 const NOTIFY_EVERY_MS = 250
 const NOTIFICATIONS = 12
 /** A connection that first asks within this time of a loss may replace a lost one. */
@@ -43,6 +46,7 @@ export class LostPulls {
   /** The connections that have asked for a group's members. `null`: it did not follow a loss. */
   readonly #restarts = new WeakMap<Connection, Restart | null>()
   #lostMono = Number.NEGATIVE_INFINITY
+  #notified = 0
   #cancelTimer: (() => void) | undefined
 
   constructor(context: ConsumerContext) {
@@ -63,10 +67,11 @@ export class LostPulls {
 
   /** Clients may have lost their connections to id 0. */
   suspect(): void {
-    if (this.#context.stableAddressKind === undefined) return
-    this.#lostMono = this.#context.clock.mono()
-    this.#cancelTimer?.()
-    this.#notify(0)
+    const { stableAddressKind, clients, clock } = this.#context
+    if (stableAddressKind === undefined || clients.local.consumerConnections().length === 0) return
+    this.#lostMono = clock.mono()
+    this.#notified = 0
+    this.#cancelTimer ??= clock.timer(NOTIFY_EVERY_MS, () => this.#notify())
   }
 
   stop(): void {
@@ -74,13 +79,14 @@ export class LostPulls {
   }
 
   /** Every consumer is notified once, because an idle connection to a silent host notices nothing until it is used. */
-  #notify(round: number): void {
+  #notify(): void {
     const { clients, clock } = this.#context
     for (const { connection, library, consumerGroup } of clients.local.consumerConnections()) {
-      if (round === 0 || this.#keepsLostPulls(library)) rebalance(connection, consumerGroup)
+      if (this.#notified === 0 || this.#keepsLostPulls(library)) rebalance(connection, consumerGroup)
     }
-    if (round + 1 < NOTIFICATIONS)
-      this.#cancelTimer = clock.timer(NOTIFY_EVERY_MS, () => this.#notify(round + 1))
+    this.#notified++
+    this.#cancelTimer =
+      this.#notified < NOTIFICATIONS ? clock.timer(NOTIFY_EVERY_MS, () => this.#notify()) : undefined
   }
 
   async #list(call: EntryCall, command: Command): Promise<Reply> {

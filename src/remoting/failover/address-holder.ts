@@ -111,8 +111,9 @@ export class AddressHolder {
     this.#dueMono = clock.mono() + mover.renewMs
     if (this.#phase !== 'held') this.#phase = 'taking'
     await mover.take()
-    // Without the announcement the address still works, once the neighbours' caches have expired.
-    await mover.announce?.().then(
+    // `arping` lingers for a second after it has sent its packet, so the announcement is not awaited. If it fails, the
+    // address still works once the neighbours' caches have expired.
+    void mover.announce?.().then(
       () => this.#announceHealth.clear(),
       (error: unknown) => this.#announceHealth.failed(error),
     )

@@ -43,7 +43,7 @@ test.each([
   async (kind, library) => {
     const { idle, isListed, wait, lose } = await setUp(kind, library)
     lose()
-    await wait(1_000)
+    await wait(2_000)
     expect(idle.received.length).toBeGreaterThan(3)
     const replacement = new FakeConnection(2)
     for (let round = 1; round <= ROUNDS; round++) {

@@ -22,7 +22,7 @@ const NAME = 'broker-a.mq.test'
 
 const HOOK = `#!/bin/sh -e
 case $1 in
-  take) ip address replace "$2" dev "$3" && arping -q -U -c 1 -I "$3" "\${2%/*}" ;;
+  take) ip address replace "$2" dev "$3" && { arping -q -U -c 1 -I "$3" "\${2%/*}" & } ;;
   release) ip address flush dev "$3" to "\${2%/*}" ;;
 esac
 `
