@@ -2,7 +2,7 @@
 import type { Command, Request } from '../../src/remoting/codec/command.ts'
 import { RequestCode } from '../../src/remoting/codes.ts'
 import { eventually } from '../wait.ts'
-import { RemotingClient } from './remoting-client.ts'
+import { RemotingClient } from '../../src/remoting/client.ts'
 
 const CALL_MS_MAX = 10_000
 

@@ -1,5 +1,5 @@
 /** A light classic client: it finds queues through a name server, and never retries a Remoting request. */
-import { RemotingClient } from '../../harness/clients/remoting-client.ts'
+import { RemotingClient } from '../../src/remoting/client.ts'
 import { BrokerError, messageOf } from '../../src/base/errors.ts'
 import type { Command, Request } from '../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../src/remoting/codec/fastjson.ts'

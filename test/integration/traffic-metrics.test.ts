@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { RemotingClient } from '../../harness/clients/remoting-client.ts'
+import { RemotingClient } from '../../src/remoting/client.ts'
 import type { Member } from '../../harness/member.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
 import { RequestCode, ResponseCode } from '../../src/remoting/codes.ts'

@@ -1,6 +1,6 @@
 /** A Remoting server on loopback, whose member leads or forwards to a second one in the same process. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { RemotingClient, type RemotingClientOptions } from '../../../harness/clients/remoting-client.ts'
+import { RemotingClient, type RemotingClientOptions } from '../../../src/remoting/client.ts'
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
 import { onTopic } from '../../../src/auth/permission.ts'

@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls, type ConnectionOptions } from 'node:tls'
+import { BytesError } from '../base/bytes.ts'
 import {
   bodyOf,
   type Command,
@@ -12,14 +13,17 @@ import {
   type Reply,
   type Request,
   RESPONSE_FLAG,
-} from '../../src/remoting/codec/command.ts'
-import { encodeFrame } from '../../src/remoting/codec/frame.ts'
-import { FrameReader } from '../../src/remoting/server/frame-reader.ts'
+} from './codec/command.ts'
+import { encodeFrame } from './codec/frame.ts'
+import { plainHost } from './message/address.ts'
+import { FrameReader } from './server/frame-reader.ts'
+
+const CONNECT_MS = 10_000
 
 export interface RemotingClientOptions {
   readonly encoding?: HeaderEncoding
-  readonly user?: { readonly accessKey: string; readonly secretKey: string }
-  readonly tls?: ConnectionOptions
+  readonly user?: { readonly accessKey: string; readonly secretKey: string } | undefined
+  readonly tls?: ConnectionOptions | undefined
 }
 
 export class RemotingClient implements Disposable {
@@ -30,7 +34,7 @@ export class RemotingClient implements Disposable {
   /** Answers the server's requests. */
   onRequest: (command: Command) => Reply | undefined = () => undefined
   readonly #options: RemotingClientOptions
-  readonly #waiting = new Map<number, (response: Command) => void>()
+  readonly #waiting = new Map<number, (response: Command | undefined) => void>()
   #opaque = 0
 
   /** `address` is `host:port`, or a port on loopback. */
@@ -38,10 +42,14 @@ export class RemotingClient implements Disposable {
     address: string | number,
     options: RemotingClientOptions = {},
   ): Promise<RemotingClient> {
-    const [host, port] = typeof address === 'number' ? ['127.0.0.1', address] : address.split(':')
-    const place = { host, port: Number(port) }
+    const text = typeof address === 'number' ? `127.0.0.1:${address}` : address
+    // RocketMQ writes an IPv6 address without brackets.
+    const colon = text.lastIndexOf(':')
+    const place = { host: plainHost(text.slice(0, colon)), port: Number(text.slice(colon + 1)) }
     const socket = options.tls === undefined ? connect(place) : connectTls({ ...place, ...options.tls })
+    socket.setTimeout(CONNECT_MS, () => socket.destroy(new Error('the connection timed out')))
     await once(socket, options.tls === undefined ? 'connect' : 'secureConnect')
+    socket.setTimeout(0).removeAllListeners('timeout')
     return new RemotingClient(socket.setNoDelay(), options)
   }
 
@@ -49,6 +57,9 @@ export class RemotingClient implements Disposable {
     this.socket = socket
     this.#options = options
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()))
+    socket.once('close', () => {
+      for (const settle of this.#waiting.values()) settle(undefined)
+    })
     const reader = new FrameReader((command) => {
       if ((command.flag & RESPONSE_FLAG) !== 0) return this.#waiting.get(command.opaque)?.(command)
       this.received.push(command)
@@ -56,15 +67,25 @@ export class RemotingClient implements Disposable {
       if (reply !== undefined)
         socket.write(encodeFrame(reply, command.opaque, RESPONSE_FLAG, command.encoding))
     })
-    socket.on('data', (chunk: Buffer) => reader.push(chunk)).on('error', () => socket.destroy())
+    socket.on('error', () => socket.destroy())
+    socket.on('data', (chunk: Buffer) => {
+      try {
+        reader.push(chunk)
+      } catch (error) {
+        if (!(error instanceof BytesError)) throw error
+        socket.destroy()
+      }
+    })
   }
 
-  /** Rejects if the connection closes first. */
+  /** Rejects if the connection closes first, which a malformed frame also causes. */
   request(request: Request): Promise<Command> {
     const opaque = this.#write(request, 0)
     return new Promise<Command>((resolve, reject) => {
-      this.#waiting.set(opaque, resolve)
-      void this.closed.then(() => reject(new Error('the connection closed')))
+      const settle = (response: Command | undefined): void =>
+        response === undefined ? reject(new Error('the connection closed')) : resolve(response)
+      if (this.socket.destroyed) settle(undefined)
+      else this.#waiting.set(opaque, settle)
     }).finally(() => this.#waiting.delete(opaque))
   }
 
