@@ -28,7 +28,9 @@ export const RequestCode = {
   LOCK_BATCH_MQ: 41,
   UNLOCK_BATCH_MQ: 42,
   GET_ALL_CONSUMER_OFFSET: 43,
+  GET_ALL_DELAY_OFFSET: 45,
   CHECK_CLIENT_CONFIG: 46,
+  GET_TIMER_CHECK_POINT: 60,
   PUT_KV_CONFIG: 100,
   GET_KV_CONFIG: 101,
   DELETE_KV_CONFIG: 102,
@@ -92,6 +94,10 @@ export const RequestCode = {
   ACK_MESSAGE: 200_051,
   CHANGE_MESSAGE_INVISIBLETIME: 200_053,
   BATCH_ACK_MESSAGE: 200_151,
+  // dledger's own, for `dledger-cli migrate`.
+  OPEN_COPY: 29_000,
+  COPY_MESSAGES: 29_001,
+  LIST_DELAYED_MESSAGES: 29_002,
 } as const
 
 /** `ResponseCode` and `RemotingSysResponseCode`. */

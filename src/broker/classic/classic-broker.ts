@@ -9,6 +9,7 @@ import { CLASSIC_LEVEL } from '../machine/index.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
+import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
 import type { ClassicContext } from './classic-context.ts'
 import { ClassicOffsets } from './classic-offsets.ts'
 import type {
@@ -28,10 +29,12 @@ import type {
   SendBackRequest,
   SendRetryRequest,
   StalledReset,
+  CopyRequest,
 } from './classic-operations.ts'
 import { sendClassic } from './classic-send.ts'
 import { ConsumeModes } from './consume-modes.ts'
 import { GroupMembers } from './group-members.ts'
+import { MessageCopies } from './message-copies.ts'
 import { QueueLocks } from './queue-locks.ts'
 import { transferRetries } from './retry-transfer.ts'
 import { sendBack, sendRetry } from './send-back.ts'
@@ -40,6 +43,7 @@ import { messageOfToken, topicOfToken, transactionOfToken } from './token-lookup
 const ROUND_EVERY_MS = 1_000
 /** Per group and round, so that one backlog does not delay the expiry of leases. */
 const TRANSFER_BATCHES_MAX = 16
+const DELAYED_PAGE_MESSAGES = 256
 
 export class ClassicBroker implements ClassicOperations {
   readonly #context: ClassicContext
@@ -47,6 +51,7 @@ export class ClassicBroker implements ClassicOperations {
   readonly #offsets: ClassicOffsets
   readonly #locks: QueueLocks
   readonly #members: GroupMembers
+  readonly #copies: MessageCopies
   readonly #job: LeaderJob
   readonly #listeners = new Set<(group: string) => void>()
 
@@ -56,6 +61,7 @@ export class ClassicBroker implements ClassicOperations {
     this.#offsets = new ClassicOffsets(context, this.#modes)
     this.#locks = new QueueLocks(context)
     this.#members = new GroupMembers(context)
+    this.#copies = new MessageCopies(context)
     this.#job = new LeaderJob({
       name: 'classic_groups',
       everyMs: ROUND_EVERY_MS,
@@ -80,6 +86,7 @@ export class ClassicBroker implements ClassicOperations {
   stop(): void {
     this.#job.stop()
     this.#context.resets.clear()
+    this.#copies.endSessions()
   }
 
   /** Applied entries changed the members or subscriptions of these groups. */
@@ -175,6 +182,23 @@ export class ClassicBroker implements ClassicOperations {
   async sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'> {
     this.#requireReady()
     return sendRetry(this.#context, request)
+  }
+
+  async openCopy(topic: string, session: string): Promise<void> {
+    this.#requireReady()
+    await this.#copies.open(topic, session)
+  }
+
+  async copy(request: CopyRequest): Promise<void> {
+    this.#requireReady()
+    await this.#copies.copy(request)
+  }
+
+  async delayed(topic: string, start: TimerPosition): Promise<DelayedPage> {
+    this.#requireReady()
+    await this.#context.names.confirm()
+    const waiting = new WaitingMessages(this.#context)
+    return waiting.listDelayed(topic, start, DELAYED_PAGE_MESSAGES, new AbortController().signal)
   }
 
   async lock(request: LockRequest): Promise<readonly QueueName[]> {

@@ -12,6 +12,7 @@ import type {
 } from '../leader-port.ts'
 import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
+import type { DelayedPage, TimerPosition } from '../query/waiting-messages.ts'
 
 export type { ClassicMember, ClassicSubscription }
 
@@ -91,6 +92,21 @@ export interface SendBackRequest {
   readonly maxReconsumeTimes: number | undefined
 }
 
+export interface CopyRequest extends QueueName {
+  readonly session: string
+  readonly messages: readonly CopiedMessage[]
+}
+
+/** A message from another cluster. */
+export interface CopiedMessage {
+  readonly requestKey: Uint8Array
+  readonly stored: Uint8Array
+  readonly messageType: number
+  readonly reconsumeTimes: number
+  /** 0 unless it is still delayed. */
+  readonly dueMs: number
+}
+
 /** A plain send to `%RETRY%group`. */
 export interface SendRetryRequest {
   readonly requestKey: Uint8Array
@@ -163,6 +179,12 @@ export interface ClassicOperations {
   sendBack(request: SendBackRequest): Promise<'retry' | 'dead'>
   /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
   sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'>
+  /** Ends the topic's previous copy session, and resolves when no copy of an earlier session can be stored any more. */
+  openCopy(topic: string, session: string): Promise<void>
+  /** Stores all messages or, in a retry or dead letter topic, a prefix. Throws BUSY if the session has ended. */
+  copy(request: CopyRequest): Promise<void>
+  /** A page of the topic's pending delayed messages. Throws TOPIC_NOT_FOUND. */
+  delayed(topic: string, start: TimerPosition): Promise<DelayedPage>
   /** Takes or renews locks for 60 s and returns the granted part of `queues`. */
   lock(request: LockRequest): Promise<readonly QueueName[]>
   unlock(request: LockRequest): Promise<void>

@@ -27,6 +27,8 @@ export interface TypeRules {
   readonly delayMsMax: number
   /** Until the first check of a transaction that does not name a time. */
   readonly checkAfterMs: number
+  /** A copy from another cluster. That cluster has already acted on the properties for delays and transactions. */
+  readonly copy?: { readonly dueMs: number | undefined }
 }
 
 /** The type, and the two typed fields of the stored header. */
@@ -43,10 +45,10 @@ export function typeOf(properties: PropertyScan, rules: TypeRules): Typed {
   if (properties.value('TIMER_DEL_UNIQKEY') !== undefined) {
     throw new IllegalMessage('TIMER_DEL_UNIQKEY is not supported: recall the message with its recall handle')
   }
-  const dueMs = dueMsOf(properties, rules)
+  const dueMs = rules.copy === undefined ? dueMsOf(properties, rules) : rules.copy.dueMs
   // A consumer's retry of a committed message can still carry TRAN_MSG.
   const isRetry = rules.reconsumeTimes > 0 && dueMs !== undefined
-  if (properties.text('TRAN_MSG')?.toLowerCase() === 'true' && !isRetry) {
+  if (properties.text('TRAN_MSG')?.toLowerCase() === 'true' && !isRetry && rules.copy === undefined) {
     if (dueMs !== undefined) throw new IllegalMessage('a transactional message cannot be delayed')
     const seconds = wholeNumber(properties, 'CHECK_IMMUNITY_TIME_IN_SECONDS') ?? 0
     const value = seconds > 0 ? Math.min(seconds * 1000, TRANSACTION_CHECK_AFTER_MS_MAX) : rules.checkAfterMs

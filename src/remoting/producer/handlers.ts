@@ -1,5 +1,6 @@
 /** The requests of classic producers. Check-back is wired separately, with `classicCheckRelay`. */
 import type { Handler } from '../api.ts'
+import { copyHandlers } from './copies.ts'
 import type { ProducerOptions } from './options.ts'
 import { recallHandler } from './recall.ts'
 import { replyHandlers } from './reply.ts'
@@ -13,5 +14,6 @@ export function producerHandlers(options: ProducerOptions): Handler[] {
     endTransactionHandler(options),
     recallHandler(options),
     ...replyHandlers(options),
+    ...copyHandlers(options),
   ]
 }
