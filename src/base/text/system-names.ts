@@ -19,6 +19,32 @@ const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   'CHECKPOINT_TOPIC',
 ])
 
+/** The consumer groups that every RocketMQ broker creates for itself and its tools. */
+const BUILT_IN_GROUPS: ReadonlySet<string> = new Set([
+  'TOOLS_CONSUMER',
+  'SCHEDULE_CONSUMER',
+  'FILTERSRV_CONSUMER',
+  '__MONITOR_CONSUMER',
+  'SELF_TEST_C_GROUP',
+  'CID_ONS-HTTP-PROXY',
+  'CID_ONSAPI_PERMISSION',
+  'CID_ONSAPI_OWNER',
+  'CID_ONSAPI_PULL',
+])
+/** The proxy of RocketMQ 5 has a topic and a consumer group for its heartbeats. */
+const PROXY_HEARTBEATS = 'DefaultHeartBeatSyncerTopic'
+
+/** A topic that a RocketMQ cluster has for itself. `ownNames` are the names of its clusters and brokers. */
+export function isBuiltInTopic(name: string, ownNames: readonly string[]): boolean {
+  const isNamedAfterIt = ownNames.some((own) => name === own || name === `${own}_REPLY_TOPIC`)
+  return isSystemTopic(name) || isNamedAfterIt || name === PROXY_HEARTBEATS
+}
+
+/** A consumer group that a RocketMQ cluster has for itself. */
+export function isBuiltInGroup(name: string): boolean {
+  return isSystemGroup(name) || BUILT_IN_GROUPS.has(name) || name === `CID_${PROXY_HEARTBEATS}`
+}
+
 /** As RocketMQ's `TopicValidator.isSystemTopic`. */
 export function isSystemTopic(name: string): boolean {
   return SYSTEM_TOPICS.has(name) || name.startsWith(SYSTEM_TOPIC_PREFIX)

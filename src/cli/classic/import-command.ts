@@ -1,4 +1,4 @@
-/** `import`: creates the topics and consumer groups that `mqadmin exportMetadata` has written. */
+/** `import`: creates the topics, consumer groups and users of a RocketMQ cluster's files. */
 import type { Command } from 'commander'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { type AdminClient, withAdmin } from '../clients/admin-client.ts'
@@ -7,15 +7,18 @@ import { EXIT } from '../exit-codes.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { say } from '../output/terminal.ts'
+import { planOffsets } from './import-offsets.ts'
 import { type Catalog, type ImportStep, planImport } from './import-plan.ts'
+import { importUsers } from './import-users.ts'
 import { readMetadata } from './metadata-file.ts'
 
 const EXAMPLES = `Examples:
   mqadmin exportMetadata -n old:9876 -c DefaultCluster -f export
   dledger-cli import export --dry-run   show what would change, and what cannot be carried over
   dledger-cli import export             create the topics and consumer groups; safe to repeat
+  dledger-cli import store/config conf/plain_acl.yml   a broker's own files, and its accounts
 
-Messages, consumer offsets, users and ACLs are not part of an export.
+Files hold no messages. "dledger-cli migrate" copies the backlog and the positions of a running cluster.
 `
 
 /** Refusals of one entry. Any other error ends the import. */
@@ -38,7 +41,9 @@ interface ImportOptions extends ScopeOptions {
 /** Adds the command. */
 export function addImportCommand(program: Command): void {
   withCommonOptions(program.command('import <PATH...>'))
-    .description('import topics and consumer groups from the files or directory of "mqadmin exportMetadata"')
+    .description(
+      'import topics, consumer groups and users from "mqadmin exportMetadata" or from the files of a broker',
+    )
     .option('--dry-run', 'report what would happen, and change nothing')
     .addHelpText('before', EXAMPLES)
     .action(importMetadata)
@@ -48,13 +53,19 @@ async function importMetadata(paths: readonly string[], options: ImportOptions):
   const files = await readMetadata(paths)
   const dryRun = options.dryRun === true
   const steps: ImportStep[] = []
+  const report = (step: ImportStep): void => {
+    steps.push(step)
+    if (options.json !== true) say(stepText(step))
+  }
   await withAdmin(options, async (client) => {
-    for (const planned of planImport(files, await readCatalog(client, options))) {
-      const step = dryRun ? planned : await applyStep(client, planned)
-      steps.push(step)
-      if (options.json !== true) say(stepText(step))
+    const run = async (planned: readonly ImportStep[]): Promise<void> => {
+      for (const step of planned) report(dryRun ? step : await applyStep(client, step))
     }
+    const catalog = await readCatalog(client, options)
+    await run(planImport(files, catalog))
+    await run(await planOffsets(client, files, catalog, steps))
   })
+  for await (const step of importUsers(options, files, dryRun)) report(step)
   const notes = files.flatMap(({ source, otherSections }) =>
     otherSections.map((section) => `the section ${section} of ${source}`),
   )
@@ -83,7 +94,8 @@ export async function applyStep(client: Pick<AdminClient, 'call'>, step: ImportS
   }
 }
 
-async function readCatalog(client: AdminClient, options: ImportOptions): Promise<Catalog> {
+/** Throws INCOMPLETE unless every broker group answers. */
+export async function readCatalog(client: AdminClient, options: ScopeOptions): Promise<Catalog> {
   const { topics, coverage } = await client.call('ListTopics', {})
   const { groups, coverage: groupCoverage } = await client.call('ListGroups', {})
   if (coverage === undefined) return { topics, groups, brokerGroups: [] }
@@ -97,7 +109,7 @@ async function readCatalog(client: AdminClient, options: ImportOptions): Promise
   return { topics, groups, brokerGroups: active }
 }
 
-function stepText({ action, kind, name, detail, notes }: ImportStep): string {
+export function stepText({ action, kind, name, detail, notes }: ImportStep): string {
   const lines = [
     `${action.padEnd(9)} ${kind} ${name} (${detail})`,
     ...notes.map((line) => `          not carried over: ${line}`),

@@ -1,5 +1,6 @@
 /** Compares exported RocketMQ metadata with the catalog, and lists the calls that make the catalog match. */
 import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
 import { choiceName, faultOf, isSame } from '../../base/attributes/attribute.ts'
 import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
@@ -8,7 +9,7 @@ import { parseTopicConfig, queueCountsFor } from '../../admin/rocketmq/topic-con
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { checkGroup, checkNewTopic } from '../../base/text/request-rules.ts'
-import { isSystemGroup, isSystemTopic } from '../../base/text/system-names.ts'
+import { isBuiltInGroup, isBuiltInTopic, isSystemTopic } from '../../base/text/system-names.ts'
 import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
   holdsOldMessages,
@@ -20,13 +21,16 @@ import type { Draft } from '../../rpc/draft.ts'
 import type { AdminCalls, GroupSummary, TopicSummary } from '../../rpc/generated/admin-types.ts'
 import type { Metadata } from './metadata-file.ts'
 
-type CallName = 'CreateTopic' | 'UpdateTopic' | 'CreateGroup' | 'UpdateGroup'
+const INHERIT_BIT = 1
+const INHERITING = z.object({ perm: z.int(), readQueueNums: z.int() })
+
+type CallName = 'CreateTopic' | 'UpdateTopic' | 'CreateGroup' | 'UpdateGroup' | 'ResetOffsets'
 export type ImportCall = {
   [Name in CallName]: { readonly name: Name; readonly request: Draft<AdminCalls[Name]['request']> }
 }[CallName]
 
 export interface ImportStep {
-  readonly kind: 'topic' | 'group'
+  readonly kind: 'topic' | 'group' | 'offsets' | 'user'
   readonly name: string
   readonly action: 'create' | 'update' | 'unchanged' | 'skip' | 'fail'
   /** The resulting settings, or the reason for `skip` and `fail`. */
@@ -50,9 +54,12 @@ type Planned = Omit<ImportStep, 'kind' | 'name'>
 export function planImport(files: readonly Metadata[], catalog: Catalog): ImportStep[] {
   const topics = new Map(catalog.topics.map((topic) => [topic.name, topic]))
   const groups = new Map(catalog.groups.map((group) => [group.name, group]))
+  const ownNames = new Map(files.map((file) => [file, ownNamesOf(file)]))
   return [
     ...stepsOf('topic', files, (name, config, file) =>
-      planTopic(name, config, file.hasTotals, topics.get(name), catalog.brokerGroups),
+      isBuiltInTopic(name, ownNames.get(file) ?? [])
+        ? inert('skip', 'a system topic')
+        : planTopic(name, config, file.hasTotals, topics.get(name), catalog.brokerGroups),
     ),
     ...stepsOf('group', files, (name, config) =>
       planGroup(name, config, groups.get(name), catalog.brokerGroups),
@@ -60,8 +67,23 @@ export function planImport(files: readonly Metadata[], catalog: Catalog): Import
   ]
 }
 
+/**
+ * The names of the cluster and the broker that wrote its own `topics.json`; an export has no system topics. A broker has a
+ * topic of each name, with the inherit bit in its `perm`. RocketMQ 5 also has the broker's name in that of a system topic.
+ */
+function ownNamesOf({ topics }: Metadata): string[] {
+  const names = [...topics.keys()]
+  if (!names.some(isSystemTopic)) return []
+  const brokers = names.flatMap((name) => /^rmq_sys_SYNC_BROKER_MEMBER_(.+)/.exec(name)?.[1] ?? [])
+  return names.filter((name) => {
+    const { perm = 0, readQueueNums } = INHERITING.safeParse(topics.get(name)).data ?? {}
+    const isBroker = brokers.length > 0 ? brokers.includes(name) : readQueueNums === 1
+    return (perm & INHERIT_BIT) !== 0 && (isBroker || topics.has(`${name}_REPLY_TOPIC`))
+  })
+}
+
 function stepsOf(
-  kind: ImportStep['kind'],
+  kind: 'topic' | 'group',
   files: readonly Metadata[],
   plan: (name: string, config: unknown, file: Metadata) => Planned,
 ): ImportStep[] {
@@ -89,7 +111,6 @@ function planTopic(
   existing: TopicSummary | undefined,
   brokerGroups: readonly string[],
 ): Planned {
-  if (isSystemTopic(name)) return inert('skip', 'a system topic')
   if (holdsOldMessages(name)) return inert('skip', 'created on demand for its consumer group')
   checkNewTopic(name)
   const settings = parseTopicConfig(config)
@@ -145,7 +166,7 @@ function planGroup(
   existing: GroupSummary | undefined,
   brokerGroups: readonly string[],
 ): Planned {
-  if (isSystemGroup(name)) return inert('skip', 'a system group')
+  if (isBuiltInGroup(name)) return inert('skip', 'a system group')
   checkGroup(name)
   const { policy, unsupported: notes } = parseGroupConfig(config)
   const detail = `attempts: ${policy.attemptsMax}${policy.fifo ? ', FIFO' : ''}${policy.paused === true ? ', paused' : ''}`

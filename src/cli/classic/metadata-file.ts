@@ -1,13 +1,23 @@
-/** Reads the files that `mqadmin exportMetadata` writes. */
+/** Reads the files that `mqadmin exportMetadata` writes, a broker's own configuration files, and `plain_acl.yml`. */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { parse as parseYaml, YAMLError } from 'yaml'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
 import { openInput, readAll } from '../input/byte-input.ts'
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024
-const FILE_NAMES = ['metadata.json', 'topic.json', 'subscriptionGroup.json']
-/** Keys that are imported, or that only describe the export. */
-const KNOWN_KEYS = ['topicConfigTable', 'subscriptionGroupTable', 'exportTime', 'dataVersion']
+const FILE_NAMES = [
+  'metadata.json',
+  'topic.json',
+  'topics.json',
+  'subscriptionGroup.json',
+  'consumerOffset.json',
+  'plain_acl.yml',
+]
+const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
+/** Keys that only describe the file. */
+const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion']
 
 /** The entries are not validated yet, so that an invalid one fails alone. */
 export interface Metadata {
@@ -16,11 +26,14 @@ export interface Metadata {
   readonly hasTotals: boolean
   readonly topics: ReadonlyMap<string, unknown>
   readonly groups: ReadonlyMap<string, unknown>
+  /** Each `topic@group` that has offsets. */
+  readonly readers: readonly string[]
+  readonly accounts: readonly unknown[]
   /** Other sections that are not empty, such as `forbiddenTable`. */
   readonly otherSections: readonly string[]
 }
 
-/** Reads files, export directories, and standard input for `-`. Throws `BrokerError`. */
+/** Reads files, directories, and standard input for `-`. Throws `BrokerError`. */
 export async function readMetadata(paths: readonly string[]): Promise<Metadata[]> {
   const files: Metadata[] = []
   for (const path of new Set(paths.flatMap(filesAt))) {
@@ -30,33 +43,64 @@ export async function readMetadata(paths: readonly string[]): Promise<Metadata[]
   return files
 }
 
-/** Accepts UTF-8, and UTF-16 with a byte order mark. Throws BAD_REQUEST. */
+/** Accepts UTF-8, and UTF-16 with a byte order mark. Throws BAD_REQUEST, which never quotes the file. */
 export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
   const invalid = (cause: string): BrokerError =>
-    new BrokerError('BAD_REQUEST', `${source} is not a file of "mqadmin exportMetadata": ${cause}`)
-  let root: unknown
-  try {
-    root = JSON.parse(new TextDecoder(encodingOf(bytes)).decode(bytes))
-  } catch (error) {
-    throw invalid(bytes.length === 0 ? 'it is empty' : `it is not valid JSON (${messageOf(error)})`)
-  }
-  const sections = entriesOf(root) ?? new Map<string, unknown>()
-  if (!sections.has('topicConfigTable') && !sections.has('subscriptionGroupTable')) {
-    throw invalid('it has neither topicConfigTable nor subscriptionGroupTable')
-  }
+    new BrokerError('BAD_REQUEST', `${source} cannot be imported: ${cause}`)
+  const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+  if (text.trim() === '') throw invalid('it is empty')
+  const sections =
+    entriesOf(/^\s*[{[]/.test(text) ? jsonOf(text, invalid) : yamlOf(text, invalid)) ??
+    new Map<string, unknown>()
+  if (!SECTIONS.some((key) => sections.has(key))) throw invalid(`it has neither ${SECTIONS.join(' nor ')}`)
   const table = (key: string): ReadonlyMap<string, unknown> => {
     const entries = entriesOf(sections.get(key) ?? {})
     if (entries === undefined) throw invalid(`${key} is not an object`)
     return entries
   }
+  const readers = [...table('offsetTable').keys()]
+  if (!readers.every((key) => /^[^@]+@[^@]+$/.test(key)))
+    throw invalid('the keys of offsetTable are not TOPIC@GROUP')
+  const accounts = sections.get('accounts') ?? []
+  if (!Array.isArray(accounts)) throw invalid('accounts is not a list')
+  const isEmpty = (value: unknown): boolean =>
+    value === null || (typeof value === 'object' && Object.keys(value).length === 0)
   return {
     source,
     hasTotals: !sections.has('dataVersion'),
     topics: table('topicConfigTable'),
     groups: table('subscriptionGroupTable'),
+    readers,
+    accounts,
     otherSections: [...sections]
-      .filter(([key, value]) => !KNOWN_KEYS.includes(key) && entriesOf(value)?.size !== 0)
+      .filter(([key, value]) => !SECTIONS.includes(key) && !DESCRIPTIONS.includes(key) && !isEmpty(value))
       .map(([key]) => key),
+  }
+}
+
+/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
+function jsonOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    try {
+      return decodeFastjson(Buffer.from(text))
+    } catch (error) {
+      throw invalid(messageOf(error).replace('the body is', 'it is'))
+    }
+  }
+}
+
+/** Every scalar stays text, so that a secret of digits keeps its form. */
+function yamlOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  try {
+    return parseYaml(text, (_, value) => (value === '' ? null : value), {
+      schema: 'failsafe',
+      logLevel: 'error',
+    })
+  } catch (error) {
+    const line = error instanceof YAMLError ? error.linePos?.[0].line : undefined
+    throw invalid(`it is not valid JSON or YAML${line === undefined ? '' : ` (line ${line})`}`)
   }
 }
 
