@@ -79,6 +79,7 @@ const CONCURRENT = integration([
   'member-addresses',
   'member-calls',
   'message-options',
+  'migrate',
   'monitor',
   'namespaces',
   'namesrv',
@@ -115,6 +116,9 @@ const LAB = ['test/lab/**/*.test.ts']
 /** Tests of the archive, the Helm chart, zsh and fish, and the Node versions. Only `.ci/run --full` runs them. */
 const RELEASE = ['test/release/**/*.test.ts']
 
+/** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
+const MIGRATION = ['test/migration/**/*.test.ts']
+
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 120_000 }
 
@@ -135,6 +139,7 @@ export default defineConfig({
           ...PROMETHEUS,
           ...LAB,
           ...RELEASE,
+          ...MIGRATION,
         ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
@@ -149,6 +154,7 @@ export default defineConfig({
       project('prometheus', 5, 1, { ...LONG, include: PROMETHEUS }),
       project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 7, 1, { ...LONG, include: RELEASE }),
+      project('migration', 8, 1, { testTimeout: 600_000, hookTimeout: 600_000, include: MIGRATION }),
     ],
   },
 })

@@ -28,6 +28,7 @@ import { addCompletionCommand } from './completion/completion-command.ts'
 import { addDebugCommand } from './debug/debug-command.ts'
 import { addDoctorCommand } from './doctor/doctor-command.ts'
 import { addDrillCommand } from './drill/drill-command.ts'
+import { addMigrateCommand } from './migrate/migrate-command.ts'
 import { addVerifyCommand } from './verify/verify-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { cliCommand } from './program-path.ts'
@@ -76,6 +77,7 @@ export function cliProgram(): Command {
   addQuotaCommand(program)
   addClientCommand(program)
   addImportCommand(program)
+  addMigrateCommand(program)
   addCompletionCommand(program)
   addMqadminCommands(program)
   addSharedOptions(program)

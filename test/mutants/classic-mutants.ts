@@ -139,6 +139,12 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/broker.ts', null, [
     ['takes sends before a restored group has rejoined', 'this.brokerGroups.sendRefusal()', 'null'],
   ]),
+  ...mutantsOf('cli/migrate/copies.ts', null, [
+    ['moves a migrated position over a message that is no copy', 'if (newStart > at) break', ''],
+  ]),
+  ...mutantsOf('cli/migrate/old-delays.ts', null, [
+    ['migrates a recalled message', 'if (recalls !== undefined) recalled.add(recalls)', ''],
+  ]),
   ...mutantsOf('remoting/server/status.ts', null, [
     ['answers an unknown outcome that a client misreads', 'instead?.unknown ?? ', ''],
     [

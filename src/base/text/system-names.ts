@@ -37,7 +37,7 @@ const PROXY_HEARTBEATS = 'DefaultHeartBeatSyncerTopic'
 /** A topic that a RocketMQ cluster has for itself. `ownNames` are the names of its clusters and brokers. */
 export function isBuiltInTopic(name: string, ownNames: readonly string[]): boolean {
   const isNamedAfterIt = ownNames.some((own) => name === own || name === `${own}_REPLY_TOPIC`)
-  return isSystemTopic(name) || isNamedAfterIt || name === PROXY_HEARTBEATS
+  return isSystemTopic(name) || name.startsWith('RMQ_SYS_') || isNamedAfterIt || name === PROXY_HEARTBEATS
 }
 
 /** A consumer group that a RocketMQ cluster has for itself. */

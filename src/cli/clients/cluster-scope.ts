@@ -22,6 +22,7 @@ const COMMANDS = [
   'transaction',
   'client',
   'import',
+  'migrate',
 ]
 
 export interface ScopeOptions extends CommonOptions {

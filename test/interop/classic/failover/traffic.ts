@@ -3,7 +3,7 @@
  * consumer, each on its own connections. A feed through a member that stays up measures the consumers.
  */
 import { join } from 'node:path'
-import { RemotingClient } from '../../../../harness/clients/remoting-client.ts'
+import { RemotingClient } from '../../../../src/remoting/client.ts'
 import { RequestCode, ResponseCode } from '../../../../src/remoting/codes.ts'
 import { Agent } from '../../driver/agent.ts'
 import { pause } from '../../driver/case.ts'

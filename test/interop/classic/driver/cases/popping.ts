@@ -1,5 +1,5 @@
 /** Consumers that the broker balances, which pull or pop. */
-import { RemotingClient } from '../../../../../harness/clients/remoting-client.ts'
+import { RemotingClient } from '../../../../../src/remoting/client.ts'
 import { encodeFastjson } from '../../../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../../../src/remoting/codes.ts'
 import { pause, until } from '../../../driver/case.ts'

@@ -1,0 +1,147 @@
+/** `migrate`: copies the topics, groups, unconsumed messages and positions of a running RocketMQ cluster. */
+import type { Command } from 'commander'
+import { parseList } from '../../base/text/human-input.ts'
+import { stepText } from '../classic/import-command.ts'
+import { withAdmin } from '../clients/admin-client.ts'
+import type { ScopeOptions } from '../clients/cluster-scope.ts'
+import { EXIT, UsageError } from '../exit-codes.ts'
+import { withCommonOptions } from '../options/cli-options.ts'
+import { parseAddresses } from '../options/endpoints.ts'
+import { resolveSecurity } from '../options/security-options.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
+import { countText } from '../output/format.ts'
+import { progressFor } from '../output/progress.ts'
+import { say } from '../output/terminal.ts'
+import { type Column, tableText } from '../output/text-table.ts'
+import { migrate, type MigrationReport } from './migration.ts'
+
+const EXAMPLES = `Examples:
+  dledger-cli migrate --from old:9876 --dry-run   count what would be copied
+  dledger-cli migrate --from old:9876             copy; run it again to resume or to catch up
+
+The old cluster is only read. Run it a last time after the old producers and consumers have stopped.
+`
+
+interface MigrateOptions extends ScopeOptions {
+  readonly from: readonly string[]
+  readonly fromCluster?: string
+  readonly fromProfile?: string
+  readonly topics?: readonly string[]
+  readonly dryRun?: true
+  readonly force?: true
+}
+
+/** Adds the command. */
+export function addMigrateCommand(program: Command): void {
+  withCommonOptions(program.command('migrate'))
+    .description(
+      'copy the topics, consumer groups, unconsumed messages and positions of a running RocketMQ cluster',
+    )
+    .requiredOption('--from <HOST:PORT;...>', 'name servers of the old cluster', parseAddresses)
+    .option('--from-cluster <NAME>', 'name of the old cluster, if its name servers know several')
+    .option('--from-profile <FILE>', 'profile with the credentials and TLS settings for the old cluster')
+    .option(
+      '--topics <NAME,...>',
+      'only these topics, with the retries and dead letters of their groups',
+      topicNames,
+    )
+    .option('--dry-run', 'count what would be copied, and change nothing')
+    .option('--force', 'also copy messages that may then be repeated or out of order')
+    .addHelpText('before', EXAMPLES)
+    .action(runMigration)
+}
+
+async function runMigration(options: MigrateOptions): Promise<void> {
+  const { from: nameServers, fromCluster: cluster, fromProfile: profile, topics } = options
+  if (profile === '') throw new UsageError('--from-profile is empty: give a file')
+  // The environment holds the credentials for the new cluster.
+  const security = profile === undefined ? {} : resolveSecurity({ profile }, {})
+  const [dryRun, force] = [options.dryRun === true, options.force === true]
+  using display = progressFor(options)
+  const settings = { ...options, old: { nameServers, cluster, security }, topics, dryRun, force }
+  const report = await withAdmin(options, (admin) =>
+    migrate(admin, { ...settings, progress: (text) => display.update(text) }),
+  )
+  display.end()
+  const total = (count: 'copied' | 'verified' | 'missing' | 'duplicates' | 'deferred'): number =>
+    report.topics.reduce((sum, topic) => sum + topic[count], 0)
+  const counts = {
+    copied: total('copied'),
+    verified: total('verified'),
+    missing: total('missing'),
+    duplicates: total('duplicates'),
+    deferred: total('deferred'),
+  }
+  const hasProblems =
+    report.catalog.some(({ action }) => action === 'fail') ||
+    report.topics.some(({ problems }) => problems.length > 0)
+  const isProven = !hasProblems && counts.missing === 0 && counts.duplicates === 0
+  if (dryRun ? hasProblems : !isProven) process.exitCode = EXIT.failed
+  if (options.json === true) {
+    const catalog = report.catalog.map(({ calls: _calls, ...entry }) => entry)
+    say(JSON.stringify({ dryRun, proven: isProven, counts, ...report, catalog }))
+    return
+  }
+  say(reportText(report))
+  if (counts.deferred > 0) {
+    say(
+      `Deferred while consumers are connected to the old cluster: ${counts.deferred} retries and delayed messages. Run again once they have stopped.`,
+    )
+  }
+  const { copied, verified, missing, duplicates } = counts
+  if (dryRun)
+    say(`Dry run, nothing was changed: ${countText(missing, 'message')} to copy, ${verified} already copied.`)
+  else if (isProven)
+    say(
+      `Proven: the new cluster has all ${countText(verified, 'unconsumed message')}; this run copied ${copied}.`,
+    )
+  else
+    say(
+      `Not proven: ${missing} missing, ${duplicates} duplicated, ${verified} verified; this run copied ${copied}.`,
+    )
+}
+
+function reportText({ catalog, topics, notes }: MigrationReport): string {
+  const groups = topics.flatMap(({ topic, groups: rows }) => rows.map((row) => ({ topic, ...row })))
+  const topicColumns = columns<(typeof topics)[number]>(
+    ['topic'],
+    ['unconsumed', 'delayed', 'deferred', 'copied', 'verified', 'missing', 'duplicates'],
+  )
+  const groupColumns = columns<(typeof groups)[number]>(
+    ['group', 'topic'],
+    ['unconsumed', 'waiting', 'elsewhere', 'missing', 'repeats'],
+  )
+  const lines = [
+    ...notes.map((text) => `not carried over: ${text}`),
+    ...topics.flatMap(({ topic, problems }) => problems.map((text) => `error: topic ${topic}: ${text}`)),
+  ]
+  return [
+    catalog
+      .filter(({ action }) => action !== 'unchanged')
+      .map(stepText)
+      .join('\n'),
+    topics.length === 0 ? '' : tableText(topicColumns, topics),
+    groups.length === 0 ? '' : tableText(groupColumns, groups),
+    `${lines.map(escapeLineBreaks).join('\n')}\n`,
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n')
+}
+
+function columns<Row>(
+  names: readonly (keyof Row & string)[],
+  counts: readonly (keyof Row & string)[],
+): Column<Row>[] {
+  return [...names, ...counts].map((key) => ({
+    head: key.toUpperCase(),
+    cell: (row) => String(row[key]),
+    worth: 9,
+    right: counts.includes(key),
+  }))
+}
+
+function topicNames(text: string): string[] {
+  const names = parseList(text)
+  if (names.length === 0) throw new UsageError('--topics needs at least one name')
+  return names
+}

@@ -1,0 +1,232 @@
+/** One run of `migrate`: surveys the old cluster, creates its topics and groups, and migrates each topic. */
+import { BrokerError } from '../../base/errors.ts'
+import { ownerOf } from '../../broker/classic/message-copies.ts'
+import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
+import { applyStep, readCatalog } from '../classic/import-command.ts'
+import type { ImportStep } from '../classic/import-plan.ts'
+import type { AdminClient } from '../clients/admin-client.ts'
+import type { ScopeOptions } from '../clients/cluster-scope.ts'
+import { planCatalog } from './catalog-plan.ts'
+import { NewCluster } from './new-cluster.ts'
+import {
+  destinationOf,
+  type OldAddress,
+  type OldCluster,
+  queueCountOf,
+  surveyOldCluster,
+} from './old-cluster.ts'
+import { type DelayedMessage, findDelayed } from './old-delays.ts'
+import type { Peer } from './peer.ts'
+import {
+  migrateTopic,
+  type OldQueue,
+  type TopicCounts,
+  type TopicJob,
+  unverified,
+} from './topic-migration.ts'
+
+const NEVER_CARRIED = [
+  'open transactions: keep a producer of each transactional group on the old cluster until they have ended, then run again',
+  'messages that pop and gRPC consumers have in flight: stop those consumers, let their invisible time pass, then run again',
+  'offsets that clients keep themselves, such as those of broadcasting consumers: delete them when the client moves',
+  'queue offsets, offset message ids, store times and recall handles: the copies have new ones',
+  'users and ACLs: use "import plain_acl.yml", or "user" and "acl"',
+]
+
+export interface MigrationOptions extends ScopeOptions {
+  readonly old: OldAddress
+  /** Only these topics and what belongs to the groups that read them. */
+  readonly topics: readonly string[] | undefined
+  readonly dryRun: boolean
+  readonly force: boolean
+  readonly progress: (text: string) => void
+}
+
+export interface TopicResult extends TopicCounts {
+  /** Retries and delayed messages that stay in the old cluster for now, because consumers there can still get them. */
+  readonly deferred: number
+}
+
+export interface MigrationReport {
+  readonly catalog: readonly ImportStep[]
+  readonly topics: readonly TopicResult[]
+  /** What is not carried over. */
+  readonly notes: readonly string[]
+}
+
+/** Throws `BrokerError` if a cluster cannot be surveyed. The failure of one topic is in the report. */
+export async function migrate(admin: AdminClient, options: MigrationOptions): Promise<MigrationReport> {
+  const peers: Peer[] = []
+  const opened = (peer: Peer): Peer => {
+    peers.push(peer)
+    return peer
+  }
+  try {
+    const old = await surveyOldCluster(options.old, opened)
+    const catalog = await readCatalog(admin, options)
+    const target = await NewCluster.find(admin, catalog.brokerGroups, opened)
+    target.requireOther(old)
+    const names = selectTopics(old, options.topics)
+    const steps: ImportStep[] = []
+    for (const step of planCatalog(old, names, catalog)) {
+      const applied = options.dryRun ? step : await applyStep(admin, step)
+      // What exists may have other settings, for which a repeated creation is refused.
+      steps.push(step.action === 'unchanged' ? step : applied)
+    }
+    const notes = [...NEVER_CARRIED]
+    // Positions are read before the delayed messages, and those before the ends of the queues. A message only moves in
+    // that direction, so it cannot slip between the three.
+    const delayed = await findAllDelayed(old, options, notes)
+    const topics = await new Migration(old, target, options).run(names, delayed)
+    return { catalog: steps, topics, notes }
+  } finally {
+    for (const peer of peers) peer[Symbol.dispose]()
+  }
+}
+
+/** The old topics to migrate. The retries and dead letters of a deleted group have no place in the new cluster. */
+function selectTopics(old: OldCluster, wanted: readonly string[] | undefined): string[] {
+  const unknown = wanted?.find((name) => !old.topics.has(name))
+  if (unknown !== undefined) throw new BrokerError('BAD_REQUEST', `the old cluster has no topic "${unknown}"`)
+  const groups = wanted === undefined ? old.groups : new Set(readersOf(old, wanted))
+  return [...old.topics].filter((name) =>
+    holdsOldMessages(name)
+      ? groups.has(ownerOf(destinationOf(old, name).topic))
+      : (wanted?.includes(name) ?? true),
+  )
+}
+
+async function findAllDelayed(old: OldCluster, { progress }: MigrationOptions, notes: string[]) {
+  const byTopic = new Map<string, DelayedMessage[]>()
+  let count = 0
+  const events = {
+    note: (text: string) => void notes.unshift(text),
+    read: () => progress(`Looking for delayed messages: ${++count} read`),
+  }
+  for (const broker of old.brokers) {
+    for (const one of await findDelayed(old, broker, events)) {
+      const list = byTopic.get(one.target.topic) ?? []
+      byTopic.set(one.target.topic, list)
+      list.push(one)
+    }
+  }
+  return byTopic
+}
+
+function readersOf({ brokers }: OldCluster, topics: readonly string[]): string[] {
+  const groups = brokers.flatMap(({ positions }) =>
+    topics.flatMap((topic) => [...(positions.get(topic)?.keys() ?? [])]),
+  )
+  return [...new Set(groups)].sort()
+}
+
+class Migration {
+  readonly #old: OldCluster
+  readonly #target: NewCluster
+  readonly #options: MigrationOptions
+  readonly #isOnline = new Map<string, boolean>()
+
+  constructor(old: OldCluster, target: NewCluster, options: MigrationOptions) {
+    this.#old = old
+    this.#target = target
+    this.#options = options
+  }
+
+  async run(
+    names: readonly string[],
+    delayed: ReadonlyMap<string, DelayedMessage[]>,
+  ): Promise<TopicResult[]> {
+    const sources = new Map<string, string[]>()
+    for (const name of names) {
+      const { topic } = destinationOf(this.#old, name)
+      sources.set(topic, [...(sources.get(topic) ?? []), name])
+    }
+    const results: TopicResult[] = []
+    // Retries come last: they need the topics that they were sent to.
+    const ordered = [...sources].sort(
+      ([one], [other]) => Number(holdsOldMessages(one)) - Number(holdsOldMessages(other)),
+    )
+    for (const [index, [topic, olds]] of ordered.entries()) {
+      const groups = isRetryTopic(topic) ? [ownerOf(topic)] : readersOf(this.#old, olds)
+      const from = await this.#queuesOf(olds, groups)
+      const job = { topic, groups, from, delayed: olds.flatMap((name) => delayed.get(name) ?? []) }
+      const { missing } = unverified(job)
+      if (holdsOldMessages(topic) && from.every(({ unconsumed }) => unconsumed.end === 0) && missing === 0)
+        continue
+      results.push(await this.#migrate(job, `Topic ${index + 1} of ${ordered.length}, ${topic}`))
+    }
+    return results
+  }
+
+  /** A copied retry or delayed message would be delivered in both clusters, so these wait for the old consumers to stop. */
+  async #migrate(whole: Omit<TopicJob, 'to'>, title: string): Promise<TopicResult> {
+    const { dryRun, force, progress } = this.#options
+    const { topic, groups } = whole
+    const isTransient = isRetryTopic(topic) || whole.delayed.length > 0
+    const isDeferred = isTransient && (await this.#hasConsumers(groups))
+    const job = isDeferred
+      ? { ...whole, delayed: [], ...(isRetryTopic(topic) && { from: [], groups: [] }) }
+      : whole
+    const total = unverified(job).missing
+    const deferred = unverified(whole).missing - total
+    const to = await this.#target.queuesOf(topic)
+    const refusal =
+      this.#refusal(topic) ?? (to.length === 0 && !dryRun ? 'it could not be created' : undefined)
+    if (refusal !== undefined) return { ...unverified(job), deferred, problems: [refusal] }
+    const seen = { read: 0, stored: 0 }
+    const show = (read: number, stored: number): void => {
+      seen.read += read
+      seen.stored += stored
+      progress(`${title}: ${total} unconsumed, ${seen.stored} copied, ${seen.read} read back`)
+    }
+    const events = { onRead: () => show(1, 0), onStored: (count: number) => show(0, count) }
+    return { ...(await migrateTopic({ ...job, to }, { dryRun, force, ...events })), deferred }
+  }
+
+  #refusal(topic: string): string | undefined {
+    const { brokers } = this.#old
+    if (brokers.some(({ staticTopics }) => staticTopics.includes(topic)))
+      return 'the messages of a static topic cannot be copied'
+    const isLite = brokers.some(({ topics }) => topics.get(topic)?.attributes?.['message.type'] === 'LITE')
+    return isLite ? 'the messages of lite topics cannot be copied' : undefined
+  }
+
+  async #queuesOf(topics: readonly string[], groups: readonly string[]): Promise<OldQueue[]> {
+    const queues: OldQueue[] = []
+    for (const { cluster, name, peer, topics: held, positions: committed } of this.#old.brokers) {
+      for (const topic of topics) {
+        const { firstTopic } = destinationOf(this.#old, topic)
+        for (let queueId = 0; queueId < queueCountOf(held.get(topic)); queueId++) {
+          const queue = { topic, queueId }
+          const { start, end } = await peer.range(queue)
+          const stored = committed.get(topic)
+          const at = (group: string): number =>
+            Math.min(Math.max(stored?.get(group)?.get(queueId) ?? 0, start), end)
+          const positions = new Map(groups.map((group) => [group, at(group)]))
+          const unconsumed = { start: groups.length === 0 ? start : Math.min(...positions.values()), end }
+          queues.push({
+            origin: `${cluster}/${name}/${topic}/${queueId}`,
+            peer,
+            queue,
+            unconsumed,
+            positions,
+            firstTopic,
+          })
+        }
+      }
+    }
+    return queues
+  }
+
+  async #hasConsumers(groups: readonly string[]): Promise<boolean> {
+    for (const group of groups) {
+      if (!this.#isOnline.has(group)) {
+        let isOnline = false
+        for (const { peer } of this.#old.brokers) isOnline ||= await peer.hasConsumers(group)
+        this.#isOnline.set(group, isOnline)
+      }
+      if (this.#isOnline.get(group) === true) return true
+    }
+    return false
+  }
+}

@@ -1,0 +1,84 @@
+/** The broker groups of the new cluster, as classic clients reach them. */
+import { BrokerError } from '../../base/errors.ts'
+import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import { AdminClient } from '../clients/admin-client.ts'
+import { memberSecurity } from '../clients/connections.ts'
+import type { NewQueue } from './new-topic.ts'
+import type { OldCluster } from './old-cluster.ts'
+import { Peer } from './peer.ts'
+
+export class NewCluster {
+  readonly #admin: AdminClient
+  /** By broker group, in the order of their names. */
+  readonly #peers: ReadonlyMap<string, Peer>
+
+  private constructor(admin: AdminClient, peers: ReadonlyMap<string, Peer>) {
+    this.#admin = admin
+    this.#peers = peers
+  }
+
+  /** `brokerGroups` is empty for a group that has not joined a cluster. Throws `BrokerError`. */
+  static async find(
+    admin: AdminClient,
+    brokerGroups: readonly string[],
+    opened: (peer: Peer) => Peer,
+  ): Promise<NewCluster> {
+    const own = await admin.call('DescribeMember', {})
+    const peers = new Map<string, Peer>()
+    for (const name of brokerGroups.length === 0 ? [own.group] : brokerGroups.toSorted()) {
+      const { members = own.members } = own.brokerGroups.find((group) => group.name === name) ?? {}
+      const described = await Promise.all(members.map(({ clientEndpoint }) => describe(clientEndpoint)))
+      const statuses = [own, ...described.flat()].filter(({ group }) => group === name)
+      const leaderFirst = statuses.toSorted(
+        (one, other) => Number(other.role === 'leader') - Number(one.role === 'leader'),
+      )
+      const addresses = [...new Set(leaderFirst.flatMap(({ remotingEndpoint }) => remotingEndpoint ?? []))]
+      if (addresses.length === 0) {
+        const text = `no reachable member of broker group ${name} serves classic clients, which migrate needs: configure "remoting"`
+        throw new BrokerError('ILLEGAL_OPERATION', text)
+      }
+      peers.set(name, opened(new Peer(`the new broker group ${name}`, addresses, memberSecurity())))
+    }
+    return new NewCluster(admin, peers)
+  }
+
+  /** Throws BAD_REQUEST if the old cluster is this one. */
+  requireOther({ brokers }: OldCluster): void {
+    const own = [...this.#peers.values()].flatMap(({ addresses }) => addresses)
+    const shared = brokers.flatMap(({ peer }) => peer.addresses).find((address) => own.includes(address))
+    if (shared !== undefined)
+      throw new BrokerError('BAD_REQUEST', `${shared} belongs to both the old and the new cluster`)
+  }
+
+  /** In the order in which clients list them; none if the topic does not exist. */
+  async queuesOf(topic: string): Promise<NewQueue[]> {
+    const peers = [...this.#peers]
+    // Each broker group creates its retry and dead letter topics on demand.
+    if (holdsOldMessages(topic)) return peers.map(([, peer]) => ({ peer, queue: { topic, queueId: 0 } }))
+    try {
+      const { queues } = await this.#admin.call('DescribeTopic', { name: topic })
+      return peers.flatMap(([name, peer]) =>
+        queues
+          .filter(({ brokerGroup = name }) => brokerGroup === name)
+          .map(({ queueId }) => ({ peer, queue: { topic, queueId } })),
+      )
+    } catch (error) {
+      if (error instanceof BrokerError && ['TOPIC_NOT_FOUND', 'ILLEGAL_TOPIC'].includes(error.code)) return []
+      throw error
+    }
+  }
+}
+
+/** Nothing if the member does not answer. */
+async function describe(endpoint: string): Promise<MemberStatus[]> {
+  const client = new AdminClient([endpoint])
+  try {
+    return [await client.call('DescribeMember', {})]
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return []
+  } finally {
+    client.close()
+  }
+}

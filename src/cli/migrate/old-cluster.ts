@@ -1,0 +1,146 @@
+/** Surveys the old cluster: its brokers, topics, consumer groups and positions. It only reads. */
+import { z } from 'zod'
+import { BrokerError } from '../../base/errors.ts'
+import { isBuiltInGroup, isBuiltInTopic } from '../../base/text/system-names.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
+import { RequestCode } from '../../remoting/codes.ts'
+import type { ClientSecurity } from '../../rpc/client-security.ts'
+import { Peer } from './peer.ts'
+
+const MASTER_ID = '0'
+const CLUSTER_INFO = z.object({
+  brokerAddrTable: z.record(
+    z.string(),
+    z.object({ cluster: z.string(), brokerAddrs: z.record(z.string(), z.string()) }),
+  ),
+})
+const TOPIC = z.looseObject({
+  readQueueNums: z.int().min(0),
+  writeQueueNums: z.int().min(0),
+  perm: z.int(),
+  attributes: z.record(z.string(), z.string()).nullish(),
+})
+const TOPICS = z.object({
+  topicConfigTable: z.record(z.string(), TOPIC),
+  topicQueueMappingDetailMap: z.record(z.string(), z.unknown()).nullish(),
+})
+const GROUPS = z.object({ subscriptionGroupTable: z.record(z.string(), z.unknown()) })
+const CONSUME_STATS = z.object({
+  offsetTable: z.union([
+    z.map(z.object({ topic: z.string(), queueId: z.int() }), z.object({ consumerOffset: z.int() })),
+    z.strictObject({}).transform(() => new Map<never, never>()),
+  ]),
+})
+
+export type OldTopic = z.output<typeof TOPIC>
+
+export interface OldBroker {
+  readonly cluster: string
+  readonly name: string
+  readonly peer: Peer
+  /** Including the system topics. */
+  readonly topics: ReadonlyMap<string, OldTopic>
+  readonly staticTopics: readonly string[]
+  readonly groups: ReadonlyMap<string, unknown>
+  /** By topic, group and queue id. */
+  readonly positions: Map<string, Map<string, Map<number, number>>>
+}
+
+export interface OldCluster {
+  /** In the order of their names, which is the order in which clients list queues. */
+  readonly brokers: readonly OldBroker[]
+  /** The topics of applications, including retry and dead letter topics. */
+  readonly topics: ReadonlySet<string>
+  readonly groups: ReadonlySet<string>
+}
+
+export interface OldAddress {
+  readonly nameServers: readonly string[]
+  /** Required if the name servers know several. */
+  readonly cluster: string | undefined
+  readonly security: ClientSecurity
+}
+
+/** `opened` takes each connection. Throws `BrokerError`, also if a broker has no master. */
+export async function surveyOldCluster(
+  address: OldAddress,
+  opened: (peer: Peer) => Peer,
+): Promise<OldCluster> {
+  const { nameServers, security } = address
+  // Name servers check no signature, and one could be replayed.
+  using names = new Peer('the old name server', nameServers, { tls: security.tls })
+  const { brokerAddrTable } = await names.json({ code: RequestCode.GET_BROKER_CLUSTER_INFO }, CLUSTER_INFO)
+  const all = Object.entries(brokerAddrTable).sort(([one], [other]) => (one < other ? -1 : 1))
+  const clusters = [...new Set(all.map(([, { cluster }]) => cluster))]
+  const cluster = address.cluster ?? (clusters.length === 1 ? clusters[0] : undefined)
+  if (cluster === undefined || !clusters.includes(cluster)) {
+    const known =
+      clusters.length === 0 ? 'no broker' : `${clusters.join(', ')}: choose one with --from-cluster`
+    throw new BrokerError('BAD_REQUEST', `the old name server knows ${known}`)
+  }
+  const brokers: OldBroker[] = []
+  for (const [name, { brokerAddrs }] of all.filter(([, broker]) => broker.cluster === cluster)) {
+    const master = brokerAddrs[MASTER_ID]
+    if (master === undefined) throw new BrokerError('INCOMPLETE', `the old broker ${name} has no master`)
+    brokers.push(
+      await surveyBroker(cluster, name, opened(new Peer(`the old broker ${name}`, [master], security))),
+    )
+  }
+  const ownNames = [...clusters, ...all.map(([name]) => name)]
+  const topics = brokers
+    .flatMap((broker) => [...broker.topics.keys()])
+    .filter((name) => !isBuiltInTopic(name, ownNames))
+  const groups = brokers.flatMap((broker) => [...broker.groups.keys()])
+  return { brokers, topics: new Set(topics.sort()), groups: new Set(groups.sort()) }
+}
+
+/**
+ * The topic that gets the messages of an old topic. Pop consumers have a retry topic for each topic that they read,
+ * `%RETRY%group_topic` or `%RETRY%group+topic`, whose messages go to the group's one retry topic.
+ */
+export function destinationOf(
+  { groups, topics }: OldCluster,
+  name: string,
+): { topic: string; firstTopic?: string } {
+  const rest = name.slice(RETRY_PREFIX.length)
+  if (!isRetryTopic(name) || groups.has(rest)) return { topic: name }
+  for (const { index } of rest.matchAll(/[_+]/g)) {
+    const [group, firstTopic] = [rest.slice(0, index), rest.slice(index + 1)]
+    if (groups.has(group) && topics.has(firstTopic)) return { topic: RETRY_PREFIX + group, firstTopic }
+  }
+  return { topic: name }
+}
+
+export function queueCountOf(topic: OldTopic | undefined): number {
+  return Math.max(topic?.readQueueNums ?? 0, topic?.writeQueueNums ?? 0)
+}
+
+async function surveyBroker(cluster: string, name: string, peer: Peer): Promise<OldBroker> {
+  const topics = await peer.json({ code: RequestCode.GET_ALL_TOPIC_CONFIG }, TOPICS)
+  const { subscriptionGroupTable } = await peer.json(
+    { code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG },
+    GROUPS,
+  )
+  const groups = new Map(Object.entries(subscriptionGroupTable).filter(([group]) => !isBuiltInGroup(group)))
+  const positions: OldBroker['positions'] = new Map()
+  for (const consumerGroup of groups.keys()) {
+    const { offsetTable } = await peer.json(
+      { code: RequestCode.GET_CONSUME_STATS, fields: { consumerGroup } },
+      CONSUME_STATS,
+    )
+    for (const [{ topic, queueId }, { consumerOffset }] of offsetTable) {
+      const readers = positions.get(topic) ?? new Map<string, Map<number, number>>()
+      const offsets = readers.get(consumerGroup) ?? new Map<number, number>()
+      positions.set(topic, readers.set(consumerGroup, offsets.set(queueId, consumerOffset)))
+    }
+  }
+  return {
+    cluster,
+    name,
+    peer,
+    topics: new Map(Object.entries(topics.topicConfigTable)),
+    staticTopics: Object.keys(topics.topicQueueMappingDetailMap ?? {}),
+    groups,
+    positions,
+  }
+}

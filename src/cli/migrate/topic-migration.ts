@@ -1,0 +1,290 @@
+/**
+ * Migrates one topic: reads back what the new cluster has, copies the rest, moves positions, and counts from a second
+ * reading. It keeps no state of its own, so a run can end at any point.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import { IllegalMessage } from '../../remoting/message/illegal-message.ts'
+import type { MessageRecord } from '../../remoting/message/record-reader.ts'
+import { markOf, marked, type Original, originalOf } from './marks.ts'
+import { type NewQueue, NewTopic } from './new-topic.ts'
+import type { DelayedMessage } from './old-delays.ts'
+import { type Peer, type Queue, type Range, retrying } from './peer.ts'
+
+/** RocketMQ's `MessageSysFlag.INNER_BATCH_FLAG`: the record holds several messages. */
+const SYS_FLAG_INNER_BATCH = 0x80
+
+/** A queue of the old cluster. */
+export interface OldQueue {
+  /** Its name in marks. */
+  readonly origin: string
+  readonly peer: Peer
+  readonly queue: Queue
+  /** What at least one of the groups has not consumed; everything if the topic has no group. */
+  readonly unconsumed: Range
+  /** By group, within the queue's offsets. */
+  readonly positions: ReadonlyMap<string, number>
+  /** Of a pop consumer's retry topic: the topic that its messages were sent to. */
+  readonly firstTopic: string | undefined
+}
+
+export interface TopicJob {
+  readonly topic: string
+  readonly groups: readonly string[]
+  readonly from: readonly OldQueue[]
+  readonly delayed: readonly DelayedMessage[]
+  /** Empty in a dry run if the topic does not exist yet. */
+  readonly to: readonly NewQueue[]
+}
+
+export interface RunOptions {
+  readonly dryRun: boolean
+  /** Also copy messages that may then be repeated or out of order. */
+  readonly force: boolean
+  /** Reports progress: messages were read back from the new cluster, or stored in it. */
+  readonly onRead: () => void
+  readonly onStored: (count: number) => void
+}
+
+export interface TopicCounts {
+  readonly topic: string
+  /** In the old cluster's queues. */
+  readonly unconsumed: number
+  readonly delayed: number
+  /** By this run. */
+  readonly copied: number
+  /** Read back from the new cluster, with the digest of the original. */
+  readonly verified: number
+  readonly missing: number
+  readonly duplicates: number
+  readonly groups: readonly GroupCounts[]
+  readonly problems: readonly string[]
+}
+
+export interface GroupCounts {
+  readonly group: string
+  /** In the old cluster's queues. */
+  readonly unconsumed: number
+  /** Copies of those at or after the group's position in the new cluster. */
+  readonly waiting: number
+  /** Copies of those that the group has consumed in the new cluster, or that were copied as delayed messages. */
+  readonly elsewhere: number
+  readonly missing: number
+  /** Copies after its position that it had consumed in the old cluster. */
+  readonly repeats: number
+}
+
+/** A failure becomes a problem in the result. */
+export async function migrateTopic(job: TopicJob, options: RunOptions): Promise<TopicCounts> {
+  let copied = 0
+  const onStored = (count: number): void => {
+    copied += count
+    options.onStored(count)
+  }
+  try {
+    const counts = await retrying(() => new TopicMigration(job, { ...options, onStored }).run())
+    return { ...counts, copied }
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return { ...unverified(job), copied, problems: [error.message] }
+  }
+}
+
+/** The counts of a topic of which nothing was read back. */
+export function unverified({ topic, from, delayed }: Omit<TopicJob, 'to'>): TopicCounts {
+  const unconsumed = sum(from.map((old) => sizeOf(old.unconsumed)))
+  const nothing = { copied: 0, verified: 0, duplicates: 0, groups: [], problems: [] }
+  return { topic, unconsumed, delayed: delayed.length, missing: unconsumed + delayed.length, ...nothing }
+}
+
+class TopicMigration {
+  readonly #job: TopicJob
+  readonly #options: RunOptions
+  readonly #target: NewTopic
+  readonly #problems = new Set<string>()
+  /** The offsets in each old queue of the messages that were copied while they were delayed. */
+  readonly #copiedDelayed = new Map<OldQueue, number[]>()
+
+  constructor(job: TopicJob, options: RunOptions) {
+    this.#job = job
+    this.#options = options
+    const watched = new Set(job.delayed.map(({ digest }) => digest))
+    this.#target = new NewTopic(job.topic, job.to, watched, options.onStored)
+  }
+
+  async run(): Promise<TopicCounts> {
+    const { dryRun, onRead } = this.#options
+    const { from, delayed } = this.#job
+    const target = this.#target
+    if (!dryRun) await target.open()
+    await target.readBack(onRead)
+    for (const old of from) await this.#requireSameQueue(old)
+    // A group that starts during the copy must not start after it.
+    if (!dryRun) await this.#movePositions()
+    for (const old of from) await this.#storing(old.origin, () => this.#copyQueue(old))
+    if (dryRun) return this.#count()
+    // Some of the delayed messages may have been in the queues by now.
+    await target.readBack(onRead)
+    if (delayed.length > 0) {
+      await this.#storing('the delayed messages', () => this.#copyDelayed())
+      await target.readBack(onRead)
+    }
+    await this.#movePositions()
+    return this.#count()
+  }
+
+  /** Offsets in marks mean nothing once the old topic has been created again. */
+  async #requireSameQueue({ origin, peer, queue }: OldQueue): Promise<void> {
+    const last = this.#target.copies.last(origin)
+    if (last === undefined) return
+    const { start, end } = await peer.range(queue)
+    if (last.oldOffset < start) return
+    const original = last.oldOffset < end ? await readOne(peer, queue, last.oldOffset) : undefined
+    const copy = await readOne(last.place.peer, last.place.queue, last.newOffset)
+    const { topic } = this.#job
+    if (original && copy && originalOf(original, topic).digest === markOf(copy, topic)?.digest) return
+    const text = `${origin} no longer has the message that was copied from offset ${last.oldOffset}: it was created again, or belongs to another cluster; delete the new topic to start over`
+    throw new BrokerError('ILLEGAL_OPERATION', text)
+  }
+
+  async #copyQueue(old: OldQueue): Promise<void> {
+    const { origin, peer, queue, unconsumed } = old
+    const { copies, isTrimmed } = this.#target
+    const last = copies.last(origin)
+    const to = this.#placeOf(old)
+    const copiedDelayed: number[] = []
+    this.#copiedDelayed.set(old, copiedDelayed)
+    for (const gap of copies.gaps(origin, unconsumed)) {
+      // A dry run reads only to tell which messages were copied while they were delayed.
+      if (this.#options.dryRun && !copies.hasAnyDelayed) continue
+      const isBehind = last === undefined ? isTrimmed : gap.start < last.oldOffset
+      for await (const record of peer.read(queue, gap)) {
+        const original = this.#originalOf(record, old)
+        if (copies.wasCopiedDelayed(original.digest)) copiedDelayed.push(record.queueOffset)
+        else if (isBehind && !this.#options.force) this.#problems.add(behindText(origin, isTrimmed))
+        else if (!this.#options.dryRun && to !== undefined) {
+          await this.#target.append(to, marked(original, origin, record.queueOffset), 0)
+        }
+      }
+    }
+  }
+
+  async #copyDelayed(): Promise<void> {
+    const { from, delayed } = this.#job
+    const places = new Map(from.map((old) => [old, this.#placeOf(old)]))
+    for (const { broker, topic, queueId, offset, dueMs, digest, target } of delayed) {
+      if (this.#target.copies.hasDelayed(digest)) continue
+      const held = from.filter(({ peer, queue }) => peer === broker.peer && queue.topic === target.topic)
+      const old = held.find(({ queue }) => queue.queueId === target.queueId) ?? held[0]
+      const to = old && places.get(old)
+      const record = await readOne(broker.peer, { topic, queueId }, offset)
+      if (old === undefined || to === undefined || record === undefined) continue
+      await this.#target.append(to, marked(this.#originalOf(record, old), old.origin), dueMs)
+    }
+  }
+
+  /** An old queue stays with the new queue that has its copies. Otherwise the nth old queue becomes the nth new one. */
+  #placeOf(old: OldQueue): NewQueue | undefined {
+    const { from, to } = this.#job
+    return this.#target.copies.last(old.origin)?.place ?? to[from.indexOf(old) % to.length]
+  }
+
+  #originalOf(record: MessageRecord, { firstTopic }: OldQueue): Original {
+    if ((record.sysFlag & SYS_FLAG_INNER_BATCH) !== 0)
+      throw new IllegalMessage('batches of BatchCQ topics cannot be read')
+    const original = originalOf(record, this.#job.topic)
+    if (firstTopic !== undefined) original.properties.set('RETRY_TOPIC', firstTopic)
+    return original
+  }
+
+  /** A message that cannot be stored stops its own queue only. */
+  async #storing(what: string, copy: () => Promise<void>): Promise<void> {
+    try {
+      try {
+        await copy()
+      } finally {
+        await this.#target.flush()
+      }
+    } catch (error) {
+      if (!(error instanceof IllegalMessage)) throw error
+      this.#problems.add(`the copy of ${what} stopped at a message that cannot be stored: ${error.message}`)
+    }
+  }
+
+  /** A position only moves forward, and only over copies. That of running consumers is theirs. */
+  async #movePositions(): Promise<void> {
+    const target = this.#target
+    for (const group of this.#job.groups) {
+      const consumed = new Map(
+        this.#job.from.map(({ origin, positions }) => [origin, positions.get(group) ?? 0]),
+      )
+      for (const place of target.queues) {
+        const stored = await place.peer.position(group, place.queue)
+        const start = Math.max(stored ?? 0, target.startOf(place))
+        const offset = target.copies.advance(place, start, (origin) => consumed.get(origin) ?? 0)
+        if (stored !== undefined && (offset === start || (await place.peer.hasConsumers(group)))) continue
+        const refusal = await target.commit(group, place, offset)
+        if (refusal !== undefined && stored === undefined)
+          this.#problems.add(`group "${group}" got no position: ${refusal}`)
+      }
+    }
+  }
+
+  async #count(): Promise<TopicCounts> {
+    const { from, delayed, groups } = this.#job
+    const { copies } = this.#target
+    const counts = unverified(this.#job)
+    const missingDelayed = delayed.filter(({ digest }) => !copies.hasDelayed(digest)).length
+    const missing = sum(from.map((old) => this.#missing(old, old.unconsumed))) + missingDelayed
+    const duplicates = sum(
+      from.map(({ origin, unconsumed }) => {
+        const distinct = sizeOf(unconsumed) - sum(copies.gaps(origin, unconsumed).map(sizeOf))
+        return copies.count(origin, unconsumed) - distinct
+      }),
+    )
+    const rows: GroupCounts[] = []
+    for (const group of groups) rows.push(await this.#countGroup(group))
+    const verified = counts.unconsumed + counts.delayed - missing
+    return { ...counts, verified, missing, duplicates, groups: rows, problems: [...this.#problems] }
+  }
+
+  async #countGroup(group: string): Promise<GroupCounts> {
+    const { copies, queues } = this.#target
+    const positions = new Map<NewQueue, number>()
+    for (const place of queues) positions.set(place, (await place.peer.position(group, place.queue)) ?? 0)
+    const position = (place: NewQueue): number => positions.get(place) ?? 0
+    const row = { group, unconsumed: 0, waiting: 0, elsewhere: 0, missing: 0, repeats: 0 }
+    for (const old of this.#job.from) {
+      const range = { start: old.positions.get(group) ?? old.unconsumed.start, end: old.unconsumed.end }
+      row.unconsumed += sizeOf(range)
+      row.waiting += copies.count(old.origin, range, position)
+      row.missing += this.#missing(old, range)
+      row.repeats += copies.count(old.origin, { start: 0, end: range.start }, position)
+    }
+    return { ...row, elsewhere: Math.max(0, row.unconsumed - row.waiting - row.missing) }
+  }
+
+  #missing(old: OldQueue, range: Range): number {
+    const copiedDelayed = (this.#copiedDelayed.get(old) ?? []).filter((offset) => offset >= range.start)
+    return sum(this.#target.copies.gaps(old.origin, range).map(sizeOf)) - copiedDelayed.length
+  }
+}
+
+function behindText(origin: string, isTrimmed: boolean): string {
+  const cause = isTrimmed
+    ? 'they may have been copied before, and since been deleted from the new topic'
+    : 'later ones have been copied, and a group has since moved back'
+  return `messages of ${origin} were left out because ${cause}; --force copies them, at the risk of repeats and of their order`
+}
+
+async function readOne(peer: Peer, queue: Queue, offset: number): Promise<MessageRecord | undefined> {
+  for await (const record of peer.read(queue, { start: offset, end: offset + 1 })) return record
+  return undefined
+}
+
+function sizeOf({ start, end }: Range): number {
+  return Math.max(0, end - start)
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, one) => total + one, 0)
+}
