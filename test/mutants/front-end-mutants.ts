@@ -16,6 +16,9 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('broker/machine/cluster/send-fence.ts', null, [
     ['grants gRPC sends the route grace period', 'isClassic && isUpgraded &&', 'isUpgraded &&'],
   ]),
+  ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
+    ['stores a retried staged batch twice', 'if (slot >= 0) return', 'if (slot < -1) return'],
+  ]),
   ...mutantsOf('routing/retry.ts', null, [
     ['repeats a request that met a defect', " || error.code === 'INTERNAL') return false", ') return false'],
     ['repeats a call that must not be repeated', '    if (!call.repeatable) throw error\n', ''],

@@ -30,8 +30,10 @@ import type {
   SendRetryRequest,
   StalledReset,
   CopyRequest,
+  StagedSendRequest,
+  StagedSendResult,
 } from './classic-operations.ts'
-import { sendClassic } from './classic-send.ts'
+import { sendClassic, sendStaged } from './classic-send.ts'
 import { ConsumeModes } from './consume-modes.ts'
 import { GroupMembers } from './group-members.ts'
 import { MessageCopies } from './message-copies.ts'
@@ -98,6 +100,11 @@ export class ClassicBroker implements ClassicOperations {
   async send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]> {
     this.#requireReady()
     return sendClassic(this.#context, request)
+  }
+
+  async sendStaged(request: StagedSendRequest): Promise<StagedSendResult> {
+    this.#requireReady()
+    return sendStaged(this.#context, request)
   }
 
   async recall(request: RecallRequest): Promise<void> {

@@ -11,6 +11,7 @@ import type {
   SendResult,
 } from '../leader-port.ts'
 import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
+import type { QueueNumber } from '../machine/commands.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import type { DelayedPage, TimerPosition } from '../query/waiting-messages.ts'
 
@@ -19,6 +20,18 @@ export type { ClassicMember, ClassicSubscription }
 export interface ClassicSendRequest extends SendRequest {
   /** All messages go to this queue, also when they are delayed or committed later. Negative: the broker chooses. */
   readonly queueId: number
+}
+
+/** A batch that may be too large for one entry. It has no delayed or transactional message. */
+export interface StagedSendRequest extends Pick<ClassicSendRequest, 'topic' | 'queueId'> {
+  /** Not empty. A part is taken when the one before it is in the log. If taking one throws, nothing is stored. */
+  readonly parts: Iterable<SendRequest>
+}
+
+/** The result of the first message. The others have the offsets that follow it. */
+export interface StagedSendResult extends SendResult {
+  /** For the tokens of the messages. */
+  readonly queue: QueueNumber
 }
 
 export interface ClassicSendResult extends SendResult {
@@ -146,6 +159,8 @@ export interface ClassicOperations {
    * stored headers. Throws WRONG_BROKER_GROUP while this broker group drains.
    */
   send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]>
+  /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */
+  sendStaged(request: StagedSendRequest): Promise<StagedSendResult>
   /** As `LeaderOperations.recall`, in a topic of any type. */
   recall(request: RecallRequest): Promise<void>
   /** Ends the transaction of a half message's token. Throws INVALID_TRANSACTION_ID unless it is open. */

@@ -1,18 +1,27 @@
 /** Sends of classic producers. The protocol declares no message type, so a topic's type does not restrict them. */
+import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { holdsOldMessages } from '../machine/catalog/topics.ts'
 import type { SentMessage } from '../machine/commands.ts'
 import {
+  encodeCommand,
   encodeSendToQueue,
   encodeTransactionId,
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_TRANSACTION,
 } from '../machine/index.ts'
-import type { TopicView } from '../machine/view.ts'
+import { stagedPointers } from '../machine/queue/staged-codec.ts'
+import { STORED_HEADER_BYTES } from '../machine/queue/stored-message.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
 import { type ClassicContext, queueNumberOf } from './classic-context.ts'
-import type { ClassicSendRequest, ClassicSendResult } from './classic-operations.ts'
+import type {
+  ClassicSendRequest,
+  ClassicSendResult,
+  StagedSendRequest,
+  StagedSendResult,
+} from './classic-operations.ts'
 import { halfToken, queueToken, requireTokenRange, timerToken } from './message-token.ts'
 
 /** See `ClassicOperations.send`. */
@@ -25,15 +34,46 @@ export async function sendClassic(
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
   writePermission.requireForClassic(topic)
   requireSuitable(topic, request.messageTypes)
-  // Log time spreads the sends that choose no queue.
-  const queueId = request.queueId < 0 ? view.now % topic.writableCount : request.queueId
-  const queue = queueNumberOf(topic, queueId)
-  requireTokenRange(queue, view.queue(queue)?.nextOffset ?? 0)
+  const queueId = queueIdOf(view, topic, request.queueId)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
   const { reply } = await room.admit(request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
   )
   return expectReply(reply, 'sent').messages.map((sent) => resultOf(topic, queueId, sent))
+}
+
+/** See `ClassicOperations.sendStaged`. Other commands enter the log between the parts. */
+export async function sendStaged(
+  { view, log, names, space, writePermission }: ClassicContext,
+  request: StagedSendRequest,
+): Promise<StagedSendResult> {
+  const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
+  const queueId = queueIdOf(view, topic, request.queueId)
+  const pointers: Uint8Array[] = []
+  let firstHeader: Uint8Array | undefined
+  for (const part of request.parts) {
+    space.requireSpace()
+    writePermission.requireForClassic(topic)
+    requireSuitable(topic, part.messageTypes)
+    const messages = Buffer.concat(part.messages)
+    firstHeader ??= messages.subarray(0, STORED_HEADER_BYTES)
+    const { reply } = await log.propose(encodeCommand({ type: 'stageMessages', messages }))
+    pointers.push(stagedPointers(messages, expectReply(reply, 'staged').position))
+  }
+  assert(firstHeader !== undefined, 'a staged batch has a part')
+  const append = { topicId: topic.id, queueId, firstHeader, pointers: Buffer.concat(pointers) }
+  const { reply } = await log.propose(encodeCommand({ type: 'appendStaged', ...append }))
+  const [first] = expectReply(reply, 'sent').messages
+  assert(first !== undefined, 'a staged batch has a result')
+  return { ...first, queue: queueNumberOf(topic, first.queueId) }
+}
+
+function queueIdOf(view: MachineView, topic: TopicView, chosenId: number): number {
+  // Log time spreads the sends that choose no queue.
+  const queueId = chosenId < 0 ? view.now % topic.writableCount : chosenId
+  const queue = queueNumberOf(topic, queueId)
+  requireTokenRange(queue, view.queue(queue)?.nextOffset ?? 0)
+  return queueId
 }
 
 function requireSuitable({ name, messageType }: TopicView, types: ReadonlySet<number>): void {

@@ -28,6 +28,7 @@ import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { Compact } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { SetNameValue } from './names/name-values.ts'
+import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
 import type { ChangeSettings } from './settings/settings-codec.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
@@ -353,6 +354,8 @@ export type Command =
   | SetGrace
   | SetLeases
   | SetNameValue
+  | StageMessages
+  | AppendStaged
   | ChangeSettings
   | ReclaimGroups
   | Fire
@@ -422,6 +425,7 @@ export type Reply =
   | { readonly type: 'redriven'; readonly count: number; readonly next: QueueOffset }
   | { readonly type: 'changed'; readonly valid: boolean; readonly deadline: Millis }
   | EndReply
+  | Staged
   | InProgress
   /** The reply to a command that belongs to another machine in the same log. */
   | { readonly type: 'part'; readonly reply: PartReply }

@@ -112,8 +112,10 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   94: [INTEGRITY_LEVEL],
   // changeSettings.
   100: [OPERATIONS_LEVEL],
-  // setNameValue.
+  // setNameValue, stageMessages and appendStaged.
   115: [ECOSYSTEM_LEVEL],
+  116: [ECOSYSTEM_LEVEL],
+  120: [ECOSYSTEM_LEVEL],
   // setGrace.
   58: [RETENTION_LEVEL],
   ...Object.fromEntries(Object.values(ACCESS_KINDS).map((kind) => [kind, [ACCESS_LEVEL]])),

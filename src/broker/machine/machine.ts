@@ -48,6 +48,7 @@ import { setTimeBack } from './timer/time-set-back.ts'
 import type { Dedupe } from './dedupe/dedupe.ts'
 import { HeadSizes } from './queue/head-sizes.ts'
 import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
+import { appendStaged } from './queue/append-staged.ts'
 import { send } from './queue/send.ts'
 import type { RowTracker } from './rows/rows.ts'
 import { fire, moveTimers, recall } from './timer/timer-commands.ts'
@@ -345,6 +346,11 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return changeSettings(state, command)
     case 'setNameValue':
       return setNameValue(state, command)
+    case 'stageMessages':
+      // The messages follow their u32 length.
+      return { type: 'staged', position: (position + 4) as LogPosition }
+    case 'appendStaged':
+      return appendStaged(state, command, position)
     case 'setGrace':
       state.grace.set(state.rows, command)
       return { type: 'done' }

@@ -92,7 +92,20 @@ const nested = new WireWriter(256)
 
 /** Throws `IllegalMessage`; then nothing of the request may be stored. The result holds views of `send.body`. */
 export function storeMessages(send: ClassicSend): StoredSend {
-  const items = send.isBatch ? splitBatch(send.body) : [send]
+  return storeItems(send, send.isBatch ? [...splitBatch(send.body)].flat() : [send], 0)
+}
+
+/** The same for a batch, converted on demand in parts of about `partBytes` as sent. */
+export function* storeInParts(send: ClassicSend, partBytes: number): Generator<StoredSend> {
+  let firstIndex = 0
+  for (const items of splitBatch(send.body, partBytes)) {
+    yield storeItems(send, items, firstIndex)
+    firstIndex += items.length
+  }
+}
+
+/** `firstIndex` is the index of the first item in its request. */
+function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: number): StoredSend {
   if ((send.sysFlag & SYS_FLAG_COMPRESSED) !== 0 && (send.sysFlag & SYS_FLAG_COMPRESSOR) > COMPRESSOR_MAX) {
     throw new IllegalMessage('the body is compressed with an unknown algorithm')
   }
@@ -100,8 +113,8 @@ export function storeMessages(send: ClassicSend): StoredSend {
   const messages: Uint8Array[] = []
   const messageIds: Uint8Array[] = []
   let bytes = 0
-  for (let index = 0; index < items.length; index += 1) {
-    const item = items[index] as BatchItem
+  for (let index = firstIndex; index < firstIndex + items.length; index += 1) {
+    const item = items[index - firstIndex] as BatchItem
     const properties = checkedProperties(item)
     const typed = typeOf(properties, send)
     // The Go client gives the messages of a batch no id.

@@ -1,7 +1,7 @@
 /** Describes a classic send or reply to the quotas. */
 import type { Write } from '../../core/quotas/quota.ts'
 import type { Command, EntryCall } from '../api.ts'
-import { splitBatch } from '../message/batch.ts'
+import { countBatch } from '../message/batch.ts'
 import { IllegalMessage } from '../message/illegal-message.ts'
 import { sendHeaderOf } from './send-header.ts'
 
@@ -22,7 +22,7 @@ export function writeOf({ principal, connection }: EntryCall, command: Command):
 /** A malformed batch counts as one message. The leader refuses it with a code that clients do not retry. */
 function batchSize(body: Uint8Array): number {
   try {
-    return splitBatch(body).length
+    return countBatch(body)
   } catch (error) {
     if (error instanceof IllegalMessage) return 1
     throw error

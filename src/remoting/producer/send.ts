@@ -1,11 +1,13 @@
 /** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
+import { setImmediate } from 'node:timers/promises'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
-import { timerToken } from '../../broker/classic/message-token.ts'
+import { queueToken, timerToken } from '../../broker/classic/message-token.ts'
 import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import {
   MESSAGE_TYPE_DELAY,
@@ -19,11 +21,14 @@ import type { Call, Command, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { addressBytes, plainHost } from '../message/address.ts'
+import { countBatch } from '../message/batch.ts'
 import { REGION } from '../message/format.ts'
 import { IllegalMessage } from '../message/illegal-message.ts'
 import { PropertyScan } from '../message/property-scan.ts'
 import { offsetMessageId } from '../message/record.ts'
-import { type StoredSend, storeMessages } from '../message/store-message.ts'
+import { type ClassicSend, type StoredSend, storeInParts, storeMessages } from '../message/store-message.ts'
+import { REQUEST_MS } from '../server/call.ts'
+import { LANE_BATCH_BYTES_MAX } from '../server/ordered-lanes.ts'
 import type { ProducerOptions } from './options.ts'
 import { classicRecallHandle } from './recall.ts'
 import { withOwnedRequester } from './reply.ts'
@@ -32,6 +37,10 @@ import { writeOf } from './send-quotas.ts'
 import { TopicCreation } from './topic-creation.ts'
 
 const SEND_CODES = [RequestCode.SEND_MESSAGE, RequestCode.SEND_MESSAGE_V2, RequestCode.SEND_BATCH_MESSAGE]
+/** As sent. Even a part of empty messages is converted in milliseconds, and stays below 4 MiB. */
+const STAGED_PART_BYTES = 128 * 1024
+const IDS_PER_SLICE = 8_192
+const LARGE_BATCH_MS = 10_000
 
 /** The entry member learns the producer group, for check-back, and the leader stores. */
 export function sendHandlers(options: ProducerOptions): Handler[] {
@@ -41,6 +50,10 @@ export function sendHandlers(options: ProducerOptions): Handler[] {
       code,
       at: 'entry',
       permissions: sendPermissions,
+      timeoutMs: ({ body }) =>
+        code === RequestCode.SEND_BATCH_MESSAGE && body.length >= LANE_BATCH_BYTES_MAX
+          ? LARGE_BATCH_MS
+          : REQUEST_MS,
       handle(call, command) {
         if (options.quotas.isAnySet) options.quotas.admit(writeOf(call, command))
         const names = fieldNames(command)
@@ -91,7 +104,9 @@ class Sends {
       if (header.topic.startsWith(RETRY_PREFIX)) return await this.#sendRetry(call, header, command.body)
       const found = this.#topics.resolve(header, call.isConfined)
       const topic = found instanceof Promise ? await found : found
-      const stored = this.#convert(call, header, command.body, topic.name, topic.messageType)
+      const send = this.#sendOf(call, header, command.body, topic.name, topic.messageType)
+      if (isStaged(send)) return await this.#sendStaged(call, send)
+      const stored = storeMessages(send)
       if (header.batch) requirePlainBatch(stored)
       const results = await this.#options.broker.classic.send({ ...stored, queueId: header.queueId })
       return this.#reply(topic, stored, results)
@@ -102,6 +117,24 @@ class Sends {
     }
   }
 
+  /** Works in slices, between which the member serves other requests. */
+  async #sendStaged(call: Call, send: ClassicSend): Promise<Reply> {
+    const { broker, storeAddress } = this.#options
+    const { topic, queueId } = send
+    const first = await broker.classic.sendStaged({ topic, queueId, parts: plainParts(call, send) })
+    const [address, count] = [storeAddress(), countBatch(send.body)]
+    const idAt = (index: number): string =>
+      offsetMessageId(address, queueToken(first.queue, first.offset + index))
+    const slices: string[] = []
+    for (let start = 0; start < count; start += IDS_PER_SLICE) {
+      const length = Math.min(IDS_PER_SLICE, count - start)
+      slices.push(Array.from({ length }, (_, i) => idAt(start + i)).join(','))
+      await setImmediate()
+    }
+    const place = { msgId: slices.join(','), queueId: first.queueId, queueOffset: first.offset }
+    return { code: ResponseCode.SUCCESS, fields: { ...place, MSG_REGION: REGION, TRACE_ON: 'true' } }
+  }
+
   /** A consumer does this when request 36 has failed, and when an orderly consumer gives up. */
   async #sendRetry(call: Call, header: SendHeader, body: Uint8Array): Promise<Reply> {
     if (header.batch) throw new IllegalMessage('a batch cannot be sent to a retry topic')
@@ -110,13 +143,14 @@ class Sends {
     if (wouldCreateGroup(broker.machine, call, group))
       await confirmGroup(broker.machine, broker.names.confirm(), group)
     const firstTopic = new PropertyScan(Buffer.from(header.properties)).text('RETRY_TOPIC') ?? ''
-    const converted = this.#convert(
+    const send = this.#sendOf(
       call,
       header,
       body,
       isName(TOPIC_NAME, firstTopic) ? firstTopic : header.topic,
       MESSAGE_TYPE_NORMAL,
     )
+    const converted = storeMessages(send)
     const stored = Buffer.concat(converted.messages)
     const typed = readStoredHeader(stored)
     await broker.classic.sendRetry({
@@ -133,7 +167,7 @@ class Sends {
     ])
   }
 
-  #convert(call: Call, header: SendHeader, body: Uint8Array, topic: string, topicType: number): StoredSend {
+  #sendOf(call: Call, header: SendHeader, body: Uint8Array, topic: string, topicType: number): ClassicSend {
     const { broker, delayLevelsMs, delayMsMax, checkAfterMs } = this.#options
     const { host, port } = call.peer
     if (host !== this.#born.peerHost || port !== this.#born.port) {
@@ -141,7 +175,7 @@ class Sends {
     }
     // Members of an older version cannot deliver to an owned id.
     const user = broker.machine.level >= INTEGRITY_LEVEL ? call.principal?.name : undefined
-    return storeMessages({
+    return {
       requestKey: call.requestKey,
       topic,
       topicType,
@@ -162,7 +196,7 @@ class Sends {
       delayLevelsMs,
       delayMsMax,
       checkAfterMs,
-    })
+    }
   }
 
   #reply(
@@ -191,6 +225,23 @@ class Sends {
         TRACE_ON: 'true',
       },
     }
+  }
+}
+
+/**
+ * A smaller batch fits one entry, even with the longest names. A staged one is proposed only after an `await`, which
+ * keeps the order of a connection's sends because nothing follows so large a request in its lane's batch.
+ */
+function isStaged({ isBatch, body }: ClassicSend): boolean {
+  return isBatch && body.length >= LANE_BATCH_BYTES_MAX && countBatch(body) > BATCH_MESSAGES_MAX
+}
+
+/** Ends with TIMEOUT once the client has been given up, so that the batch is not stored after its next send. */
+function* plainParts(call: Call, send: ClassicSend): Generator<StoredSend> {
+  for (const part of storeInParts(send, STAGED_PART_BYTES)) {
+    requirePlainBatch(part)
+    yield part
+    if (call.remainingMs() <= 0) throw new BrokerError('TIMEOUT', 'the batch could not be stored in time')
   }
 }
 

@@ -6,7 +6,8 @@ import type { Command } from '../codec/command.ts'
 
 /** A batch takes no further request at either limit. */
 const BATCH_COUNT_MAX = 256
-const BATCH_BYTES_MAX = 512 * 1024
+/** Rule: no request is passed to the leader together with, and after, one of this size. */
+export const LANE_BATCH_BYTES_MAX = 512 * 1024
 /** Stands for the header, whose size is not kept. */
 const FIELD_BYTES = 16
 
@@ -44,13 +45,13 @@ export class OrderedLanes<Item extends { readonly command: Command }> {
         batch.push(item)
         taken++
         bytes += bytesOf(item.command)
-        if (batch.length >= BATCH_COUNT_MAX || bytes >= BATCH_BYTES_MAX) break
+        if (batch.length >= BATCH_COUNT_MAX || bytes >= LANE_BATCH_BYTES_MAX) break
       }
       if (taken === lane.length) this.#waiting.delete(key)
       else lane.splice(0, taken)
       this.#running.add(key)
       keys.push(key)
-      if (batch.length < BATCH_COUNT_MAX && bytes < BATCH_BYTES_MAX) continue
+      if (batch.length < BATCH_COUNT_MAX && bytes < LANE_BATCH_BYTES_MAX) continue
       void this.#start(batch, keys)
       batch = []
       keys = []

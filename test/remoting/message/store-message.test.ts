@@ -50,7 +50,7 @@ test.each<[string, Properties, Partial<ClassicSend>]>([
   ['the body has', {}, { body: Buffer.alloc((4 << 20) + 1) }],
   ['unknown algorithm', {}, { sysFlag: 0x401 }],
   ['has no message', {}, { isBatch: true, body: Buffer.alloc(0) }],
-  ['at most 1024 messages', {}, { isBatch: true, body: Buffer.alloc(22 * 1025) }],
+  ['at most 190650 messages', {}, { isBatch: true, body: Buffer.alloc(22 * 190_651) }],
 ])('a send is refused with "%s"', (text, properties, rest) => {
   expect(() => storeMessages(classicSend(properties, rest))).toThrow(text)
 })

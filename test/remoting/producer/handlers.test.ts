@@ -93,6 +93,7 @@ class Group {
       peer: { host: '10.1.2.3', port: 40_000 },
       requestKey: randomBytes(16),
       isConfined,
+      remainingMs: () => 1000,
       principal: this.user === undefined ? undefined : { name: this.user },
       require: (permission: Permission) => this.required.push(permission),
       toLeader: (forwarded: Request) => run(call, 'leader', commandOf(forwarded)),
@@ -129,6 +130,35 @@ test('pipelined sends create their topic once, keep their order, and store a rep
   expect(await group.ids()).toEqual(['A', 'B', 'A'])
   const topic = group.sim.broker.machine.topic('orders')
   expect([topic?.messageType, topic?.queues.length]).toEqual([TOPIC_TYPE_MIXED, 4])
+})
+
+test.each([1_500, 9_000])(
+  'a batch of %i messages gets consecutive offsets and an id for each',
+  async (count) => {
+    const group = await Group.start()
+    await group.sim.run(3_000)
+    await group.ask(send({ UNIQ_KEY: 'first' }))
+    const body = batchBody(
+      Array.from({ length: count }, () => ({ flag: 0, body: Buffer.alloc(40), properties: {} })),
+    )
+    const { fields } = await group.ask({ ...send({}, { m: true }, 320), body })
+    const ids = fields['msgId']?.split(',') ?? []
+    expect([fields['queueOffset'], ids.length]).toEqual(['1', count])
+    expect(parseToken(BigInt(`0x${ids.at(-1)?.slice(16)}`))).toMatchObject({ offsetLow: count })
+    expect((await group.ask(send({}))).fields['queueOffset']).toBe(String(count + 1))
+  },
+)
+
+test('an illegal message at the end of a large batch refuses all of it', async () => {
+  const group = await Group.start()
+  await group.sim.run(3_000)
+  const item = { flag: 0, body: Buffer.alloc(500), properties: {} }
+  const body = batchBody([
+    ...Array.from({ length: 2_000 }, () => item),
+    { ...item, properties: { DELAY: '1' } },
+  ])
+  expect((await group.ask({ ...send({}, { m: true }, 320), body })).code).toBe(13)
+  expect(await group.ids()).toEqual([])
 })
 
 /** Joins `group` to a group `b` that answers `DescribeTopic` with `described`. Returns the creations asked for. */

@@ -17,7 +17,7 @@ import {
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import { storeMessages } from '../../../src/remoting/message/store-message.ts'
+import { storeInParts, storeMessages } from '../../../src/remoting/message/store-message.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { batchBody, classicSend, type Properties } from '../../remoting/message/classic-messages.ts'
@@ -103,7 +103,11 @@ export async function sendTo(broker: Broker, send: NewSend): Promise<readonly Se
     isBatch,
     body,
   })
-  return broker.classic.send({ ...storeMessages(request), queueId })
+  // The front end stages only large batches. The choice must be the same for each retry.
+  if (!isBatch || crc32(requestKey) % 2 === 0)
+    return broker.classic.send({ ...storeMessages(request), queueId })
+  const result = await broker.classic.sendStaged({ topic, queueId, parts: storeInParts(request, 1) })
+  return items.map((_, index) => ({ ...result, offset: (result.offset + index) as typeof result.offset }))
 }
 
 /** Whether a classic batch can hold messages of this type. */

@@ -33,6 +33,7 @@ import { readClassic } from '../classic/classic-codec.ts'
 import { NEWEST_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
 import { commandReader } from './command-reader.ts'
 import { readSetNameValue } from '../names/name-values.ts'
+import { readAppendStaged } from '../queue/staged-codec.ts'
 import { readChangeSettings } from '../settings/settings-codec.ts'
 
 /** Decodes the body of a command. Its byte arrays are views of `body`, not copies. */
@@ -133,6 +134,10 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       return readChangeSettings(body)
     case COMMAND_KINDS.setNameValue:
       return readSetNameValue(body)
+    case COMMAND_KINDS.stageMessages:
+      return { type: 'stageMessages', messages: body.bytes32() }
+    case COMMAND_KINDS.appendStaged:
+      return readAppendStaged(body)
     case COMMAND_KINDS.setLeases:
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:

@@ -52,6 +52,7 @@
  * 103 purge            as trim
  * 104 purgeTimers      as fire
  * 115 setNameValue     see `name-values.ts`
+ * 116 and 120          staged batches: see `staged-codec.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -106,6 +107,7 @@ import type { MovedHalf, MoveTransactions } from '../transaction/transaction-com
 import { CLASSIC_KINDS, isClassicCommand, writeClassic } from '../classic/classic-codec.ts'
 import type { ClassicCommand } from '../classic/classic-commands.ts'
 import { NAME_VALUE_KINDS, writeSetNameValue } from '../names/name-values.ts'
+import { STAGED_KINDS, writeStaged } from '../queue/staged-codec.ts'
 import { SETTINGS_KINDS, writeChangeSettings } from '../settings/settings-codec.ts'
 
 export const COMMAND_VERSION = 1
@@ -158,6 +160,7 @@ export const COMMAND_KINDS = {
   ...CLASSIC_KINDS,
   ...SETTINGS_KINDS,
   ...NAME_VALUE_KINDS,
+  ...STAGED_KINDS,
   compact: 102,
   purge: 103,
   purgeTimers: 104,
@@ -395,6 +398,10 @@ function writeBody(
       return
     case 'setNameValue':
       writeSetNameValue(into, command)
+      return
+    case 'stageMessages':
+    case 'appendStaged':
+      writeStaged(into, command)
       return
     case 'setLeases':
       into.uint32(command.ttlMs).uint32(command.names.length)

@@ -7,6 +7,7 @@ const COUNT_AT = COMMAND_HEADER_BYTES + 4
 
 /** 0 for a command that is not a send. */
 export function sentCount({ chunks: [head] }: { readonly chunks: readonly Uint8Array[] }): number {
+  if (head?.[0] === COMMAND_KINDS.appendStaged) return 1
   if (head === undefined || (head[0] !== COMMAND_KINDS.send && head[0] !== COMMAND_KINDS.sendToQueue))
     return 0
   return viewOf(head).getUint32(COUNT_AT)

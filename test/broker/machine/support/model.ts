@@ -149,6 +149,8 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'forgetBrokerGroup':
       case 'setPlacement':
       case 'sendToQueue':
+      case 'stageMessages':
+      case 'appendStaged':
       case 'joinGroup':
       case 'leaveGroup':
       case 'setLocks':

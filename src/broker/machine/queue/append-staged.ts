@@ -1,0 +1,65 @@
+/**
+ * Applies `appendStaged`. The messages are in the log already, so their pointers are late ones, as for a commit of a
+ * transaction. One command appends them all, which makes the batch atomic and its offsets consecutive.
+ */
+import type { QueueOffset } from '../../../base/brand.ts'
+import { viewOf } from '../../../base/bytes.ts'
+import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+import { closureOf } from '../cluster/send-fence.ts'
+import type { Reply } from '../commands.ts'
+import { type MachineState, refused } from '../state.ts'
+import { type AppendStaged, STAGED_POINTER_BYTES } from './staged-codec.ts'
+import { STORED_HEADER_BYTES } from './stored-message.ts'
+
+/** `position` is the log position of the command. */
+export function appendStaged(state: MachineState, command: AppendStaged, position: number): Reply {
+  const { topicId, queueId } = command
+  const { dedupe, rows, now, ledNow } = state
+  const topic = state.topics.byId.get(topicId)
+  if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
+  if (queueId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)
+    return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
+  const header = viewOf(command.firstHeader)
+  const [a, b] = [header.getUint32(4), header.getUint32(8)]
+  const [bodyLength, bodyCrc] = [header.getUint32(36), header.getUint32(12)]
+  const slot = dedupe.find(a, b, bodyLength, bodyCrc, topicId, ledNow)
+  if (slot >= 0) return sent(dedupe.queueIdOf(slot), dedupe.offsetOf(slot), true)
+  const closure = closureOf(state, true)
+  if (closure !== undefined) return refused('WRONG_BROKER_GROUP', closure)
+  const pointers = viewOf(command.pointers)
+  if (!areBefore(pointers, position)) return refused('BAD_REQUEST', 'a staged batch points to no messages')
+  if (positionAt(pointers, 0) < state.rising) return refused('BUSY', 'retention has passed a staged batch')
+  const queue = topic.chosenQueue(queueId)
+  const offset = queue.nextOffset
+  const sinceSeconds = Math.floor(now / 1000)
+  for (let at = 0; at < pointers.byteLength; at += STAGED_POINTER_BYTES) {
+    const size = pointers.getUint32(at + 8)
+    const tagHash = pointers.getUint32(at + 12)
+    queue.append(rows, positionAt(pointers, at), size, tagHash, sinceSeconds, pointers.getUint32(at + 16))
+    state.observer?.stored(topicId, pointers.getUint8(at + 20), size)
+    topic.sent.add(now, 1, size)
+  }
+  dedupe.remember(a, b, bodyLength, bodyCrc, topicId, queue.queueId, offset, ledNow)
+  rows.touch(topic)
+  state.arrived.add(topicId)
+  return sent(queue.queueId, offset, false)
+}
+
+/** Whether the pointers ascend, do not overlap, and end at `end` at the latest. */
+function areBefore(pointers: DataView, end: number): boolean {
+  let free = 0
+  for (let at = 0; at < pointers.byteLength; at += STAGED_POINTER_BYTES) {
+    const size = pointers.getUint32(at + 8)
+    if (positionAt(pointers, at) < free || size < STORED_HEADER_BYTES) return false
+    free = positionAt(pointers, at) + size
+  }
+  return free <= end
+}
+
+function positionAt(pointers: DataView, at: number): number {
+  return pointers.getUint32(at) * 2 ** 32 + pointers.getUint32(at + 4)
+}
+
+function sent(queueId: number, offset: QueueOffset, repeated: boolean): Reply {
+  return { type: 'sent', messages: [{ queueId, offset, repeated, timer: undefined, transaction: undefined }] }
+}
