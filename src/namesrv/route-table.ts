@@ -7,6 +7,7 @@
  *
  * Pure.
  */
+import { QUEUES_PER_TOPIC_MAX } from '../base/limits.ts'
 import { BrokerError } from '../base/errors.ts'
 import { REGISTERED_NAMES_MAX } from '../base/limits.ts'
 import type {
@@ -196,17 +197,20 @@ function isSameList(a: readonly TopicEntry[], b: readonly TopicEntry[]): boolean
   if (a === b) return true
   return (
     a.length === b.length &&
-    a.every(({ name, messageType, queueCount, writeQueueCount, readQueueCount, permission }, at) => {
-      const other = b[at]
-      return (
-        name === other?.name &&
-        messageType === other.messageType &&
-        queueCount === other.queueCount &&
-        writeQueueCount === other.writeQueueCount &&
-        readQueueCount === other.readQueueCount &&
-        permission === other.permission
-      )
-    })
+    a.every(
+      ({ name, messageType, queueCount, writeQueueCount, readQueueCount, permission, queueMapping }, at) => {
+        const other = b[at]
+        return (
+          name === other?.name &&
+          messageType === other.messageType &&
+          queueCount === other.queueCount &&
+          writeQueueCount === other.writeQueueCount &&
+          readQueueCount === other.readQueueCount &&
+          JSON.stringify(queueMapping) === JSON.stringify(other.queueMapping) &&
+          permission === other.permission
+        )
+      },
+    )
   )
 }
 
@@ -228,7 +232,10 @@ function checkedBytes(request: RegisterRequest): number {
   for (const { clientEndpoint, peerEndpoint } of members) {
     bytes += check('an endpoint', clientEndpoint.length) + check('an endpoint', peerEndpoint.length)
   }
-  for (const { name } of topics) bytes += check('a topic name', name.length)
+  for (const { name, queueMapping } of topics) {
+    bytes += check('a topic name', name.length)
+    if (queueMapping) bytes += 8 * check('logical_ids', queueMapping.logicalIds.length, QUEUES_PER_TOPIC_MAX)
+  }
   if (classic === undefined) return bytes
   check('unreachable_ids', classic.unreachableIds.length, MEMBERS_PER_GROUP_MAX)
   check('consumer_groups', classic.consumerGroups.length, CONSUMER_GROUPS_PER_GROUP_MAX)

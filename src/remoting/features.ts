@@ -17,6 +17,7 @@ import type { ProducerOptions } from './producer/options.ts'
 import { classicCheckRelay } from './producer/transactions.ts'
 import { adminClients } from './session/admin-clients.ts'
 import type { ClassicClients } from './session/classic-clients.ts'
+import { withLogicalQueues } from './static-topics/logical-queues.ts'
 
 const READ_MS = 5_000
 
@@ -97,8 +98,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   return {
     handlers: [
       ...clients.handlers(),
-      ...producerHandlers(producer),
-      ...consumers.handlers,
+      ...withLogicalQueues([...producerHandlers(producer), ...consumers.handlers], broker.machine),
       ...administration,
     ],
     clients: adminClients({ local: clients.local, brokerName, cluster, storeAddress }),

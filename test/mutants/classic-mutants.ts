@@ -99,6 +99,13 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/classic/consume-modes.ts', null, [
     ['lets pulls take a topic that is being popped', 'clock.mono() < usedUntil', 'clock.mono() < 0'],
   ]),
+  ...mutantsOf('broker/machine/classic/static-topics.ts', null, [
+    [
+      'lets a logical queue move to another queue',
+      'next.logicalIds[at] === id',
+      'next.logicalIds[at] !== -id',
+    ],
+  ]),
   ...mutantsOf('broker/machine/lease/leases.ts', null, [
     ['deletes a lease that was renewed meanwhile', ' || row.expiresAt >= ledNow', ' || ledNow < 0'],
   ]),

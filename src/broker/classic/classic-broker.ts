@@ -7,10 +7,11 @@ import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest, ReceivedMessage } from '../leader-port.ts'
 import { CLASSIC_LEVEL } from '../machine/index.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
+import type { QueueMapping } from '../machine/classic/classic-commands.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
-import type { ClassicContext } from './classic-context.ts'
+import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import { ClassicOffsets } from './classic-offsets.ts'
 import type {
   ClassicConsumers,
@@ -165,6 +166,12 @@ export class ClassicBroker implements ClassicOperations {
   async setMode(request: ModeRequest): Promise<void> {
     this.#requireReady()
     await this.#modes.set(request)
+  }
+
+  async setQueueMapping(topic: string, mapping: QueueMapping): Promise<void> {
+    this.#requireReady()
+    const { id: topicId } = await this.#context.names.topic(topic)
+    await proposeClassic(this.#context, { type: 'setQueueMapping', topicId, mapping })
   }
 
   async getOffset(group: string, queue: QueueName): Promise<number | undefined> {

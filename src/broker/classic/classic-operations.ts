@@ -10,8 +10,8 @@ import type {
   SendRequest,
   SendResult,
 } from '../leader-port.ts'
-import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
+import type { ClassicMember, ClassicSubscription, QueueMapping } from '../machine/classic/classic-commands.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import type { DelayedPage, TimerPosition } from '../query/waiting-messages.ts'
 
@@ -181,6 +181,8 @@ export interface ClassicOperations {
   pop(request: ClassicPopRequest): Promise<readonly ReceivedMessage[]>
   /** Stores the mode that assignments name. Creates the group. */
   setMode(request: ModeRequest): Promise<void>
+  /** Makes an existing topic static, or adds logical queues to it. It gets a queue for each. */
+  setQueueMapping(topic: string, mapping: QueueMapping): Promise<void>
   /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
   getOffset(group: string, queue: QueueName): Promise<number | undefined>
   /**

@@ -123,6 +123,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   ...Object.fromEntries(Object.values(CLASSIC_KINDS).map((kind) => [kind, [CLASSIC_LEVEL]])),
   [CLASSIC_KINDS.setConsumeMode]: [ECOSYSTEM_LEVEL],
   [CLASSIC_KINDS.setPopped]: [ECOSYSTEM_LEVEL],
+  [CLASSIC_KINDS.setQueueMapping]: [ECOSYSTEM_LEVEL],
   // compact, purge and purgeTimers.
   102: [OPERATIONS_LEVEL],
   103: [OPERATIONS_LEVEL],

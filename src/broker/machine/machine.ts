@@ -62,6 +62,7 @@ import {
   moveTransactions,
 } from './transaction/transactions.ts'
 import { applyClassic } from './classic/apply-classic.ts'
+import { setQueueMapping } from './classic/static-topics.ts'
 import { noteGroupUse } from './catalog/automatic-groups.ts'
 import { reclaimGroups } from './catalog/reclaim-groups.ts'
 import { setNameValue } from './names/set-name-value.ts'
@@ -420,6 +421,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'commitOffset':
     case 'requeue':
       return applyClassic(state, command, position)
+    case 'setQueueMapping':
+      return setQueueMapping(state, command)
     case 'deferChecks':
       return deferChecks(state, command)
     case 'send':

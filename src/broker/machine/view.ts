@@ -34,6 +34,7 @@ import type { LatePage } from './queue/late-pages.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
+import type { QueueMapping } from './classic/classic-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
 
 export interface TopicView extends TopicSettings {
@@ -48,6 +49,8 @@ export interface TopicView extends TopicSettings {
   readonly createdAt: Millis
   /** The broker groups that take its ordered messages; `undefined` unless one was stored. */
   readonly placement: Placement | undefined
+  /** `undefined` unless the topic is static. */
+  readonly queueMapping: QueueMapping | undefined
   /** The messages that were sent or forwarded to it, without duplicates. */
   readonly sent: Pick<RecentRate, 'at'>
 }

@@ -8,11 +8,13 @@ import { messageHandlers } from './messages.ts'
 import { nameServerHandlers } from './name-server.ts'
 import { progressHandlers } from './progress.ts'
 import { runtimeHandlers } from './runtime.ts'
+import { staticTopicHandlers } from './static-topics.ts'
 
 /** The owner starts and stops `context.rates`. */
 export function adminHandlers(context: AdminContext): Handler[] {
   const parts = [
     catalogHandlers,
+    staticTopicHandlers,
     progressHandlers,
     connectionHandlers,
     messageHandlers,

@@ -107,7 +107,7 @@ async function upsertAll<Config>(
   throw new BrokerError(first.error.code, `${counts}; ${first.name}: ${first.error.message}`)
 }
 
-function topicUpsert(context: AdminContext, call: Call, config: TopicConfig): Upsert {
+export function topicUpsert(context: AdminContext, call: Call, config: TopicConfig): Upsert {
   const { admin, broker, brokerName } = context
   const name = config.topicName
   const parsed = parseTopicConfig(config)
@@ -163,7 +163,7 @@ function groupUpsert({ admin, broker }: AdminContext, call: Call, config: GroupC
   return { name, run }
 }
 
-function topicConfigIn(command: Command): TopicConfig {
+export function topicConfigIn(command: Command): TopicConfig {
   return {
     topicName: textField(command, 'topic'),
     readQueueNums: integerField(command, 'readQueueNums'),

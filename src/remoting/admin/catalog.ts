@@ -11,6 +11,7 @@ import type { MachineView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
+import { mappingDetailOf } from '../static-topics/mapping-bodies.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply, SUCCESS, unless } from './context.ts'
 import { upsertHandlers } from './catalog-upserts.ts'
 
@@ -43,7 +44,12 @@ function topicHandlers(context: AdminContext): Handler[] {
         await caughtUp(context)
         const name = topicOf(command)
         if (!isUnusedRetryTopic(broker.machine, name)) {
-          return jsonReply(topicConfigOf(admin.broker.catalog.describeTopic(name).summary))
+          const config = topicConfigOf(admin.broker.catalog.describeTopic(name).summary)
+          const mapping = broker.machine.topic(name)?.queueMapping
+          return jsonReply({
+            ...config,
+            mappingDetail: mapping && mappingDetailOf(name, context.brokerName, mapping),
+          })
         }
         return jsonReply(topicConfigOf({ name, ...withDefaults(TOPIC_ATTRIBUTES, { queueCount: 1 }) }))
       },

@@ -7,6 +7,7 @@ import type { Call, Command, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { assignmentRequestOf, modeRequestOf } from '../session/bodies.ts'
+import { LOGICAL_BROKER } from '../static-topics/mapping-bodies.ts'
 import { poppedQueues, pulledQueues } from './allocation.ts'
 import { type ConsumerContext, requireMayUseGroup } from './context.ts'
 
@@ -65,14 +66,19 @@ async function assign(context: ConsumerContext, call: Call, command: Command): P
   const queues = await readableQueues(context, call, topic)
   await names.confirm()
   if (queues === undefined) return assigned(isRetryTopic(topic) ? [] : undefined, 'PULL')
-  if (messageModel === 'BROADCASTING') return assigned(queues, 'PULL')
+  const length = machine.topic(topic)?.queueMapping?.totalQueues
+  const pulled =
+    length === undefined
+      ? queues
+      : Array.from({ length }, (_, queueId) => ({ topic, brokerName: LOGICAL_BROKER, queueId }))
+  if (messageModel === 'BROADCASTING') return assigned(pulled, 'PULL')
   const classic = machine.group(consumerGroup)?.classic
   const members = classic?.members ?? []
   const index = members.findIndex((member) => member.clientId === clientId)
   const allocation = { strategyName, index, consumers: members.length }
   const shareCount = classic?.popModes.get(machine.topic(topic)?.id ?? 0)
   if (shareCount === undefined) {
-    return assigned(members.length === 0 ? undefined : pulledQueues(queues, allocation), 'PULL')
+    return assigned(members.length === 0 ? undefined : pulledQueues(pulled, allocation), 'PULL')
   }
   // The consumers of a broker group share all its queues, so one pop for each group is enough.
   const brokers = new Set(poppedQueues(queues, allocation, shareCount).map(({ brokerName }) => brokerName))

@@ -6,19 +6,29 @@ import type { StalledReset } from '../../broker/classic/classic-operations.ts'
 import type { Request } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode } from '../codes.ts'
+import { logicalIdsFor } from '../static-topics/logical-queues.ts'
+import { LOGICAL_BROKER } from '../static-topics/mapping-bodies.ts'
 import type { ConsumerContext } from './context.ts'
 
 /** Does nothing on a follower. */
 export async function announceStalledResets({ broker, clients, brokerName }: ConsumerContext): Promise<void> {
-  const sends = broker.classic
-    .takeStalledResets()
-    .flatMap((reset) =>
-      (broker.classic.consumers(reset.group)?.members ?? [])
-        .filter(({ consumeType, isBroadcasting }) => consumeType === 'CONSUME_PASSIVELY' && !isBroadcasting)
-        .map(({ clientId, language }) =>
-          clients.send({ consumerGroup: reset.group, clientId }, requestOf(reset, brokerName, language)),
-        ),
-    )
+  const sends = broker.classic.takeStalledResets().flatMap((reset) =>
+    (broker.classic.consumers(reset.group)?.members ?? [])
+      .filter(({ consumeType, isBroadcasting }) => consumeType === 'CONSUME_PASSIVELY' && !isBroadcasting)
+      .map((member) => {
+        const logicalIds = logicalIdsFor(broker.machine, reset.topic, member)
+        const queues = reset.queues.map((one) => ({
+          ...one,
+          queueId: logicalIds?.[one.queueId] ?? one.queueId,
+        }))
+        const request = requestOf(
+          { ...reset, queues },
+          logicalIds ? LOGICAL_BROKER : brokerName,
+          member.language,
+        )
+        return clients.send({ consumerGroup: reset.group, clientId: member.clientId }, request)
+      }),
+  )
   await Promise.all(sends)
 }
 

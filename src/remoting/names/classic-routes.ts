@@ -31,6 +31,7 @@ export interface RoutePart extends Pick<ClassicBroker, 'cluster' | 'name' | 'add
   readonly writeQueueCount?: number | undefined
   readonly readQueueCount?: number | undefined
   readonly perm: number
+  readonly queueMapping?: TopicEntry['queueMapping']
 }
 
 type Queues = Pick<RoutePart, 'queueCount' | 'perm'>
@@ -82,12 +83,14 @@ export class ClassicRoutes {
   }
 
   #storedParts(group: GroupRegistrations, entry: TopicEntry): RoutePart[] {
-    const { name, queueCount, writeQueueCount, readQueueCount, permission = 0 } = entry
+    const { name, queueCount, writeQueueCount, readQueueCount, queueMapping, permission = 0 } = entry
     const broker = classicBroker(group)
     if (broker === undefined) return []
     const isDerived = name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX)
     const perm = (PERMS.get(permission) ?? READ | WRITE) & (READ | writable(broker))
-    const part = { ...broker, queueCount, writeQueueCount, readQueueCount, perm }
+    const part = { ...broker, queueCount, writeQueueCount, readQueueCount, queueMapping, perm }
+    // A logical queue has one broker name.
+    if (queueMapping !== undefined) return [part]
     if (broker.aliasAddress === undefined || isDerived || (perm & WRITE) === 0) return [part]
     const alias = broker.name + ALIAS_SUFFIX
     if (this.#table.groups(this.#now(), alias).length > 0) return [part]

@@ -8,6 +8,7 @@ import { type Command, type Reply, RemotingError } from '../codec/command.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, requestName, ResponseCode } from '../codes.ts'
+import { mappingInfoOf } from '../static-topics/mapping-bodies.ts'
 import type { ClassicRoutes, RoutePart } from './classic-routes.ts'
 
 /** Clients from this version (4.9.4) on get standard JSON. Older ones expect broker ids as bare numbers. */
@@ -100,6 +101,9 @@ function routeBody(routes: ClassicRoutes, command: Command): unknown {
   }
   const isStandard =
     command.version >= STANDARD_JSON_VERSION || command.fields['acceptStandardJsonOnly'] === 'true'
+  const mappings = parts.flatMap(({ name, queueMapping }) =>
+    queueMapping === undefined ? [] : [[name, mappingInfoOf(topic, name, queueMapping)] as const],
+  )
   return {
     brokerDatas: parts.map((part) => brokerData(part, isStandard)),
     filterServerTable: {},
@@ -109,6 +113,7 @@ function routeBody(routes: ClassicRoutes, command: Command): unknown {
       ...queueCountsOf(part),
       topicSysFlag: 0,
     })),
+    topicQueueMappingByBroker: mappings.length === 0 ? undefined : new Map(mappings),
   }
 }
 

@@ -156,6 +156,7 @@ const ROWS: readonly Row[] = [
       'AUTH_LIST_ACL',
       'UPDATE_AND_CREATE_TOPIC',
       'UPDATE_AND_CREATE_TOPIC_LIST',
+      'UPDATE_AND_CREATE_STATIC_TOPIC',
       'DELETE_TOPIC_IN_BROKER',
       'GET_TOPIC_CONFIG',
       'GET_ALL_TOPIC_CONFIG',
@@ -219,7 +220,7 @@ export function outcomeOf(error: unknown): Reply | BrokerError {
   return asBrokerError(error)
 }
 
-function clientOf({ language, version }: Command): Client {
+export function clientOf({ language, version }: Pick<Command, 'language' | 'version'>): Client {
   if (language === 'JAVA') return version < JAVA_5_VERSION ? 'java4' : 'java5'
   if (language === 'GO') return 'go'
   return language === 'CPP' ? 'cpp' : 'other'

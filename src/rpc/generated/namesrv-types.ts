@@ -71,6 +71,17 @@ export interface TopicEntry {
   /** Absent: all queues. */
   readonly writeQueueCount?: number
   readonly readQueueCount?: number
+  /** Present for a static topic. */
+  readonly queueMapping?: QueueMappingEntry
+}
+
+/** A broker group's part of a static topic. */
+export interface QueueMappingEntry {
+  readonly epoch: number
+  /** The number of logical queues in all broker groups. */
+  readonly totalQueues: number
+  /** The logical id of each queue, by queue id. */
+  readonly logicalIds: readonly number[]
 }
 
 export interface RegisterResponse {

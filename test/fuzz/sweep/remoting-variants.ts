@@ -96,6 +96,14 @@ const BODIES: Readonly<Record<number, readonly object[]>> = {
   [RequestCode.SET_MESSAGE_REQUEST_MODE]: [
     { topic: TOPIC, consumerGroup: GROUP, mode: 'PULL', popShareQueueNum: 1 },
   ],
+  [RequestCode.UPDATE_AND_CREATE_STATIC_TOPIC]: [
+    {
+      bname: 'broker-a',
+      epoch: 1,
+      totalQueues: 1,
+      hostedQueues: { 0: [{ bname: 'broker-a', queueId: 0, logicOffset: 0 }] },
+    },
+  ],
   [RequestCode.BATCH_ACK_MESSAGE]: [
     { acks: [{ c: GROUP, t: TOPIC, r: '0', so: 0, q: 0, rq: 1, pt: 2 ** 42, it: 1_000, b: 'AQ==' }] },
   ],

@@ -6,9 +6,10 @@ import { nodeId } from '../../../src/base/brand.ts'
 import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
 import type { AdminContext } from '../../../src/remoting/admin/context.ts'
 import { Rates } from '../../../src/remoting/admin/rates.ts'
-import type { EntryCall, EntryHandler, Request } from '../../../src/remoting/api.ts'
+import type { EntryCall, EntryHandler, Handler, LeaderHandler, Request } from '../../../src/remoting/api.ts'
 import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import { mappingDetailOf } from '../../../src/remoting/static-topics/mapping-bodies.ts'
 import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
 
@@ -266,4 +267,27 @@ test('a reset to offset 0 replays the queue, and one to time -1 skips it', async
     consumeTps: 0,
     offsetTable: {},
   })
+})
+
+test('a static topic is created and grown, and a group without one of its queues gets no topic', async () => {
+  const leader = (handlers as Handler[]).find(
+    ({ code, at }) => code === 513 && at === 'leader',
+  ) as LeaderHandler
+  const toLeader = async (request: Request) => leader.handle({} as EntryCall, commandOf(request))
+  const update = (logicalIds: number[], perm = 6, count = logicalIds.length): Promise<unknown> => {
+    const detail = mappingDetailOf('s', 'a', { epoch: 1, totalQueues: 4, logicalIds })
+    return ask(513, { topic: 's', readQueueNums: count, writeQueueNums: count, perm }, detail, { toLeader })
+  }
+  await update([])
+  await expect(update([2], 6, 2)).rejects.toThrow('counts must too')
+  expect(sim.broker.machine.topic('s')).toBeUndefined()
+  await update([2])
+  await update([2, 0], 4)
+  await expect(update([0, 2])).rejects.toThrow('not removed or moved')
+  const mappingDetail = {
+    bname: 'a',
+    totalQueues: 4,
+    hostedQueues: { 2: [{ queueId: 0 }], 0: [{ queueId: 1 }] },
+  }
+  expect(await ask(351, { topic: 's' })).toMatchObject({ writeQueueNums: 2, perm: 4, mappingDetail })
 })

@@ -122,3 +122,17 @@ test('the port answers Remoting, and an oversized frame closes its connection', 
   socket.write(Buffer.from([0, 16, 0, 0, 0, 0, 0, 2]))
   await once(socket, 'close')
 })
+
+test('the route of a static topic has its latest mapping and no alias', () => {
+  const leader = member(2, 2, 1, { aliasAddress: 'alias' })
+  const registrations = [1, 2].map((epoch) => {
+    const queueMapping = { epoch, totalQueues: 4, logicalIds: [3, 1] }
+    return { ...leader, topics: [{ name: 't', messageType: 1, queueCount: 2, queueMapping }] }
+  })
+  const facts = { routes: routesOf({ aliasAddress: 'alias' }, ...registrations), listenPort: 1 }
+  const reply = answerNameRequest(facts, commandOf({ code: 105, version: 513, fields: { topic: 't' } }))
+  expect(JSON.parse(commandOf(reply).body.toString())).toMatchObject({
+    queueDatas: [{ brokerName: 'a' }],
+    topicQueueMappingByBroker: { a: { bname: 'a', epoch: 2, totalQueues: 4, currIdMap: { 3: 0, 1: 1 } } },
+  })
+})

@@ -62,6 +62,13 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       return admin.updateTopic({ name: scratch.anyTopic(), ...change })
     },
   ],
+  setQueueMapping: [
+    1,
+    ({ broker }, scratch) => {
+      const logicalIds = [5, 3, 1, 0].slice(0, scratch.prng.below(5))
+      return broker.classic.setQueueMapping(scratch.anyTopic(), { epoch: 1, totalQueues: 6, logicalIds })
+    },
+  ],
   deleteTopic: [1, ({ admin }, scratch) => admin.deleteTopic(scratch.anyTopic())],
   purgeTopic: [2, ({ broker }, scratch) => broker.retention.purge.run(scratch.anyTopic())],
   compact: [1, compact],

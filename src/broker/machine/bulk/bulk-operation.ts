@@ -75,6 +75,7 @@ function fence(state: MachineState, operation: BulkOperation, command: Command):
     const topicId = command.type === 'requeue' ? command.topicId : 0
     return covers(state, own, command.groupId, topicId) ? FENCED : undefined
   }
+  if (command.type === 'setQueueMapping') return FENCED
   if (command.type === 'setPopped')
     return covers(state, own, command.groupId, command.topicId) ? FENCED : undefined
   if (command.type === 'syncLite' || command.type === 'openLite') {

@@ -1,6 +1,7 @@
 /** Applies the commands that change existing topics and groups. */
 import { collect, faultOf } from '../../../base/attributes/attribute.ts'
 import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
+import type { QueueMapping } from '../classic/classic-commands.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
@@ -16,8 +17,11 @@ import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
 
-/** Changes the given fields of a topic. The queue count never decreases, because messages would be lost. */
-export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
+/**
+ * Changes the given fields of a topic. The queue count never decreases, because messages would be lost. `mapping` is the
+ * queue mapping that the caller is about to store.
+ */
+export function updateTopic(state: MachineState, command: UpdateTopic, mapping?: QueueMapping): Reply {
   const { name, queueCount } = command
   const topic = state.topics.named(name)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${name} does not exist`)
@@ -34,7 +38,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic): Reply {
   const fault =
     faultOf(TOPIC_RULES, command, topic.messageType === MESSAGE_TYPE_LITE) ??
     typeChangeFault(state, topic, messageType) ??
-    queueCountsFault(state, topic, command)
+    queueCountsFault(state, topic, command, mapping ?? topic.queueMapping)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (queueCount !== null && !isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'there are too many queues')

@@ -2,6 +2,7 @@
 import { faultOf } from '../../../base/attributes/attribute.ts'
 import { queueCountsOf, TOPIC_ATTRIBUTES } from '../../../base/attributes/topic.ts'
 import { QUEUES_MAX, QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
+import type { QueueMapping } from '../classic/classic-commands.ts'
 import type { Refused, UpdateTopic } from '../commands.ts'
 import { forwardFault } from '../forward/forwards.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
@@ -37,7 +38,12 @@ export function growthRefusal(
 }
 
 /** Why the write and read counts that an update leaves would strand messages or name missing queues. */
-export function queueCountsFault(state: MachineState, topic: Topic, update: UpdateTopic): string | undefined {
+export function queueCountsFault(
+  state: MachineState,
+  topic: Topic,
+  update: UpdateTopic,
+  mapping: QueueMapping | undefined,
+): string | undefined {
   const queueCount = update.queueCount ?? topic.queueCount
   const { writeQueueCount = topic.writeQueueCount, readQueueCount = topic.readQueueCount } = update
   const { writeQueueNums: write, readQueueNums: read } = queueCountsOf({
@@ -45,6 +51,12 @@ export function queueCountsFault(state: MachineState, topic: Topic, update: Upda
     writeQueueCount,
     readQueueCount,
   })
+  if (
+    mapping !== undefined &&
+    [queueCount, write, read].some((count) => count !== mapping.logicalIds.length)
+  ) {
+    return `topic ${topic.name} is static, so its queues change only with mqadmin updateStaticTopic`
+  }
   if (Math.max(write, read) > queueCount) {
     return `topic ${topic.name} has ${queueCount} queues, so its write and read counts cannot be higher`
   }

@@ -56,6 +56,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   forgetTransactions(state, topic)
   endForwardsOf(state, topic)
   removePlacement(state.rows, topic)
+  if (topic.mappingRow !== undefined) state.rows.remove(topic.mappingRow)
   state.settings.unsetAll('topic', topic.name)
   state.topics.remove(topic)
   state.rows.remove(topic)

@@ -10,6 +10,8 @@ import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts
 import type { Millis } from '../../../base/brand.ts'
 import type { Placement } from '../../../base/cluster/broker-groups.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import type { QueueMapping } from '../classic/classic-commands.ts'
+import type { QueueMappingRow } from '../classic/queue-mapping.ts'
 import type { PlacementRow } from '../cluster/placements.ts'
 import type { QueueNumber, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -125,6 +127,7 @@ export class Topic extends Row implements TopicView {
   /** Which queue the next message goes to. Rule: below `writableCount`. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
+  mappingRow: QueueMappingRow | undefined = undefined
   /** The size of the messages in its queues and lite topics. Derived. */
   readonly queued: BytesAccount = { bytes: 0 }
   readonly sent = new RecentRate()
@@ -145,6 +148,10 @@ export class Topic extends Row implements TopicView {
 
   get writableCount(): number {
     return this.writeQueueCount || this.queues.length
+  }
+
+  get queueMapping(): QueueMapping | undefined {
+    return this.mappingRow?.mapping
   }
 
   get placement(): Placement | undefined {

@@ -12,8 +12,10 @@
  *  87 deferChecks   u64 next time, list of u64 transactions
  * 112 setConsumeMode  u32 group id, u32 topic id, u8 pop, u32 share count
  * 113 setPopped     u32 group id, u32 topic id, u8 popped
+ * 114 setQueueMapping  u32 topic id, mapping
  *
  * member: client id, address, language, u32 version, consume type, start position, u8 broadcasting.
+ * mapping: u64 epoch, u32 total queues, list of u32 logical ids.
  * subscription: topic, expression type, expression, u64 version.
  *
  * The targets of `requeue` are `%RETRY%group`, `%DLQ%group` and `%RETRY%group+topic`. Its message has a stored header of
@@ -23,7 +25,13 @@ import { unreachable } from '../../../base/assert.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
-import type { ClassicCommand, ClassicMember, ClassicSubscription, Requeue } from './classic-commands.ts'
+import type {
+  ClassicCommand,
+  ClassicMember,
+  ClassicSubscription,
+  QueueMapping,
+  Requeue,
+} from './classic-commands.ts'
 
 export const CLASSIC_KINDS = {
   sendToQueue: 80,
@@ -36,6 +44,7 @@ export const CLASSIC_KINDS = {
   deferChecks: 87,
   setConsumeMode: 112,
   setPopped: 113,
+  setQueueMapping: 114,
 } as const
 
 /** The size of the fields that precede the stored message in the body of a `requeue`. */
@@ -82,6 +91,8 @@ export function writeClassic(into: Writer, command: ClassicCommand): void {
     case 'setPopped':
       into.uint32(command.groupId).uint32(command.topicId).uint8(Number(command.isPopped))
       return
+    case 'setQueueMapping':
+      return writeQueueMapping(into.uint32(command.topicId), command.mapping)
     case 'commitOffset':
       into.raw(command.request).uint32(command.groupId).uint32(command.queue).uint64(command.offset)
       into.uint8(EVENTS.indexOf(command.event))
@@ -127,6 +138,8 @@ export function readClassic(kind: number, body: Reader): ClassicCommand | undefi
         topicId: body.uint32(),
         isPopped: readBoolean(body),
       }
+    case CLASSIC_KINDS.setQueueMapping:
+      return { type: 'setQueueMapping', topicId: body.uint32(), mapping: readQueueMapping(body) }
     case CLASSIC_KINDS.commitOffset:
       return {
         type: 'commitOffset',
@@ -201,6 +214,15 @@ export function readSubscription(from: Reader): ClassicSubscription {
     expression: from.text16(),
     version: from.uint64(),
   }
+}
+
+export function writeQueueMapping(into: Writer, { epoch, totalQueues, logicalIds }: QueueMapping): void {
+  into.uint64(epoch).uint32(totalQueues).uint32(logicalIds.length)
+  for (const id of logicalIds) into.uint32(id)
+}
+
+export function readQueueMapping(from: Reader): QueueMapping {
+  return { epoch: from.uint64(), totalQueues: from.uint32(), logicalIds: readList(from, () => from.uint32()) }
 }
 
 export function readBoolean(from: Reader): boolean {

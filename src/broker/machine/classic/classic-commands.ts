@@ -123,6 +123,22 @@ export interface DeferChecks {
   readonly transactions: readonly TransactionNumber[]
 }
 
+/** A broker group's part of a static topic (RocketMQ: TopicQueueMappingDetail). */
+export interface QueueMapping {
+  /** Chosen by the tool that wrote it; the same in all broker groups. */
+  readonly epoch: number
+  /** The number of logical queues in all broker groups. */
+  readonly totalQueues: number
+  /** By queue id. */
+  readonly logicalIds: readonly number[]
+}
+
+export interface SetQueueMapping {
+  readonly type: 'setQueueMapping'
+  readonly topicId: TopicId
+  readonly mapping: QueueMapping
+}
+
 /** The commands that change one consumer group. */
 export type ClassicGroupCommand =
   | JoinGroup
@@ -134,4 +150,4 @@ export type ClassicGroupCommand =
   | CommitOffset
   | Requeue
 
-export type ClassicCommand = SendToQueue | ClassicGroupCommand | DeferChecks
+export type ClassicCommand = SendToQueue | ClassicGroupCommand | DeferChecks | SetQueueMapping

@@ -7,6 +7,7 @@ import { messageOf } from '../../../base/errors.ts'
 import type { MachinePart } from '../../../base/state-machine.ts'
 import { BulkOperation } from '../bulk/bulk-row.ts'
 import { readAutomaticGroup } from '../catalog/automatic-groups.ts'
+import { restoreQueueMapping } from '../classic/queue-mapping.ts'
 import { restorePlacement } from '../cluster/placements.ts'
 import {
   finishLanes,
@@ -61,6 +62,7 @@ import {
   TABLE_PAGE,
   TABLE_PARKED,
   TABLE_PLACEMENT,
+  TABLE_QUEUE_MAPPING,
   TABLE_PULL_OFFSET,
   TABLE_QUEUE,
   TABLE_REDRIVEN,
@@ -107,6 +109,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_USER,
   TABLE_BROKER_GROUP,
   TABLE_PLACEMENT,
+  TABLE_QUEUE_MAPPING,
   TABLE_CLASSIC_GROUP,
 ])
 
@@ -241,6 +244,7 @@ export class StateLoader {
     yield* this.#each(TABLE_NAME_VALUE, ({ key, value }) => state.nameValues.restore(key, value))
     yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
+    yield* this.#each(TABLE_QUEUE_MAPPING, (row) => restoreQueueMapping(state.rows, state.topics.byId, row))
     yield* this.#loadRings(meta)
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)

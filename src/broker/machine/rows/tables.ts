@@ -36,6 +36,7 @@
  *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
  *    86 compaction         nothing                              the latest compaction, and the copies
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
+ *    89 queue mapping      u32 topic id                         the logical queue ids of a static topic
  *
  * Every value starts with a u8 version.
  */
@@ -82,6 +83,7 @@ export const TABLE_LEASE = 83
 export const TABLE_SETTING = 85
 export const TABLE_COMPACTION = 86
 export const TABLE_REDRIVEN = 87
+export const TABLE_QUEUE_MAPPING = 89
 export const TABLE_NAME_VALUE = 91
 
 /** The first version of every row's value. */

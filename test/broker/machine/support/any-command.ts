@@ -212,6 +212,16 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     { type: 'setConsumeMode', groupId, topicId, isPop: random.chance(0.6), shareCount: 2 },
     { type: 'setPopped', groupId, topicId, isPopped: random.chance(0.6) },
   ],
+  ({ topicId, random }) => {
+    const logicalIds = [5, 3, 1, 0].slice(0, random.pick([0, 2, 3, 4]))
+    return [
+      {
+        type: 'setQueueMapping',
+        topicId,
+        mapping: { epoch: random.pick([1, 2]), totalQueues: 6, logicalIds },
+      },
+    ]
+  },
   ({ groupId, text, queue }) => [{ type: 'setLocks', groupId, clientId: text, queues: [queue] }],
   ({ random, machine, request, groupId, topicId, queue, offset }) => [
     {

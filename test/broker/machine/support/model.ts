@@ -157,6 +157,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'setProtocol':
       case 'setConsumeMode':
       case 'setPopped':
+      case 'setQueueMapping':
       case 'commitOffset':
       case 'requeue':
       case 'deferChecks':

@@ -381,6 +381,7 @@ export const SAMPLES: readonly Command[] = [
   { type: 'setProtocol', groupId: 1, isClassic: true },
   { type: 'setConsumeMode', groupId: 1, topicId: 2, isPop: true, shareCount: 8 },
   { type: 'setPopped', groupId: 1, topicId: 2, isPopped: true },
+  { type: 'setQueueMapping', topicId: 2, mapping: { epoch: FAR, totalQueues: 4, logicalIds: [3, 1] } },
   {
     type: 'commitOffset',
     request: user.request,

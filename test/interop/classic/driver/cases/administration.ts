@@ -1,6 +1,6 @@
 /** Apache's mqadmin. It reports errors only in its output, so every check reads that. */
 import { must } from '../../../driver/case.ts'
-import { eventually, mustEqual } from '../checks.ts'
+import { eventually, mustEqual, mustFail } from '../checks.ts'
 import { type Case, QUEUES_PER_GROUP, type Scenario } from '../scenario.ts'
 
 const CLUSTER = ['-c', 'DefaultCluster']
@@ -38,6 +38,29 @@ export const ADMINISTRATION: readonly Case[] = [
       await eventually(async () =>
         must(!(await mqadmin(s, ['topicList'], '')).includes(topic), 'the topic is still listed'),
       )
+    },
+  },
+  {
+    name: 'admin-static-topics',
+    about:
+      '`updateStaticTopic` creates and grows a topic whose logical queues take messages and cannot be remapped.',
+    needs: ['admin'],
+    async run(s) {
+      const topic = s.name('t')
+      for (const count of [3, 5]) {
+        await mqadmin(s, ['updateStaticTopic', ...CLUSTER, '-t', topic, '-qn', String(count)], /new mapping/)
+        await eventually(async () => {
+          const status = await mqadmin(s, ['topicStatus', '-t', topic], /broker-a/)
+          mustEqual(status.match(/^__syslo__global__ +\d /gm)?.length, count, 'logical queues')
+        })
+      }
+      const last = ['-t', topic, '-b', '__syslo__global__', '-i', '4']
+      await mqadmin(s, ['sendMessage', ...last, '-p', 'hello'], / 4 +SEND_OK/)
+      await mqadmin(s, ['topicStatus', '-t', topic], /^__syslo__global__ +4 +0 +1 /m)
+      await mqadmin(s, ['printMsg', '-t', topic], 'hello')
+      if (s.groupCount === 1) return
+      const remap = mqadmin(s, ['remappingStaticTopic', '-t', topic, '-b', 'broker-a'], '')
+      await mustFail(remap, /cannot move/, 'a remapping')
     },
   },
   {
