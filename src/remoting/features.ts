@@ -9,6 +9,7 @@ import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../config/remoting-schema.ts'
 import { serveReadCounts } from '../routing/groups/read-counts.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
+import { memberCounters } from './admin/counters.ts'
 import { Rates } from './admin/rates.ts'
 import type { Handler, Members } from './api.ts'
 import { consumerFeature } from './consumer/consumers.ts'
@@ -85,7 +86,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
     brokerName,
     delayLevelsMs,
   })
-  const rates = new Rates(broker.machine, clock)
+  const rates = new Rates(broker.machine, clock, () => memberCounters(broker, core.requests))
   const administration = adminHandlers({
     ...parts,
     brokerName,

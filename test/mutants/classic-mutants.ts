@@ -226,6 +226,19 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('remoting/admin/catalog.ts', null, [
     ['fails when mqadmin deletes a topic twice', "unless(['TOPIC_NOT_FOUND']", "unless(['GROUP_NOT_FOUND']"],
   ]),
+  ...mutantsOf('remoting/admin/broker-config.ts', null, [
+    ['accepts and ignores a fixed broker property', 'refused.length > 0', 'refused.length > 99'],
+  ]),
+  ...mutantsOf('remoting/admin/plain-acl.ts', null, [
+    ['keeps what an ACL 1.0 update withdraws', "...removal('Allow'), ", ''],
+  ]),
+  ...mutantsOf('broker/classic/recent-resets.ts', null, [
+    [
+      'lets a consumer keep what a reset skips',
+      'reset.isRewind && offset <= reset.offset',
+      'offset === reset.offset',
+    ],
+  ]),
   ...mutantsOf('remoting/admin/progress.ts', null, [
     ['takes a reset to offset 0 for none', 'offset >= 0\n', 'offset > 0\n'],
     ['replays a queue that mqadmin skips', "time < 0 ? 'latest'", "time < -1 ? 'latest'"],

@@ -5,12 +5,15 @@ const SYSTEM_GROUP_PREFIX = 'CID_RMQ_SYS_'
 
 /** The one system topic that can exist here: classic clients send their traces to it. */
 export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC'
+/** Where RocketMQ keeps delayed and half messages. Here only their counts can be asked for. */
+export const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX'
+export const HALF_TOPIC = 'RMQ_SYS_TRANS_HALF_TOPIC'
 
 const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   'TBW102',
-  'SCHEDULE_TOPIC_XXXX',
+  SCHEDULE_TOPIC,
   'BenchmarkTest',
-  'RMQ_SYS_TRANS_HALF_TOPIC',
+  HALF_TOPIC,
   TRACE_TOPIC,
   'RMQ_SYS_TRANS_OP_HALF_TOPIC',
   'TRANS_CHECK_MAX_TIME_TOPIC',

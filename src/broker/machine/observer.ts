@@ -14,4 +14,6 @@ export interface MachineObserver {
   transactionEnded(topicId: TopicId, resolution: Resolution, openMs: number): void
   /** `source` is the topic that the group read the message from, or the stored message, which names its topic. */
   deadLettered(groupId: GroupId, source: TopicId | Uint8Array): void
+  /** A classic consumer returned this message. */
+  sentBack(groupId: GroupId, stored: Uint8Array): void
 }

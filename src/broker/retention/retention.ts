@@ -77,11 +77,7 @@ export class Retention {
     this.#options = options
     this.#late = new LatePointers(options.view, options.reader)
     const { clock, logger } = options
-    const exclusively = <T>(work: () => Promise<T>): Promise<T> => {
-      const result = this.#idle.then(work)
-      this.#idle = result.catch(() => undefined)
-      return result
-    }
+    const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#exclusively(work)
     this.purge = new TopicPurge({ ...options, exclusively })
     this.compaction = new Compaction({
       ...options,
@@ -89,21 +85,11 @@ export class Retention {
       ledgers: () => this.#ledgers,
       waitsForMembers: () => options.config.awayBytes > 0,
     })
-    const round = async (): Promise<void> => {
-      const before = options.view.losses()
-      try {
-        await this.#findUnreadable()
-        // One step at a time, so that at most one segment of data exists both as original and as moved copy.
-        while (await exclusively(() => this.#round()));
-      } finally {
-        this.#logLosses(before)
-      }
-    }
     const phrase = 'retention failed'
     this.#rounds = new LeaderJob({
       name: 'retention',
       everyMs: RETENTION_CHECK_MS,
-      round,
+      round: () => this.deleteExpired(),
       phrase,
       clock,
       logger,
@@ -112,6 +98,24 @@ export class Retention {
 
   get health(): JobHealth {
     return this.#rounds.health
+  }
+
+  /** Deletes what has expired, on the leader. It also runs periodically. */
+  async deleteExpired(): Promise<void> {
+    const before = this.#options.view.losses()
+    try {
+      await this.#findUnreadable()
+      // One step at a time, so that at most one segment of data exists both as original and as moved copy.
+      while (await this.#exclusively(() => this.#round()));
+    } finally {
+      this.#logLosses(before)
+    }
+  }
+
+  #exclusively<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#idle.then(work)
+    this.#idle = result.catch(() => undefined)
+    return result
   }
 
   /** Without a mover, the floor stays below the oldest ledger entry. */

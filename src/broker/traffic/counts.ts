@@ -57,4 +57,6 @@ export class SubscriptionCounts {
   /** Later attempts, and messages from the group's retry topics. */
   readonly retried: Volume = { messages: 0, bytes: 0 }
   deadLetters = 0
+  /** By classic consumers, for a retry or as a dead letter. */
+  sentBack = 0
 }

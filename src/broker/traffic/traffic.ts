@@ -118,6 +118,10 @@ export class Traffic implements MachineObserver {
     this.#subscription(groupId, topic && subscribedTopic(view, topic).id).deadLetters++
   }
 
+  sentBack(groupId: GroupId, stored: Uint8Array): void {
+    this.#subscription(groupId, this.#options.view.topic(topicOf(stored) ?? '')?.id).sentBack++
+  }
+
   /** The reply to a receive from `topicId`. Redriven messages are in the queue of another topic. */
   received(groupId: GroupId, topicId: TopicId, messages: readonly Claimed[]): void {
     if (messages.length === 0) return

@@ -4,19 +4,23 @@ import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import type { QueryAdmin } from '../../admin/query-admin.ts'
 import type { MemberFacts } from '../../admin/status/describe-member.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
+import { queueOffset } from '../../base/brand.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'
+import type { QueueNumber } from '../../broker/machine/commands.ts'
+import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { Queries } from '../../broker/query/queries.ts'
-import type { EntryHandler, Permissions, Reply } from '../api.ts'
+import type { RequestMeter } from '../../observe/request-meter.ts'
+import type { EntryHandler, Members, Permissions, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { ResponseCode } from '../codes.ts'
 import type { ClassicClients } from '../session/classic-clients.ts'
 import type { Rates } from './rates.ts'
 
 /** A change can wait for a leader and then for the other members; a relay waits for a client. */
-const REQUEST_MS = 15_000
+export const REQUEST_MS = 15_000
 const READ_MS = 5_000
 
 export interface AdminContext {
@@ -24,13 +28,18 @@ export interface AdminContext {
   readonly clusterName: string
   readonly broker: Broker
   readonly access: AccessControl
-  readonly admin: Pick<Administration, 'broker' | 'access'>
+  readonly admin: Pick<Administration, 'broker' | 'access' | 'settings' | 'clients'>
   readonly queries: Queries
   readonly queryAdmin: Pick<QueryAdmin, 'read'>
   readonly clients: Pick<ClassicClients, 'list' | 'request'>
+  readonly members: Pick<Members, 'toMembers'>
   readonly rates: Rates
+  readonly requests: RequestMeter
   readonly clock: Clock
-  readonly facts: () => Pick<MemberFacts, 'config' | 'storage' | 'startedMono' | 'securityModes'>
+  readonly facts: () => Pick<
+    MemberFacts,
+    'config' | 'storage' | 'startedMono' | 'securityModes' | 'members' | 'connected'
+  >
   /** The other broker groups, for look-ups; `undefined` unless this one has joined a cluster. */
   readonly cluster: (signal: Signal) => GroupClients | undefined
   /** The store host of records, from `addressBytes`. */
@@ -66,4 +75,16 @@ export async function unless<T>(codes: readonly ErrorCode[], work: Promise<T>): 
     if (error instanceof BrokerError && codes.includes(error.code)) return undefined
     throw error
   }
+}
+
+/** 0 if there is no such message. */
+export async function storeTime(
+  { broker }: AdminContext,
+  number: QueueNumber | undefined,
+  offset: number,
+): Promise<number> {
+  const queue = number === undefined ? undefined : broker.machine.queue(number)
+  if (queue === undefined || offset < queue.minOffset || offset >= queue.nextOffset) return 0
+  const stored = await broker.reader.read(queue.queue, queueOffset(offset))
+  return (stored && readStoredHeader(stored))?.storedAtMs ?? 0
 }

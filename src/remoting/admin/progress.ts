@@ -1,16 +1,13 @@
 /** The offsets of topics and consumer groups, their rates, and resets. */
 import { onGroup, onSome, onTopic } from '../../auth/permission.ts'
-import { queueOffset } from '../../base/brand.ts'
+import { HALF_TOPIC, SCHEDULE_TOPIC } from '../../base/text/system-names.ts'
 import { topicsReadBy } from '../../broker/consume/group-lags.ts'
-import type { QueueNumber } from '../../broker/machine/commands.ts'
-import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { GroupView, TopicView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
-import { RemotingError } from '../codec/command.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
-import { RequestCode, ResponseCode } from '../codes.ts'
+import { RequestCode } from '../codes.ts'
 import { isUnusedRetryTopic } from './catalog.ts'
-import { type AdminContext, adminHandler, caughtUp, jsonReply } from './context.ts'
+import { type AdminContext, adminHandler, caughtUp, jsonReply, storeTime } from './context.ts'
 import { consumedOffset } from './rates.ts'
 
 const topicOf = (command: Command): string => textField(command, 'topic')
@@ -18,6 +15,7 @@ const topicOf = (command: Command): string => textField(command, 'topic')
 export function progressHandlers(context: AdminContext): Handler[] {
   const view = context.broker.machine
   const describes = (command: Command) => [onTopic(topicOf(command), 'Get')]
+  const describesGroup = (command: Command) => [onGroup(textField(command, 'group'), 'Get')]
   return [
     adminHandler(RequestCode.GET_TOPIC_STATS_INFO, describes, (call, command) =>
       topicStats(context, call, topicOf(command)),
@@ -63,13 +61,24 @@ export function progressHandlers(context: AdminContext): Handler[] {
       (command) => `Group:${textField(command, 'group')} on Topic:${topicOf(command)}`,
     ),
     adminHandler(
-      RequestCode.VIEW_BROKER_STATS_DATA,
-      (command) => {
-        const [topic = '', group] = textField(command, 'statsKey').split('@')
-        return [group === undefined ? onTopic(topic, 'Get') : onGroup(group, 'Get')]
-      },
-      (call, command) => statsData(context, call, command),
+      RequestCode.QUERY_CONSUME_TIME_SPAN,
+      (command) => [...describes(command), ...describesGroup(command)],
+      (_call, command) => timeSpans(context, command),
     ),
+    adminHandler(RequestCode.QUERY_TOPICS_BY_CONSUMER, describesGroup, async (_call, command) => {
+      await caughtUp(context)
+      const group = view.group(textField(command, 'group'))
+      const topicList = group === undefined ? [] : [...topicsReadBy(view, group)].map(({ name }) => name)
+      return jsonReply({ brokerAddr: context.facts().config.remoting?.advertise, topicList })
+    }),
+    adminHandler(RequestCode.QUERY_SUBSCRIPTION_BY_CONSUMER, describesGroup, async (_call, command) => {
+      const [group, topic] = [textField(command, 'group'), topicOf(command)]
+      const subscriptionData = (await context.clients.list({ consumerGroup: group }))
+        .flatMap(({ consumers }) => consumers)
+        .flatMap(({ groupName, subscriptionDataSet }) => (groupName === group ? subscriptionDataSet : []))
+        .find((one) => one.topic === topic)
+      return jsonReply({ group, topic, subscriptionData })
+    }),
   ]
 }
 
@@ -79,6 +88,13 @@ async function topicStats(context: AdminContext, call: Call, topic: string): Pro
   const { broker, brokerName, admin, rates } = context
   if (call.listener === 'alias' || isUnusedRetryTopic(broker.machine, topic))
     return jsonReply({ offsetTable: {} })
+  if (topic === SCHEDULE_TOPIC || topic === HALF_TOPIC) {
+    // These messages are in no queue, so one imaginary queue shows how many there are.
+    const { timers, transactionCounts } = broker.machine
+    const maxOffset = topic === HALF_TOPIC ? transactionCounts.open : timers.count
+    const offsets = { minOffset: 0, maxOffset, lastUpdateTimestamp: 0 }
+    return jsonReply({ offsetTable: new Map([[{ brokerName, queueId: 0, topic }, offsets]]) })
+  }
   const numbers = broker.machine.topic(topic)?.queues ?? []
   const offsetTable = new Map<object, object>()
   for (const { queueId, minOffset, nextOffset } of admin.broker.catalog.describeTopic(topic).queues) {
@@ -155,26 +171,29 @@ async function reset(context: AdminContext, call: Call, command: Command): Promi
   })
 }
 
-function statsData({ rates }: AdminContext, call: Call, command: Command): Reply {
-  const name = textField(command, 'statsName')
-  const key = textField(command, 'statsKey')
-  if (name !== (key.includes('@') ? 'GROUP_GET_NUMS' : 'TOPIC_PUT_NUMS') || key.includes('*')) {
-    const remark = 'only TOPIC_PUT_NUMS of a topic and GROUP_GET_NUMS of topic@group are measured'
-    throw new RemotingError(ResponseCode.SYSTEM_ERROR, remark)
+/** For each queue, when its first, last and last consumed messages were stored, and how long the next one has waited. */
+async function timeSpans(context: AdminContext, command: Command): Promise<Reply> {
+  await caughtUp(context)
+  const { broker, brokerName, admin } = context
+  const view = broker.machine
+  const topic = topicOf(command)
+  const group = view.group(textField(command, 'group'))
+  const consumeTimeSpanSet = []
+  for (const { queueId, minOffset, nextOffset } of admin.broker.catalog.describeTopic(topic).queues) {
+    const number = view.topic(topic)?.queues[queueId]
+    const timeAt = (offset: number): Promise<number> => storeTime(context, number, offset)
+    const consumed = Math.max(
+      (group && number !== undefined && consumedOffset(view, group, number)) || 0,
+      minOffset,
+    )
+    const waitsSince = await timeAt(consumed)
+    consumeTimeSpanSet.push({
+      messageQueue: { brokerName, queueId, topic },
+      minTimeStamp: await timeAt(minOffset),
+      maxTimeStamp: await timeAt(nextOffset - 1),
+      consumeTimeStamp: await timeAt(Math.max(consumed - 1, minOffset)),
+      delayTime: waitsSince === 0 ? 0 : Math.max(0, broker.now() - waitsSince),
+    })
   }
-  const item = (window: 'minute' | 'hour' | 'day'): object =>
-    call.listener === 'alias' ? { sum: 0, tps: 0 } : rates.over(window, key)
-  return jsonReply({ statsMinute: item('minute'), statsHour: item('hour'), statsDay: item('day') })
-}
-
-/** 0 if there is no such message. */
-async function storeTime(
-  { broker }: AdminContext,
-  number: QueueNumber | undefined,
-  offset: number,
-): Promise<number> {
-  const queue = number === undefined ? undefined : broker.machine.queue(number)
-  if (queue === undefined || offset < queue.minOffset || offset >= queue.nextOffset) return 0
-  const stored = await broker.reader.read(queue.queue, queueOffset(offset))
-  return (stored && readStoredHeader(stored))?.storedAtMs ?? 0
+  return jsonReply({ consumeTimeSpanSet })
 }

@@ -1,6 +1,7 @@
 /**
  * Measures message rates by sampling the replicated offsets, so that they cost the send path nothing and every member
- * reports those of its whole broker group. The history is in memory and begins when the member has caught up.
+ * reports those of its whole broker group. The history is in memory and begins when the member has caught up. It
+ * also samples the member's own counters.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -14,19 +15,31 @@ const RETRY_MS = 1_000
 export const ALL_PUTS = '*'
 export const ALL_GETS = '*@*'
 const WINDOWS = {
+  tenSeconds: { stepMs: SAMPLE_MS, steps: 1 },
   minute: { stepMs: SAMPLE_MS, steps: 6 },
+  tenMinutes: { stepMs: 60_000, steps: 10 },
   hour: { stepMs: 600_000, steps: 6 },
   day: { stepMs: 3_600_000, steps: 24 },
 } as const
-const WINDOW_NAMES = ['minute', 'hour', 'day'] as const
+const WINDOW_NAMES = Object.keys(WINDOWS) as readonly Window[]
 
+type Window = keyof typeof WINDOWS
+/** A count, and the same per second. */
+export type Rate = { readonly sum: number; readonly tps: number }
 type Counts = ReadonlyMap<string, number>
 type Sample = { readonly mono: number; readonly counts: Counts }
 
 export class Rates {
   readonly #view: MachineView
   readonly #clock: Clock
-  readonly #history = { minute: [] as Sample[], hour: [] as Sample[], day: [] as Sample[] }
+  readonly #counters: () => Iterable<readonly [string, number]>
+  readonly #history: Record<Window, Sample[]> = {
+    tenSeconds: [],
+    minute: [],
+    tenMinutes: [],
+    hour: [],
+    day: [],
+  }
   /** The offsets at the latest sample, by queue and by group and queue. */
   #offsets: ReadonlyMap<number | string, number> | undefined
   #counts: Counts = new Map()
@@ -38,7 +51,8 @@ export class Rates {
   #cancel: (() => void) | undefined
   #isStopped = false
 
-  constructor(view: MachineView, clock: Clock) {
+  constructor(view: MachineView, clock: Clock, counters: () => Iterable<readonly [string, number]>) {
+    this.#counters = counters
     this.#view = view
     this.#clock = clock
   }
@@ -59,8 +73,8 @@ export class Rates {
     this.#cancel?.()
   }
 
-  /** The messages, and the messages per second, of a window that ends at the latest sample. */
-  over(window: keyof typeof WINDOWS, key: string): { readonly sum: number; readonly tps: number } {
+  /** Of a window that ends at the latest sample. */
+  over(window: Window, key: string): Rate {
     const first = this.#history[window][0]
     const last = this.#history.minute.at(-1)
     if (first === undefined || last === undefined || last.mono === first.mono) return { sum: 0, tps: 0 }
@@ -84,7 +98,8 @@ export class Rates {
     for (const name of WINDOW_NAMES) {
       const samples = this.#history[name]
       const isDue =
-        name === 'minute' || sample.mono - (samples.at(-1)?.mono ?? -Infinity) >= WINDOWS[name].stepMs
+        WINDOWS[name].stepMs === SAMPLE_MS ||
+        sample.mono - (samples.at(-1)?.mono ?? -Infinity) >= WINDOWS[name].stepMs
       if (isDue && samples.push(sample) > WINDOWS[name].steps + 1) samples.shift()
     }
     this.#cancel = this.#clock.timer(SAMPLE_MS, () => this.#tick())
@@ -116,6 +131,7 @@ export class Rates {
         }
       }
     }
+    for (const [key, count] of this.#counters()) counts.set(key, (counts.get(key) ?? 0) + count)
     this.#offsets = offsets
     this.#counts = counts
   }

@@ -1,57 +1,60 @@
-/** This member's runtime values and configuration under RocketMQ's names. Configuration is never changed remotely. */
+/** This member's runtime values under RocketMQ's names. */
 import { onCluster } from '../../auth/permission.ts'
+import { logIndex } from '../../base/brand.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { Handler } from '../api.ts'
 import { SERVER_VERSION } from '../codec/command.ts'
-import { RequestCode, ResponseCode } from '../codes.ts'
+import { RequestCode } from '../codes.ts'
 import { type AdminContext, adminHandler, jsonReply } from './context.ts'
+import { ALL_PULLS, EMPTY_PULLS, FOUND_PULLS, sendsUpTo } from './counters.ts'
 import { ALL_GETS, ALL_PUTS } from './rates.ts'
 
 const GIB = 2 ** 30
-/** `clusterList` prints these, and would print "null". No request waits for a thread pool or a lock here. */
-const ABSENT_QUEUES = [
-  'sendThreadPoolQueueSize',
-  'sendThreadPoolQueueHeadWaitTimeMills',
-  'pullThreadPoolQueueSize',
-  'pullThreadPoolQueueHeadWaitTimeMills',
-  'ackThreadPoolQueueSize',
-  'ackThreadPoolQueueHeadWaitTimeMills',
+const TPS_WINDOWS = ['tenSeconds', 'minute', 'tenMinutes'] as const
+/** The names of the buckets of `RequestMeter.sendTimes`. */
+const SEND_BUCKETS =
+  '<=0ms 0~10ms 10~50ms 50~100ms 100~200ms 200~500ms 500ms~1s 1~2s 2~3s 3~4s 4~5s 5~10s 10s~'.split(' ')
+/** Thread pools, locks and buffers that do not exist here. rocketmq-exporter discards the whole table if a key is absent. */
+const ALWAYS_ZERO = [
+  ...['send', 'pull', 'query', 'ack'].flatMap((pool) =>
+    ['Size', 'Capacity', 'HeadWaitTimeMills'].map((part) => `${pool}ThreadPoolQueue${part}`),
+  ),
   'pageCacheLockTimeMills',
+  'getMessageEntireTimeMax',
+  'dispatchMaxBuffer',
+  'remainTransientStoreBufferNumbs',
+  'startAcceptSendRequestTimeStamp',
 ]
 
 export function runtimeHandlers(context: AdminContext): Handler[] {
-  const reads = () => [onCluster('Get')]
-  const status = adminHandler(RequestCode.GET_BROKER_RUNTIME_INFO, reads, async () => {
-    const values = Object.entries(await runtimeValues(context)).filter(([, value]) => value !== undefined)
-    return jsonReply({ table: new Map(values.map(([key, value]) => [key, String(value)])) })
-  })
-  return [
-    { ...status, isStatus: true },
-    adminHandler(RequestCode.GET_BROKER_CONFIG, reads, () => {
-      const lines = Object.entries(configuration(context)).map(([key, value]) => `${key}=${value}\n`)
-      return { code: ResponseCode.SUCCESS, body: Buffer.from(lines.join('')) }
-    }),
-    adminHandler(
-      RequestCode.UPDATE_BROKER_CONFIG,
-      () => [],
-      () => ({
-        code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
-        remark: "the configuration cannot be changed remotely: edit the member's file",
-      }),
-    ),
-  ]
+  const status = adminHandler(
+    RequestCode.GET_BROKER_RUNTIME_INFO,
+    () => [onCluster('Get')],
+    async () => {
+      const values = Object.entries(await runtimeValues(context))
+      return jsonReply({ table: new Map(values.map(([key, value]) => [key, String(value)])) })
+    },
+  )
+  return [{ ...status, isStatus: true }]
 }
 
-async function runtimeValues(
-  context: AdminContext,
-): Promise<Record<string, string | number | boolean | undefined>> {
+async function runtimeValues(context: AdminContext): Promise<Record<string, string | number | boolean>> {
   const { broker, rates, clock } = context
+  const earliestTime = await earliestStoreTime(context)
   const { storage, startedMono } = context.facts()
-  const { role, term, commitIndex } = broker.log.status
+  const { role, term, commitIndex, durableIndex } = broker.log.status
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const uptimeMs = Math.round(clock.mono() - startedMono)
-  const tps = (key: string): string => rates.over('minute', key).tps.toFixed(2)
+  const tps = (key: string): string =>
+    TPS_WINDOWS.map((window) => rates.over(window, key).tps.toFixed(2)).join(' ')
+  const { messagesIn, bytesIn } = broker.traffic.totals
+  const diskRatio = (totalBytes > 0 ? 1 - freeBytes / totalBytes : 0).toFixed(4)
+  const bytesAfter = (index: number): number => {
+    const { log } = storage
+    const next = logIndex(index + 1)
+    return index < log.lastIndex && log.isIndexInMemory(next) ? log.end - log.positionOf(next) : 0
+  }
   const [puts, gets] = [rates.totals(ALL_PUTS), rates.totals(ALL_GETS)]
   return {
     brokerVersion: SERVER_VERSION,
@@ -63,6 +66,13 @@ async function runtimeValues(
     getTransferredTps: tps(ALL_GETS),
     // The spelling of RocketMQ 4.
     getTransferedTps: tps(ALL_GETS),
+    getTotalTps: tps(ALL_PULLS),
+    getFoundTps: tps(FOUND_PULLS),
+    getMissTps: tps(EMPTY_PULLS),
+    putMessageTimesTotal: messagesIn,
+    putMessageSizeTotal: bytesIn,
+    putMessageAverageSize: (bytesIn / Math.max(messagesIn, 1)).toFixed(2),
+    ...sendTimes(context),
     msgPutTotalYesterdayMorning: puts.yesterday,
     msgPutTotalTodayMorning: puts.today,
     msgPutTotalTodayNow: puts.now,
@@ -71,16 +81,19 @@ async function runtimeValues(
     msgGetTotalTodayNow: gets.now,
     commitLogMinOffset: broker.machine.floors.position,
     commitLogMaxOffset: storage.log.end,
-    commitLogDiskRatio: totalBytes > 0 ? (1 - freeBytes / totalBytes).toFixed(4) : undefined,
+    commitLogDiskRatio: diskRatio,
+    consumeQueueDiskRatio: diskRatio,
+    remainHowManyDataToFlush: `${bytesAfter(durableIndex)} B`,
+    dispatchBehindBytes: Math.max(0, bytesAfter(broker.machine.appliedIndex) - bytesAfter(commitIndex)),
     commitLogDirCapacity: `Total : ${(totalBytes / GIB).toFixed(1)} GiB, Free : ${(freeBytes / GIB).toFixed(1)} GiB.`,
-    earliestMessageTimeStamp: await earliestStoreTime(context),
+    earliestMessageTimeStamp: earliestTime ?? -1,
     delayedMessages: broker.machine.timers.count,
     openTransactions: broker.machine.transactionCounts.open,
     raftRole: role,
     raftTerm: term,
     raftCommitIndex: commitIndex,
     raftAppliedIndex: broker.machine.appliedIndex,
-    ...Object.fromEntries(ABSENT_QUEUES.map((key) => [key, 0])),
+    ...Object.fromEntries(ALWAYS_ZERO.map((key) => [key, 0])),
   }
 }
 
@@ -97,24 +110,28 @@ async function earliestStoreTime({ broker: { machine, reader } }: AdminContext):
   return (stored && readStoredHeader(stored))?.storedAtMs
 }
 
-/** Only settings that have a RocketMQ name, and no path or secret. */
-function configuration({
-  facts,
-  broker: { settings },
-}: AdminContext): Record<string, string | number | boolean> {
-  const { config, securityModes } = facts()
+/** The sends of the last minute by RocketMQ's buckets, and two percentiles that are interpolated within them. */
+function sendTimes({ rates, requests }: AdminContext): Record<string, string> {
+  const { histogram, maxMs } = requests.sendTimes
+  const upTo = SEND_BUCKETS.map((_name, bucket) => rates.over('minute', sendsUpTo(bucket)).sum)
+  const before = (bucket: number): number => upTo[bucket - 1] ?? 0
+  const percentile = (share: number): string => {
+    const rank = share * (upTo.at(-1) ?? 0)
+    const bucket = upTo.findIndex((count) => count >= rank)
+    const [low, high] = [
+      histogram.bounds[bucket - 1] ?? 0,
+      Math.min(histogram.bounds[bucket] ?? maxMs, maxMs),
+    ]
+    const within = rank === 0 ? 0 : (rank - before(bucket)) / (before(bucket + 1) - before(bucket))
+    return (low + within * (high - low)).toFixed(2)
+  }
+  const counts = SEND_BUCKETS.map(
+    (name, bucket) => `[${name}]:${Math.min(before(bucket + 1) - before(bucket), 2 ** 31 - 1)}`,
+  )
   return {
-    brokerClusterName: config.cluster,
-    brokerName: config.group,
-    namesrvAddr: config.nameServers.join(';'),
-    enableDLegerCommitLog: true,
-    dLegerGroup: config.group,
-    flushDiskType: 'SYNC_FLUSH',
-    fileReservedTime: settings.value('retention.hours'),
-    autoCreateTopicEnable: settings.isOn('remoting.autoCreateTopics'),
-    autoCreateSubscriptionGroup: settings.isOn('groups.autoCreate'),
-    messageDelayLevel: (config.remoting?.delayLevels ?? []).map((ms) => `${ms / 1_000}s`).join(' '),
-    authenticationEnabled: securityModes.authMode === 'enforce',
-    authorizationEnabled: securityModes.authMode === 'enforce',
+    putMessageDistributeTime: counts.join(' '),
+    putMessageEntireTimeMax: String(Math.ceil(maxMs)),
+    putLatency99: percentile(0.99),
+    putLatency999: percentile(0.999),
   }
 }

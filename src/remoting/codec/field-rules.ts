@@ -25,7 +25,7 @@ const FILTER: Rule = (what, value) => checkText(what, value, FILTER_BYTES_MAX)
 /** Text that is no number is left to the field's reader, because clients fill fields that are not read with anything. */
 const INT32: Rule = (what, value) =>
   checkInteger(what, Math.trunc(Number(TEXT(what, value))) || 0, -(2 ** 31), 2 ** 31 - 1)
-/** The conversion of a message has its own limits, and a topic list is split into names that are only looked up. */
+/** The conversion of a message has its own limits, and a list is split into names that are only looked up or have limits. */
 const HEADER_SIZED: Rule = () => undefined
 
 /** The single letters are the fields of the compact send header. */
@@ -41,7 +41,7 @@ const RULES: ReadonlyMap<string, { readonly what: string; readonly rule: Rule }>
         INT32,
         ['queueId', 'e', 'maxMsgNums', 'maxNum', 'delayLevel', 'perm', 'readQueueNums', 'writeQueueNums'],
       ],
-      [HEADER_SIZED, ['properties', 'i', 'topicList']],
+      [HEADER_SIZED, ['properties', 'i', 'topicList', 'topicPerms', 'groupPerms']],
     ] as const
   ).flatMap(([rule, names]) =>
     names.map((name) => [name, { what: `the header field "${name}"`, rule }] as const),

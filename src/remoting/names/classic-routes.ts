@@ -2,7 +2,7 @@
  * The routes that classic clients get from a name server: those of stored topics, and those of the topics that a RocketMQ
  * broker registers without being asked, by which clients and tools find brokers. Pure.
  */
-import { TRACE_TOPIC } from '../../base/text/system-names.ts'
+import { HALF_TOPIC, SCHEDULE_TOPIC, TRACE_TOPIC } from '../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { GroupRegistrations, RouteTable } from '../../namesrv/route-table.ts'
 import type { ClassicRegistration, TopicEntry } from '../../rpc/generated/namesrv-types.ts'
@@ -140,6 +140,7 @@ function implicitQueues(topic: string, broker: ClassicBroker): Queues | undefine
   if (topic === DEFAULT_TOPIC)
     return { queueCount: DEFAULT_TOPIC_QUEUES, perm: creates && READ | WRITE | INHERIT }
   if (topic === TRACE_TOPIC) return { queueCount: 1, perm: READ | writable(broker) }
+  if (topic === SCHEDULE_TOPIC || topic === HALF_TOPIC) return { queueCount: 1, perm: 0 }
   if (topic === broker.cluster + REPLY_SUFFIX) return { queueCount: 1, perm: READ | WRITE }
   if (topic === broker.cluster || topic === broker.name) return { queueCount: 1, perm: creates }
   return undefined

@@ -39,7 +39,7 @@ async function start(brokerOptions: SimBrokerOptions = {}): Promise<void> {
     clusterName: () => 'test',
     clock,
   })
-  rates = new Rates(broker.machine, clock)
+  rates = new Rates(broker.machine, clock, () => [])
   const context = {
     brokerName: 'a',
     broker,
@@ -222,7 +222,9 @@ test('changes to users and ACLs can be repeated, a decision replaces its opposit
   await ask(3008, subject)
   await ask(3008, subject)
   expect(await ask(3010, {})).toEqual([])
-  const required = handlers.filter(({ code }) => code > 3000).map((one) => one.permissions(commandOf(one)))
+  const required = handlers
+    .filter(({ code }) => code > 3000 && code <= 3010)
+    .map((one) => one.permissions(commandOf(one)))
   expect(required).toEqual(Array.from({ length: 10 }, () => 'superUser'))
 })
 

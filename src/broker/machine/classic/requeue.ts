@@ -43,6 +43,7 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
   const { stored, dueMs } = command
   const position = (bodyPosition + REQUEUE_HEAD_BYTES) as LogPosition
   const [size, tagHash] = [stored.byteLength, uint32At(stored, TAG_HASH_AT)]
+  if (command.source.kind === 'request') state.observer?.sentBack(group.id, stored)
   if (isDeadLetterTopic(topic.name)) state.observer?.deadLettered(group.id, stored)
   if (dueMs > state.now) {
     state.observer?.timerAdded(topic.id, dueMs - state.now)

@@ -5,6 +5,7 @@ import { CROSS_PROTOCOL } from './cases/cross-protocol.ts'
 import { FAILOVER } from './cases/failover.ts'
 import { POPPING } from './cases/popping.ts'
 import { PRODUCING } from './cases/producing.ts'
+import { RESETS } from './cases/resets.ts'
 import { SECURITY } from './cases/security.ts'
 import type { Case } from './scenario.ts'
 
@@ -12,6 +13,7 @@ export const CASES: readonly Case[] = [
   ...PRODUCING,
   ...CONSUMING,
   ...POPPING,
+  ...RESETS,
   ...CROSS_PROTOCOL,
   ...ADMINISTRATION,
   ...SECURITY,

@@ -7,6 +7,8 @@ import type { Program } from '../../driver/languages.ts'
 export type Feature =
   | 'messaging'
   | 'admin'
+  /** The commands of ACL 1.0, which only mqadmin 4 has. */
+  | 'plain-acl'
   /** Tags, keys, queues, offsets and the other parts of RocketMQ's own API. */
   | 'native'
   | 'codecs'
@@ -67,6 +69,7 @@ export const CLIENTS: readonly Client[] = [
   },
   java('oms', 'rocketmq-openmessaging 5.5.0', ['OmsAgent'], ['messaging', 'pull', 'tls']),
   MQADMIN,
+  java('mqadmin4', 'rocketmq-tools 4.9.8', ['AclAdminAgent'], ['plain-acl', 'acl', 'tls']),
 ]
 
 /** Keeps the logs and broadcast offsets of an agent in `directory`. */

@@ -71,7 +71,8 @@ export async function runClient(
 async function warmUp(s: Scenario): Promise<void> {
   const exercise = async (): Promise<void> => {
     const topic = await s.topic()
-    if (s.client.features.includes('admin')) return void (await s.agent.ask('run', { args: ['topicList'] }))
+    if (!s.client.features.includes('messaging'))
+      return void (await s.agent.ask('run', { args: ['topicList'] }))
     const producer = await s.producer(topic)
     await eventually(() => producer.send('warm-up'))
     await mustReceive(await s.consumer(topic), ['warm-up'])

@@ -67,5 +67,15 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>mqadmin4</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-tools</artifactId>
+          <version>4.9.8</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

@@ -1,5 +1,5 @@
 /** Apache's mqadmin. It reports errors only in its output, so every check reads that. */
-import { must } from '../../../driver/case.ts'
+import { must, TOPIC_TYPES } from '../../../driver/case.ts'
 import { eventually, mustEqual, mustFail } from '../checks.ts'
 import { type Case, QUEUES_PER_GROUP, type Scenario } from '../scenario.ts'
 
@@ -17,6 +17,69 @@ export const ADMINISTRATION: readonly Case[] = [
       const address = /broker-a +0 +(\S+)/.exec(list)?.[1] ?? ''
       await mqadmin(s, ['brokerStatus', '-b', address], /putTps +: [\d.]+/)
       await mqadmin(s, ['getBrokerConfig', '-b', address], /brokerName += +broker-a/)
+      await mqadmin(s, ['brokerStatus', '-b', address], /getTotalTps +: [\d.]+ [\d.]+ [\d.]+/)
+      await eventually(() => mqadmin(s, ['haStatus', '-b', address], /#InSyncSlaveNum\s+2\s[^]* OK /))
+    },
+  },
+  {
+    name: 'admin-config',
+    about:
+      '`updateBrokerConfig` changes an online setting and refuses any other, and the clean-up commands succeed.',
+    needs: ['admin'],
+    async run(s) {
+      const update = (key: string, value: string) => [
+        'updateBrokerConfig',
+        ...CLUSTER,
+        '-k',
+        key,
+        '-v',
+        value,
+      ]
+      for (const value of ['16', '15']) {
+        await mqadmin(s, update('transactionCheckMax', value), /success/)
+        await mqadmin(s, ['getBrokerConfig', ...CLUSTER], new RegExp(`transactionCheckMax += +${value}`))
+      }
+      await mqadmin(s, update('flushDiskType', 'SYNC_FLUSH'), /success/)
+      await mustFail(
+        mqadmin(s, update('flushDiskType', 'ASYNC_FLUSH'), /success/),
+        /flushDiskType cannot be changed online/,
+        'the update',
+      )
+      for (const command of ['cleanExpiredCQ', 'cleanUnusedTopic', 'deleteExpiredCommitLog'])
+        await mqadmin(s, [command, ...CLUSTER], /success/)
+    },
+  },
+  {
+    name: 'admin-lite',
+    about: 'The six commands for lite topics show a lite topic, its subscriber and its backlog.',
+    needs: ['admin'],
+    when: 'open',
+    async run(s) {
+      const [topic, group, producer, consumer] = [s.name('t'), s.name('g'), s.name('p'), s.name('c')]
+      const { admin } = s.cluster.groups.member(0)
+      await admin.call('CreateTopic', { name: topic, messageType: TOPIC_TYPES.lite, queueCount: 1 })
+      const grpc = s.grpcAgent()
+      grpc.on(consumer, () => undefined)
+      await grpc.ask('lite', { name: consumer, group, topic, liteTopics: ['chat'] })
+      await grpc.ask('producer', { name: producer, topics: [topic] })
+      await grpc.send(producer, topic, 'hello', { liteTopic: 'chat', properties: { fail: '99' } })
+      const [parent, ofGroup] = [
+        ['-p', topic],
+        ['-p', topic, '-g', group],
+      ]
+      await mqadmin(s, ['getBrokerLiteInfo', ...CLUSTER, '-d'], new RegExp(`dledger[^]*${topic}.*${group}`))
+      await eventually(() => mqadmin(s, ['getParentTopicInfo', ...parent], /broker-a +-1 +1 /))
+      const info = await mqadmin(
+        s,
+        ['getLiteTopicInfo', ...parent, '-l', 'chat', '-s'],
+        /broker-a +0 +1 .* true +1 /,
+      )
+      const clientId = new RegExp(`([^\\s[]+)@${group}`).exec(info)?.[1] ?? ''
+      await mqadmin(s, ['getLiteClientInfo', ...ofGroup, '-c', clientId, '-s'], /broker-a +1 [^]*chat/)
+      await mqadmin(s, ['getLiteGroupInfo', ...ofGroup], /Total Lag Count: 1[^]*chat +1 /)
+      await mqadmin(s, ['getLiteGroupInfo', ...ofGroup, '-l', 'chat'], /broker-a +1 +0 +1 /)
+      await mqadmin(s, ['triggerLiteDispatch', ...ofGroup], /broker-a +dispatched/)
+      for (const name of [consumer, producer]) await grpc.ask('stop', { name })
     },
   },
   {
@@ -32,6 +95,8 @@ export const ADMINISTRATION: readonly Case[] = [
         mustEqual(status.match(/^broker-\w +\d +0 +0/gm)?.length, 3 * s.groupCount, 'empty queues')
       })
       await mqadmin(s, ['topicList'], topic)
+      for (const system of ['SCHEDULE_TOPIC_XXXX', 'RMQ_SYS_TRANS_HALF_TOPIC'])
+        await mqadmin(s, ['topicStatus', '-t', system], /broker-a +0 +0 +\d+/)
       await mqadmin(s, ['topicRoute', '-t', topic], /"writeQueueNums":3/)
       await mqadmin(s, ['topicClusterList', '-t', topic], 'DefaultCluster')
       await mqadmin(s, ['deleteTopic', ...CLUSTER, '-t', topic], /from NameServer success/)
@@ -66,7 +131,7 @@ export const ADMINISTRATION: readonly Case[] = [
   {
     name: 'admin-messages',
     about:
-      '`sendMessage`, `queryMsgById`, `queryMsgByUniqueKey`, `queryMsgByKey`, `queryMsgByOffset` and `printMsg` agree on a message.',
+      '`sendMessage`, `queryMsgById`, `queryMsgByUniqueKey`, `queryMsgByKey`, `queryMsgByOffset`, `queryCq` and `printMsg` agree on a message.',
     needs: ['admin'],
     when: 'open',
     async run(s) {
@@ -75,6 +140,12 @@ export const ADMINISTRATION: readonly Case[] = [
       await eventually(() => mqadmin(s, ['queryMsgByKey', '-t', topic, '-k', 'order-1'], id))
       await mqadmin(s, ['queryMsgByUniqueKey', '-t', topic, '-i', id], 'order-1')
       await mqadmin(s, ['queryMsgByOffset', '-t', topic, '-b', 'broker-a', '-i', '0', '-o', '0'], id)
+      const address = /broker-a +0 +(\S+)/.exec(await mqadmin(s, ['clusterList'], 'broker-a'))?.[1] ?? ''
+      await mqadmin(
+        s,
+        ['queryCq', '-t', topic, '-q', '0', '-i', '0', '-b', address],
+        /max: 1, min: 0[^]*physicSize=[1-9]/,
+      )
       const printed = await mqadmin(s, ['printMsg', '-t', topic], 'BODY: hello')
       const offsetId = /msgId=([0-9A-F]{32})/.exec(printed)?.[1] ?? ''
       await mqadmin(s, ['queryMsgById', '-t', topic, '-i', offsetId], 'order-1')
@@ -93,10 +164,11 @@ export const ADMINISTRATION: readonly Case[] = [
       await mqadmin(s, ['getConsumerConfig', '-g', group], /retryMaxTimes += +5/)
       await sendMessage(s, topic)
       for (const [time, lag] of [
-        ['0', 1],
-        ['now', 0],
+        [['0'], 1],
+        [['now', '-f', 'false'], 1],
+        [['now'], 0],
       ] as const) {
-        await mqadmin(s, ['resetOffsetByTime', '-g', group, '-t', topic, '-s', time], /broker-a/)
+        await mqadmin(s, ['resetOffsetByTime', '-g', group, '-t', topic, '-s', ...time], /broker-a/)
         const progress = await mqadmin(
           s,
           ['consumerProgress', '-g', group, '-t', topic],
@@ -132,6 +204,40 @@ export const ADMINISTRATION: readonly Case[] = [
       await mqadmin(s, ['getAcl', ...CLUSTER, ...subject], /Topic:orders.*Pub/)
       await mqadmin(s, ['deleteAcl', ...CLUSTER, ...subject], /success/)
       await mqadmin(s, ['deleteUser', ...CLUSTER, '-u', user], /success/)
+    },
+  },
+  {
+    name: 'admin-accounts',
+    about: '`updateAclConfig`, `clusterAclConfigVersion` and `deleteAccessConfig` of ACL 1.0 manage a user.',
+    needs: ['plain-acl'],
+    when: 'auth',
+    async run(s) {
+      const user = s.name('u')
+      const update = ['updateAclConfig', ...CLUSTER, '-a', user]
+      const policy = async (): Promise<string[]> => {
+        const listed = await s.cluster.groups.cli(0, 'acl', 'list', user, '--json')
+        return [...new Set(listed.match(/(Topic|Group):[^"]+/g))].sort()
+      }
+      await mqadmin(
+        s,
+        [...update, '-s', 'a-long-enough-secret-key', '-t', 'orders=PUB', '-g', 'billing=SUB'],
+        /success/,
+      )
+      await mqadmin(s, [...update, '-t', 'audit=PUB|SUB'], /success/)
+      mustEqual(
+        await policy(),
+        ['Group:billing', 'Topic:%DLQ%*', 'Topic:audit'],
+        'the resources of the policy',
+      )
+      await mustFail(mqadmin(s, [...update, '-w', '10.*.*.*'], /success/), /must be signed/, 'a white list')
+      await mustFail(
+        mqadmin(s, ['updateGlobalWhiteAddr', ...CLUSTER, '-g', '10.*.*.*'], /success/),
+        /must be signed/,
+        'a global white list',
+      )
+      await mqadmin(s, ['clusterAclConfigVersion', ...CLUSTER], /DefaultCluster +broker-a .* users/)
+      await mqadmin(s, ['deleteAccessConfig', ...CLUSTER, '-a', user], /success/)
+      await mustFail(policy(), /does not exist/, 'listing the deleted user')
     },
   },
 ]

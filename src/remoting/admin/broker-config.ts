@@ -1,0 +1,138 @@
+/** The configuration under RocketMQ's names. Only the replicated settings can be changed remotely. */
+import { onCluster } from '../../auth/permission.ts'
+import { parseSetting, settingText } from '../../base/attributes/setting-values.ts'
+import { GROUP_SETTING_KEYS, GROUP_SETTINGS, type GroupSettingKey } from '../../base/attributes/settings.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { BROKER_CONF_DIRECT_KEYS } from '../../config/broker-conf.ts'
+import { parseProperties } from '../../config/properties.ts'
+import type { SettingUpdate } from '../../rpc/generated/settings-types.ts'
+import type { Command, Handler, Reply } from '../api.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import { type AdminContext, adminHandler, SUCCESS } from './context.ts'
+
+const CONFIG_BODY_BYTES_MAX = 64 * 1024
+const SHOWN_KEYS_MAX = 16
+const SHOWN_KEY_LENGTH_MAX = 64
+
+/** A property that can change online. */
+interface OnlineProperty {
+  /** The settings that it changes. The first is the one that it shows. */
+  readonly keys: readonly [GroupSettingKey, ...GroupSettingKey[]]
+  /** The value in the notation of the settings. */
+  readonly toSetting: (text: string) => string
+  readonly show: (value: number) => string
+}
+
+/** The settings under their own keys, and under the names that a broker.conf has for them. */
+const ONLINE: ReadonlyMap<string, OnlineProperty> = new Map(
+  GROUP_SETTING_KEYS.flatMap((key): [string, OnlineProperty][] => [
+    [key, { keys: [key], toSetting: (text) => text, show: (value) => settingText(key, value) }],
+    ...BROKER_CONF_DIRECT_KEYS.filter((direct) => direct.key === key).map(
+      ({ property, unit }): [string, OnlineProperty] => [property, rocketmqProperty(key, unit)],
+    ),
+  ]),
+)
+
+export function configHandlers(context: AdminContext): Handler[] {
+  return [
+    adminHandler(
+      RequestCode.GET_BROKER_CONFIG,
+      () => [onCluster('Get')],
+      () => {
+        const online = [...ONLINE].flatMap(([name, { keys, show }]) => {
+          const value: number | undefined = context.broker.settings.value(keys[0])
+          return value === undefined ? [] : [[name, show(value)]]
+        })
+        const lines = [...fixedProperties(context), ...online].map((pair) => `${pair.join('=')}\n`)
+        return { code: ResponseCode.SUCCESS, body: Buffer.from(lines.join('')) }
+      },
+    ),
+    adminHandler(
+      RequestCode.UPDATE_BROKER_CONFIG,
+      () => 'superUser',
+      (_call, command) => update(context, command),
+      (command) => `Settings:${[...propertiesOf(command).keys()].filter((name) => ONLINE.has(name)).join()}`,
+    ),
+  ]
+}
+
+/** All or none. A tool may send back what it has read, so a fixed property passes with the value that it has. */
+async function update(context: AdminContext, command: Command): Promise<Reply> {
+  const fixed = fixedProperties(context)
+  const changes = new Map<string, SettingUpdate>()
+  const refused: string[] = []
+  for (const [name, text] of propertiesOf(command)) {
+    const online = ONLINE.get(name)
+    if (online === undefined) {
+      if (!isInEffect(name, text, fixed.get(name))) refused.push(name.slice(0, SHOWN_KEY_LENGTH_MAX))
+      continue
+    }
+    for (const key of online.keys) {
+      const value = parseSetting({ scope: 'group', key }, online.toSetting(text.trim()))
+      changes.set(key, { scope: 'group', name: '', key, value })
+    }
+  }
+  if (refused.length > 0) {
+    const names = `${refused.slice(0, SHOWN_KEYS_MAX).join(', ')}${refused.length > SHOWN_KEYS_MAX ? ' and more' : ''}`
+    const advice = `edit each member's file, or use one of ${[...ONLINE.keys()].join(', ')}`
+    throw new BrokerError('BAD_REQUEST', `nothing was changed: ${names} cannot be changed online; ${advice}`)
+  }
+  if (changes.size === 0) return SUCCESS
+  const request = { requestId: '', changes: [...changes.values()], acceptDataLoss: false, brokerGroups: [] }
+  await context.admin.settings.change(request).catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'ILLEGAL_OPERATION') throw error
+    throw new BrokerError(error.code, `${error.message} with dledger-cli config set`, { cause: error })
+  })
+  return SUCCESS
+}
+
+function propertiesOf({ body }: Command): ReadonlyMap<string, string> {
+  if (body.length <= CONFIG_BODY_BYTES_MAX) return parseProperties(body.toString())
+  throw new BrokerError('BAD_REQUEST', `a configuration change has at most ${CONFIG_BODY_BYTES_MAX} bytes`)
+}
+
+function isInEffect(name: string, text: string, current: string | undefined): boolean {
+  const addresses = (list: string): string =>
+    list
+      .split(';')
+      .map((one) => one.trim())
+      .filter(Boolean)
+      .sort()
+      .join()
+  return (
+    current !== undefined &&
+    (name === 'namesrvAddr' ? addresses(text) === addresses(current) : text.trim() === current)
+  )
+}
+
+function rocketmqProperty(key: GroupSettingKey, unit = ''): OnlineProperty {
+  return {
+    // In a file, the setting for classic producers follows this one.
+    keys: key === 'topics.autoCreate' ? ['remoting.autoCreateTopics', key] : [key],
+    toSetting: (text) => (/^\d+$/.test(text) ? text + unit : text),
+    show: (value) =>
+      GROUP_SETTINGS[key].kind === 'flag'
+        ? String(value !== 0)
+        : String(unit === 's' ? Math.floor(value / 1_000) : value),
+  }
+}
+
+/** Only what has a RocketMQ name, and no path or secret. */
+function fixedProperties({ facts }: AdminContext): ReadonlyMap<string, string> {
+  const { config, securityModes } = facts()
+  const isEnforced = String(securityModes.authMode === 'enforce')
+  return new Map(
+    Object.entries({
+      brokerClusterName: config.cluster,
+      brokerName: config.group,
+      namesrvAddr: config.nameServers.join(';'),
+      enableDLegerCommitLog: 'true',
+      dLegerGroup: config.group,
+      flushDiskType: 'SYNC_FLUSH',
+      messageDelayLevel: (config.remoting?.delayLevels ?? []).map((ms) => `${ms / 1_000}s`).join(' '),
+      aclEnable: isEnforced,
+      authenticationEnabled: isEnforced,
+      authorizationEnabled: isEnforced,
+    }),
+  )
+}

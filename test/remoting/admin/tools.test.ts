@@ -1,0 +1,238 @@
+/** What monitoring tools and the less common mqadmin commands ask for. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
+import { BrokerAdmin, type BrokerAdminOptions } from '../../../src/admin/broker-admin.ts'
+import { SettingsAdmin } from '../../../src/admin/settings/settings-admin.ts'
+import type { LogIndex } from '../../../src/base/brand.ts'
+import { queueToken } from '../../../src/broker/classic/message-token.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
+import { RequestMeter } from '../../../src/observe/request-meter.ts'
+import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
+import type { AdminContext } from '../../../src/remoting/admin/context.ts'
+import { memberCounters } from '../../../src/remoting/admin/counters.ts'
+import { Rates } from '../../../src/remoting/admin/rates.ts'
+import type { EntryCall, EntryHandler, Reply, Request } from '../../../src/remoting/api.ts'
+import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
+import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { storedFor } from '../../support/stored.ts'
+import { testCalls } from '../../support/test-calls.ts'
+
+let sim: SimBroker
+let rates: Rates
+let requests: RequestMeter
+let access: AccessAdmin
+let handlers: EntryHandler[]
+
+beforeEach(async () => {
+  sim = await SimBroker.start()
+  await sim.run(2_000)
+  await sim.finish(sim.admin.createTopic('orders', 0, 1))
+  const { broker, clock } = sim
+  const calls = testCalls({ clock })
+  const options = {
+    members: () => [1],
+    broker,
+    catalog: sim.admin,
+    calls,
+    routesPublished: async () => undefined,
+  }
+  const admin = new BrokerAdmin(options as unknown as BrokerAdminOptions)
+  const serving = (index: LogIndex) => admin.serving(index)
+  const caughtUp = async (): Promise<void> => undefined
+  access = new AccessAdmin({
+    view: broker.machine,
+    log: broker.log,
+    calls,
+    caughtUp,
+    serving,
+    clusterName: () => 'c',
+    clock,
+  })
+  const settings = new SettingsAdmin({ operations: new SettingsOperations(broker), calls, serving })
+  requests = new RequestMeter()
+  rates = new Rates(broker.machine, clock, () => memberCounters(broker, requests))
+  const context = {
+    brokerName: 'a',
+    clusterName: 'c',
+    broker,
+    admin: { broker: admin, access, settings, clients: { list: async () => ({ clients: [] }) } },
+    // Two members that have counted the same.
+    members: {
+      toMembers: async (request: Request) =>
+        new Map([
+          [1, await run(request)],
+          [2, await run(request)],
+        ]),
+    },
+    rates,
+    requests,
+    clock,
+    facts: () => ({
+      config: { cluster: 'c', group: 'a', nameServers: ['x:1', 'y:1'] },
+      securityModes: {},
+      storage: { log: { end: 0, lastIndex: 0 } },
+      members: { members: [] },
+      startedMono: 0,
+    }),
+  }
+  handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
+})
+
+afterEach(() => {
+  rates.stop()
+  return sim.finish(sim.broker.close())
+})
+
+async function run(request: Request): Promise<Reply> {
+  const call = { listener: 'main', may: () => true } as unknown as EntryCall
+  const handler = handlers.find(({ code }) => code === request.code)
+  return (await handler?.handle(call, commandOf(request))) ?? { code: 3 }
+}
+
+async function askText(code: number, fields: Request['fields'] = {}, body = ''): Promise<string> {
+  return bodyOf(await sim.finish(run({ code, fields, body: Buffer.from(body) }))).toString()
+}
+
+async function ask(code: number, fields: Request['fields'] = {}): Promise<unknown> {
+  return decodeFastjson(Buffer.from(await askText(code, fields)))
+}
+
+test('the runtime values have the formats that rocketmq-exporter parses, also on an empty store', async () => {
+  rates.start(async () => undefined)
+  await sim.run(100)
+  const timer = (processor: 'send' | 'pull') =>
+    requests.timer({ protocol: 'remoting', name: processor, processor, isLongPolling: false })
+  for (const ms of [5, 5, 70]) timer('send').end('success', 'SUCCESS', ms)
+  for (const response of ['SUCCESS', 'SUCCESS', 'PULL_NOT_FOUND']) timer('pull').end('success', response, 1)
+  await sim.run(20_000)
+  const { table } = (await ask(28)) as { table: Record<string, string> }
+  expect(table).toMatchObject({
+    getTotalTps: '0.00 0.15 0.15',
+    getFoundTps: '0.00 0.10 0.10',
+    getMissTps: '0.00 0.05 0.05',
+    putMessageDistributeTime:
+      '[<=0ms]:0 [0~10ms]:2 [10~50ms]:0 [50~100ms]:1 [100~200ms]:0 [200~500ms]:0 [500ms~1s]:0 [1~2s]:0 [2~3s]:0 [3~4s]:0 [4~5s]:0 [5~10s]:0 [10s~]:0',
+    putMessageEntireTimeMax: '70',
+    putLatency99: '69.40',
+    putMessageAverageSize: '0.00',
+    earliestMessageTimeStamp: '-1',
+    queryThreadPoolQueueCapacity: '0',
+  })
+  expect(Object.values(table).join()).not.toMatch(/undefined|NaN/)
+})
+
+test('byte rates and send-backs are added up over the members, and message rates are not', async () => {
+  rates.start(async () => undefined)
+  await sim.run(100)
+  const stored = storedFor({ messageId: 'm' })
+  await sim.finish(
+    sim.broker.operations.send({ ...message('orders', ''), messages: [stored], bytes: stored.byteLength }),
+  )
+  await sim.finish(sim.receive({ topic: 'orders', group: 'g' }))
+  const token = queueToken(sim.broker.machine.topic('orders')?.queues[0] ?? 0, 0)
+  const back = {
+    requestKey: requestKey(),
+    group: 'g',
+    token,
+    delayLevel: 1,
+    delayLevelsMs: [60_000],
+    maxReconsumeTimes: 1,
+  }
+  await sim.finish(sim.broker.classic.sendBack(back))
+  await sim.run(10_000)
+  for (const [statsName, statsKey, sum] of [
+    ['BROKER_PUT_NUMS', 'c', 1],
+    ['TOPIC_PUT_SIZE', 'orders', 2 * stored.byteLength],
+    ['GROUP_GET_SIZE', 'orders@g', 2 * stored.byteLength],
+    ['SNDBCK_PUT_NUMS', 'orders@g', 2],
+  ] as const) {
+    const rate = { sum, tps: expect.closeTo(sum / 10) }
+    expect(await ask(315, { statsName, statsKey }), statsName).toEqual({
+      statsMinute: rate,
+      statsHour: rate,
+      statsDay: rate,
+    })
+  }
+  await expect(ask(315, { statsName: 'TOPIC_PUT_NUMS', statsKey: '*' })).rejects.toThrow('only these')
+})
+
+test('a configuration change is applied whole or not at all, and what was read can be sent back', async () => {
+  const before = await askText(26)
+  await expect(askText(25, {}, 'fileReservedTime=100\nlistenPort=1\nbrokerName=b')).rejects.toThrow(
+    'listenPort, brokerName cannot be changed online',
+  )
+  await expect(askText(25, {}, 'fileReservedTime=100\ntransactionCheckMax=0')).rejects.toThrow('checksMax')
+  await askText(25, {}, before)
+  expect(await askText(26)).toBe(before)
+  await askText(
+    25,
+    {},
+    'fileReservedTime=100\ntimerMaxDelaySec=60\nautoCreateTopicEnable=true\nnamesrvAddr=y\\:1;x\\:1',
+  )
+  expect((await askText(26)).split('\n')).toEqual(
+    expect.arrayContaining([
+      'fileReservedTime=100',
+      'timerMaxDelaySec=60',
+      'messages.delayMsMax=1m',
+      'autoCreateTopicEnable=true',
+      'topics.autoCreate=true',
+    ]),
+  )
+})
+
+test('an ACL 1.0 update replaces the fields that it names, and refuses what it cannot express', async () => {
+  const accounts = async () => ((await ask(54)) as { plainAccessConfigs: object[] }).plainAccessConfigs
+  await askText(50, { accessKey: 'root', secretKey: 'root-secret', admin: true })
+  const shop = { accessKey: 'shop', defaultTopicPerm: 'SUB' }
+  await askText(50, { ...shop, secretKey: 'shop-secret', topicPerms: 'a=PUB,b=DENY', groupPerms: 'g=SUB' })
+  await askText(50, { accessKey: 'shop', topicPerms: 'c=PUB|SUB' })
+  await expect(askText(50, { ...shop, topicPerms: '', whiteRemoteAddress: '*' })).rejects.toThrow(
+    'must be signed',
+  )
+  expect(await accounts()).toMatchObject([
+    { accessKey: 'root', admin: true },
+    { ...shop, admin: false, topicPerms: ['c=PUB|SUB'], groupPerms: ['g=SUB'] },
+  ])
+  expect(await askText(54)).not.toContain('secret')
+  expect(sim.broker.machine.users.user('shop')?.secret).toBe('shop-secret')
+  const entries = [
+    { resource: 'Group:g', actions: ['Sub', 'Get'], sourceIps: ['10.0.0.1'], decision: 'Allow' },
+  ]
+  await sim.finish(access.change({ change: 'setPolicy', requestId: '', user: 'shop', entries }))
+  await expect(askText(50, shop)).rejects.toThrow('cannot express')
+  for (const _ of [1, 2]) await askText(51, { accessKey: 'shop' })
+  expect(await accounts()).toHaveLength(1)
+})
+
+test('a queue lists its entries and time span, and the schedule topic counts delayed messages', async () => {
+  await sim.send('orders', ['a', 'b', 'c'])
+  const entry = { physicSize: expect.any(Number) }
+  expect(await ask(321, { topic: 'orders', queueId: 0, index: 1, count: 10 })).toMatchObject({
+    queueData: [entry, entry],
+    minQueueIndex: 0,
+    maxQueueIndex: 3,
+  })
+  await sim.run(5_000)
+  const { consumeTimeSpanSet } = (await ask(303, { topic: 'orders', group: 'g' })) as {
+    consumeTimeSpanSet: { delayTime: number }[]
+  }
+  expect(consumeTimeSpanSet[0]?.delayTime).toBeGreaterThanOrEqual(5_000)
+  await sim.finish(sim.admin.createTopic('later', 3, 1))
+  await sim.finish(sim.broker.operations.send(delayed('later', 'a', sim.broker.now() + 60_000)))
+  expect(await askText(202, { topic: 'SCHEDULE_TOPIC_XXXX' })).toContain('"maxOffset":1')
+  expect(await ask(907)).toMatchObject({
+    master: true,
+    masterCommitLogMaxOffset: sim.broker.log.status.lastIndex,
+  })
+})
+
+test.each([306, 329])('request %i answers when retention has run', async (code) => {
+  const { retention } = sim.broker
+  const deleteExpired = retention.deleteExpired.bind(retention)
+  let finished = 0
+  retention.stop()
+  retention.deleteExpired = () => deleteExpired().then(() => void finished++)
+  await askText(code)
+  expect(finished).toBe(1)
+})
