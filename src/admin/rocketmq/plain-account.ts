@@ -1,6 +1,6 @@
 /**
  * Translates between an account of RocketMQ's ACL 1.0 (`plain_acl.yml`) and a user with its policy. The user never gets
- * more than the account had. Pure.
+ * more than the account had.
  *
  * In ACL 1.0 a listed name replaces the default permission, whereas here any Deny wins. A listed name therefore becomes an
  * Allow of what it has and a Deny of the rest.

@@ -1,16 +1,21 @@
-/** The configuration under RocketMQ's names. Only the replicated settings can be changed remotely. */
+/** The configuration under RocketMQ's names. Only the replicated settings and the write permission can be changed remotely. */
 import { onCluster } from '../../auth/permission.ts'
-import { parseSetting, settingText } from '../../base/attributes/setting-values.ts'
+import { deletesData, parseSetting, settingText } from '../../base/attributes/setting-values.ts'
 import { GROUP_SETTING_KEYS, GROUP_SETTINGS, type GroupSettingKey } from '../../base/attributes/settings.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isWriteWiped } from '../../broker/machine/cluster/route-grace.ts'
+import { unconfirmed } from '../../broker/settings/settings-operations.ts'
 import { BROKER_CONF_DIRECT_KEYS } from '../../config/broker-conf.ts'
 import { parseProperties } from '../../config/properties.ts'
 import type { SettingUpdate } from '../../rpc/generated/settings-types.ts'
-import type { Command, Handler, Reply } from '../api.ts'
+import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { type AdminContext, adminHandler, SUCCESS } from './context.ts'
+import { type AdminContext, adminHandler, caughtUp, SUCCESS } from './context.ts'
 
 const CONFIG_BODY_BYTES_MAX = 64 * 1024
+const PERMISSION = 'brokerPermission'
+const READ_WRITE = '6'
+const READ_ONLY = '4'
 const SHOWN_KEYS_MAX = 16
 const SHOWN_KEY_LENGTH_MAX = 64
 
@@ -32,6 +37,7 @@ const ONLINE: ReadonlyMap<string, OnlineProperty> = new Map(
     ),
   ]),
 )
+const ONLINE_NAMES = [PERMISSION, ...ONLINE.keys()]
 
 export function configHandlers(context: AdminContext): Handler[] {
   return [
@@ -43,25 +49,37 @@ export function configHandlers(context: AdminContext): Handler[] {
           const value: number | undefined = context.broker.settings.value(keys[0])
           return value === undefined ? [] : [[name, show(value)]]
         })
-        const lines = [...fixedProperties(context), ...online].map((pair) => `${pair.join('=')}\n`)
+        const lines = [...fixedProperties(context), [PERMISSION, permissionOf(context)], ...online].map(
+          (pair) => `${pair.join('=')}\n`,
+        )
         return { code: ResponseCode.SUCCESS, body: Buffer.from(lines.join('')) }
       },
     ),
     adminHandler(
       RequestCode.UPDATE_BROKER_CONFIG,
       () => 'superUser',
-      (_call, command) => update(context, command),
-      (command) => `Settings:${[...propertiesOf(command).keys()].filter((name) => ONLINE.has(name)).join()}`,
+      (call, command) => update(context, call, command),
+      (command) =>
+        `Settings:${[...propertiesOf(command).keys()].filter((name) => ONLINE_NAMES.includes(name)).join()}`,
     ),
   ]
 }
 
 /** All or none. A tool may send back what it has read, so a fixed property passes with the value that it has. */
-async function update(context: AdminContext, command: Command): Promise<Reply> {
+async function update(context: AdminContext, call: EntryCall, command: Command): Promise<Reply> {
+  await caughtUp(context)
+  const properties = propertiesOf(command)
+  const permission = properties.get(PERMISSION)?.trim()
+  if (permission !== undefined && permission !== READ_WRITE && permission !== READ_ONLY)
+    throw new BrokerError(
+      'BAD_REQUEST',
+      `nothing was changed: ${PERMISSION} is 6 (read and write) or 4 (read only)`,
+    )
   const fixed = fixedProperties(context)
   const changes = new Map<string, SettingUpdate>()
   const refused: string[] = []
-  for (const [name, text] of propertiesOf(command)) {
+  for (const [name, text] of properties) {
+    if (name === PERMISSION) continue
     const online = ONLINE.get(name)
     if (online === undefined) {
       if (!isInEffect(name, text, fixed.get(name))) refused.push(name.slice(0, SHOWN_KEY_LENGTH_MAX))
@@ -74,16 +92,29 @@ async function update(context: AdminContext, command: Command): Promise<Reply> {
   }
   if (refused.length > 0) {
     const names = `${refused.slice(0, SHOWN_KEYS_MAX).join(', ')}${refused.length > SHOWN_KEYS_MAX ? ' and more' : ''}`
-    const advice = `edit each member's file, or use one of ${[...ONLINE.keys()].join(', ')}`
+    const advice = `edit each member's file, or use one of ${ONLINE_NAMES.join(', ')}`
     throw new BrokerError('BAD_REQUEST', `nothing was changed: ${names} cannot be changed online; ${advice}`)
   }
-  if (changes.size === 0) return SUCCESS
-  const request = { requestId: '', changes: [...changes.values()], acceptDataLoss: false, brokerGroups: [] }
-  await context.admin.settings.change(request).catch((error: unknown) => {
-    if (!(error instanceof BrokerError) || error.code !== 'ILLEGAL_OPERATION') throw error
-    throw new BrokerError(error.code, `${error.message} with dledger-cli config set`, { cause: error })
-  })
+  const { settings } = context.admin
+  const request = { changes: [...changes.values()], brokerGroups: [] }
+  // Every refusal comes before the first of the two log entries.
+  const preview = changes.size === 0 ? undefined : await settings.preview(request)
+  if (preview !== undefined && deletesData(preview)) {
+    const { code, message } = unconfirmed(preview)
+    throw new BrokerError(code, `${message} with dledger-cli config set`)
+  }
+  if (permission !== undefined && permission !== permissionOf(context)) {
+    const code =
+      permission === READ_WRITE ? RequestCode.ADD_WRITE_PERM_OF_BROKER : RequestCode.WIPE_WRITE_PERM_OF_BROKER
+    const reply = await call.toLeader({ code, fields: { brokerName: context.brokerName } })
+    if (reply.code !== ResponseCode.SUCCESS) return reply
+  }
+  if (changes.size > 0) await settings.change({ ...request, requestId: '', acceptDataLoss: false })
   return SUCCESS
+}
+
+function permissionOf({ broker }: AdminContext): string {
+  return isWriteWiped(broker.machine) ? READ_ONLY : READ_WRITE
 }
 
 function propertiesOf({ body }: Command): ReadonlyMap<string, string> {

@@ -14,6 +14,7 @@ import { Rates } from '../../../src/remoting/admin/rates.ts'
 import type { EntryCall, EntryHandler, Reply, Request } from '../../../src/remoting/api.ts'
 import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
+import { LiteWorld } from '../../broker/support/lite-world.ts'
 import { delayed, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 import { testCalls } from '../../support/test-calls.ts'
@@ -24,8 +25,11 @@ let requests: RequestMeter
 let access: AccessAdmin
 let handlers: EntryHandler[]
 
-beforeEach(async () => {
-  sim = await SimBroker.start()
+beforeEach(async () => start(await SimBroker.start()))
+afterEach(stop)
+
+async function start(started: SimBroker): Promise<void> {
+  sim = started
   await sim.run(2_000)
   await sim.finish(sim.admin.createTopic('orders', 0, 1))
   const { broker, clock } = sim
@@ -77,16 +81,21 @@ beforeEach(async () => {
     }),
   }
   handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
-})
+}
 
-afterEach(() => {
+function stop(): Promise<void> {
   rates.stop()
   return sim.finish(sim.broker.close())
-})
+}
 
-async function run(request: Request): Promise<Reply> {
-  const call = { listener: 'main', may: () => true } as unknown as EntryCall
-  const handler = handlers.find(({ code }) => code === request.code)
+async function run(request: Request, at?: 'leader'): Promise<Reply> {
+  const call = {
+    listener: 'main',
+    may: () => true,
+    requestKey: requestKey(),
+    toLeader: (next: Request) => run(next, 'leader'),
+  } as unknown as EntryCall
+  const handler = handlers.find((one) => one.code === request.code && (at ?? one.at) === one.at)
   return (await handler?.handle(call, commandOf(request))) ?? { code: 3 }
 }
 
@@ -181,6 +190,16 @@ test('a configuration change is applied whole or not at all, and what was read c
   )
 })
 
+test('brokerPermission takes and gives the write permission, unless another key is refused', async () => {
+  await expect(askText(25, {}, 'brokerPermission=2')).rejects.toThrow('read only')
+  await expect(askText(25, {}, 'brokerPermission=4\nlistenPort=1')).rejects.toThrow('listenPort')
+  expect(await askText(26)).toContain('brokerPermission=6')
+  for (const value of [4, 6]) {
+    await askText(25, {}, `brokerPermission=${value}`)
+    expect(await askText(26)).toContain(`brokerPermission=${value}`)
+  }
+})
+
 test('an ACL 1.0 update replaces the fields that it names, and refuses what it cannot express', async () => {
   const accounts = async () => ((await ask(54)) as { plainAccessConfigs: object[] }).plainAccessConfigs
   await askText(50, { accessKey: 'root', secretKey: 'root-secret', admin: true })
@@ -227,12 +246,37 @@ test('a queue lists its entries and time span, and the schedule topic counts del
   })
 })
 
-test.each([306, 329])('request %i answers when retention has run', async (code) => {
-  const { retention } = sim.broker
-  const deleteExpired = retention.deleteExpired.bind(retention)
-  let finished = 0
-  retention.stop()
-  retention.deleteExpired = () => deleteExpired().then(() => void finished++)
+test.each([306, 329])('request %i has deleted the expired messages when it answers', async (code) => {
+  sim.broker.retention.stop()
+  await sim.send('orders', ['old'])
+  await sim.finish(
+    sim.admin.updateTopic({ name: 'orders', queueCount: 0, permission: 0, retentionMs: 60_000 }),
+  )
+  await sim.run(70_000, 1_000)
+  const count = (): number => sim.admin.describeTopic('orders').summary.messageCount
+  expect(count()).toBe(1)
   await askText(code)
-  expect(finished).toBe(1)
+  expect(count()).toBe(0)
+})
+
+test('the lite topic commands show subscriptions and the largest backlogs', async () => {
+  await stop()
+  const world = await LiteWorld.start()
+  await start(world.sim)
+  await world.sync('one', ['a', 'b'])
+  await world.send('a', ['a1'])
+  await world.send('b', ['b1', 'b2'])
+  const [parentTopic, group] = ['parent', 'g']
+  expect(await ask(200_074)).toMatchObject({ currentLmqNum: 2, groupMeta: { parent: ['g'] } })
+  expect(await ask(200_075, { topic: parentTopic })).toMatchObject({ liteTopicCount: 2, groups: ['g'] })
+  expect(await ask(200_076, { parentTopic, liteTopic: 'b' })).toMatchObject({
+    subscriber: [{ group }],
+    topicOffset: { maxOffset: 2 },
+  })
+  expect(await ask(200_077, { group, clientId: 'one' })).toMatchObject({ liteTopicSet: ['a', 'b'] })
+  expect(await ask(200_078, { group, topK: 1 })).toMatchObject({
+    totalLagCount: 3,
+    lagCountTopK: [{ liteTopic: 'b', lagCount: 2 }],
+  })
+  await expect(ask(200_075, { topic: 'orders' })).rejects.toThrow('not of type LITE')
 })
