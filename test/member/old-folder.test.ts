@@ -246,6 +246,30 @@ test('a directory of format level 10 opens with its settings, its purge, its com
   await closed(storage)
 })
 
+test('a directory of format level 11 opens with its attributes, its queues, its pops and its digest', async () => {
+  useFolder('folder-12')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(11)
+  const wide = { messageType: 3, queueCount: 300, writeQueueCount: 4, readQueueCount: 8, order: true }
+  expect(machine.topic('wide')).toMatchObject(wide)
+  const group = machine.group('resting')
+  expect(group?.policy).toMatchObject({
+    paused: true,
+    denyBroadcast: true,
+    retryQueueCount: 2,
+    consumeFromMinDisabled: true,
+    consumeTimeoutMinute: 5,
+    whichBrokerWhenConsumeSlowly: 0,
+  })
+  const topicId = machine.topic('failing')?.id ?? 0
+  expect([group?.classic?.popModes.get(topicId), group?.classic?.popped.has(topicId)]).toEqual([8, true])
+  expect(machine.nameValues.get('ORDER_TOPIC_CONFIG', 'wide')).toBe('broker-old:4')
+  expect(machine.digests().applied).toEqual({ index: 179, digest: '2604e654333aa2fe' })
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
   // The refusal has released the directory and its tables.
