@@ -3,17 +3,28 @@
  * `dLegerPeers` lists only the peer addresses, and `listenPort` is the port of one broker.
  */
 import { readdirSync, statSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
 import { dirname, join } from 'node:path'
 import { BrokerError } from '../base/errors.ts'
 import { parseList } from '../base/text/human-input.ts'
 import { REMOTING_DEFAULTS, splitEndpoint } from './config.ts'
 import { readConfigText } from './config-text.ts'
 import type { Override } from './environment.ts'
-import { parseProperties } from './properties.ts'
+import { parseProperties, unquoted } from './properties.ts'
 
 const LISTEN_PORT_DEFAULT = '10911'
 /** No more files than this are searched for the configurations of the other members. */
 const SIBLING_FILES_MAX = 64
+const PORT_KEYS = [
+  'listenPort',
+  'dLegerPeers',
+  'clientAddresses',
+  'namesrvAddr',
+  'metricsPromExporterPort',
+  'listen.client',
+  'listen.peer',
+  'listen.metrics',
+]
 
 /** The properties that this module reads, with their effect for docs/reference/configuration.md. */
 export const BROKER_CONF_MEMBER_KEYS: ReadonlyMap<string, string> = new Map([
@@ -25,7 +36,7 @@ export const BROKER_CONF_MEMBER_KEYS: ReadonlyMap<string, string> = new Map([
   ['dLegerSelfId', 'Required. Sets `id`.'],
   [
     'listenPort',
-    `The client port, which serves both gRPC and the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}. With any other port, the VIP channel needs \`remoting.vip=true\`.`,
+    `The client port, which serves both gRPC and the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}. The port minus 2 is the VIP channel, unless a file in the same directory uses that port, or \`remoting.vip=false\`.`,
   ],
   [
     'brokerIP1',
@@ -46,7 +57,7 @@ interface Peer {
   readonly name: string
   readonly id: number
   readonly address: string
-  /** As written, so with brackets for IPv6. */
+  /** With brackets for IPv6. */
   readonly host: string
 }
 
@@ -88,24 +99,40 @@ export function translateMembers(
     set('id', self.id, 'dLegerSelfId'),
     set('members', members, 'dLegerPeers, listenPort, brokerIP1, clientAddresses'),
   ]
-  // Two below another port there may be a member, of this group or another, that starts later.
-  const vipSuffix = `:${REMOTING_DEFAULTS.port - REMOTING_DEFAULTS.vipPortOffset}`
-  const isVipFree = !members.some(
-    ({ client, peer }) => client?.endsWith(vipSuffix) || peer.endsWith(vipSuffix),
-  )
-  overrides.push(set('remoting.vip', port === LISTEN_PORT_DEFAULT && isVipFree, 'listenPort'))
+  overrides.push(set('remoting.vip', isVipFree(Number(port), get, file), 'listenPort'))
   // An address that differs from the peer host may belong to a NAT gateway, and then cannot be bound.
   const isDirect =
     clients.get(self.name) ===
     `${self.host}:${get('listenPort') ?? splitEndpoint(clients.get(self.name) ?? '')?.port}`
-  const bindHost = get('bindAddress') ?? (isDirect ? undefined : '0.0.0.0')
-  if (bindHost !== undefined) overrides.push(set('listen.client', `${bindHost}:${port}`, 'bindAddress'))
+  const wildcard = clients.get(self.name)?.startsWith('[') === true ? '::' : '0.0.0.0'
+  const bindHost = get('bindAddress') ?? (isDirect ? undefined : wildcard)
+  if (bindHost !== undefined)
+    overrides.push(set('listen.client', `${bracketed(bindHost)}:${port}`, 'bindAddress'))
   const preferred = parseList(get('preferredLeaderId') ?? '').map((name) => [
     named('preferredLeaderId', name).id,
     1,
   ])
   overrides.push(set('raft.priorities', Object.fromEntries(preferred), 'preferredLeaderId'))
   return { overrides, warnings }
+}
+
+/** A VIP port must not take the port of a server that starts later, as far as this file and its neighbors show them. */
+function isVipFree(port: number, get: Properties, file: string): boolean {
+  const vipPort = port - REMOTING_DEFAULTS.vipPortOffset
+  const usesIt = (properties: Properties): boolean =>
+    PORT_KEYS.some((key) =>
+      parseList(properties(key) ?? '').some((item) => item.split(':').at(-1) === String(vipPort)),
+    )
+  const neighbors = propertiesFilesIn(dirname(file)).map(
+    (properties): Properties =>
+      (key) =>
+        properties.get(key),
+  )
+  return vipPort > 0 && ![get, ...neighbors].some(usesIt)
+}
+
+function bracketed(host: string): string {
+  return isIPv6(host) ? `[${host}]` : host
 }
 
 /** The client address of each member by its DLedger id. Adds a warning for each assumption. */
@@ -134,7 +161,7 @@ function clientAddresses(
         `members share a host, and no single file in this directory gives the listenPort of ${peer.name}; add ${remedy}`,
       )
     }
-    return `${own?.('brokerIP1') ?? peer.host}:${(own ?? get)('listenPort') ?? LISTEN_PORT_DEFAULT}`
+    return `${bracketed(own?.('brokerIP1') ?? peer.host)}:${(own ?? get)('listenPort') ?? LISTEN_PORT_DEFAULT}`
   }
   const addresses = new Map(peers.map((peer) => [peer.name, addressOf(peer)]))
   if (peers.length > 1) {
@@ -180,13 +207,16 @@ function propertiesFilesIn(directory: string): Map<string, string>[] {
     .flatMap((path) =>
       attempt(() => (statSync(path).isFile() ? [parseProperties(readConfigText(path))] : [])),
     )
+    .map((properties) => new Map([...properties].map(([key, value]) => [key, unquoted(value)])))
 }
 
 /** The member id is the number in the DLedger id plus one, so it does not depend on the order of the list. */
 function parsePeers(get: Properties, property: string, file: string): Peer[] {
   return parseList(get(property) ?? '').map((item) => {
-    const [, name, number, address = '', host] = /^([A-Za-z_]*(\d+))-((.+):\d+)$/.exec(item) ?? []
-    if (name === undefined || host === undefined || splitEndpoint(address) === undefined) {
+    const [, name, number, written = '', port] = /^([A-Za-z_]*(\d+))-(.+):(\d+)$/.exec(item) ?? []
+    const host = bracketed(written)
+    const address = `${host}:${port}`
+    if (name === undefined || splitEndpoint(address) === undefined) {
       throw invalid(
         file,
         `${property} has ${JSON.stringify(item)}, expected an id that ends in a number and an address, such as n0-host:40911`,

@@ -1,4 +1,5 @@
 /** Translates the broker.conf of a RocketMQ broker in DLedger mode into the keys of a member. */
+import { dirname, resolve } from 'node:path'
 import { distance, nearest } from '../base/text/suggest.ts'
 import { BROKER_CONF_MEMBER_KEYS, translateMembers } from './broker-conf-members.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -7,9 +8,10 @@ import type { BrokerConfig } from './config.ts'
 import { configKeys } from './config-keys.ts'
 import { brokerSchema } from './config-schema.ts'
 import type { Environment, Override } from './environment.ts'
-import { expandValue } from './expansion.ts'
-import { parseProperties } from './properties.ts'
+import { expandPath, expandValue, holdsData } from './expansion.ts'
+import { parseProperties, unquoted } from './properties.ts'
 import { delayLevels } from './remoting-schema.ts'
+import { name as groupName } from './value-types.ts'
 
 /** A RocketMQ key that sets one key of a member. */
 export interface DirectKey {
@@ -45,13 +47,21 @@ const IGNORED_OWN_KEYS = new Set(['flushDiskType', 'brokerRole'])
 /** What a broker.conf sets, in rising precedence, and what the operator should know about it. */
 export interface Translation {
   readonly overrides: readonly Override[]
+  /** The `dLegerGroup`, if it is a name and the effective `group` is the file's `brokerName`. */
+  readonly fallbackGroup?: (group: string) => string | undefined
   /** Some depend on the effective configuration. */
   readonly warnings: (config: BrokerConfig) => readonly string[]
 }
 
 /** Throws `BrokerError` CONFIG_INVALID when the file does not describe a DLedger group. */
 export function translateBrokerConf(text: string, file: string, env: Environment): Translation {
-  const properties = new Map([...parseProperties(text)].filter(([, value]) => value !== ''))
+  const written = parseProperties(text)
+  const kept = quotedDataKeys(written, file, env)
+  const properties = new Map(
+    [...written]
+      .map(([key, value]) => [key, kept.includes(key) ? value : unquoted(value)] as const)
+      .filter(([, value]) => value !== ''),
+  )
   const expanded = (property: string): string | undefined => {
     if (!properties.has(property)) return undefined
     const { value, faults } = expandValue(properties.get(property), env)
@@ -89,14 +99,30 @@ export function translateBrokerConf(text: string, file: string, env: Environment
   }
   return {
     overrides: [...members.overrides, ...direct, ...metrics, ...own],
+    fallbackGroup: (group) => {
+      const valueOf = (key: string): unknown => expandValue(properties.get(key), env).value
+      return group === valueOf('brokerName') ? groupName.safeParse(valueOf('dLegerGroup')).data : undefined
+    },
     warnings: (config) =>
       [
         ...unusedKeyWarnings(properties, used),
         ...securityPropertyWarnings(properties, config),
         ...members.warnings,
         ...levelWarnings,
+        ...kept.map(
+          (key) =>
+            `the quotes of ${key} count as part of the path, because that directory holds data; to use the path without them, stop the member and move the data there`,
+        ),
       ].map((warning) => `${file}: ${warning}`),
   }
+}
+
+/** The keys of a data directory that was created with the quotes in its path. A member must never lose its data. */
+function quotedDataKeys(written: ReadonlyMap<string, string>, file: string, env: Environment): string[] {
+  return ['storePathRootDir', 'data'].filter((key) => {
+    const text = written.get(key) ?? ''
+    return unquoted(text) !== text && holdsData(String(expandPath(text, dirname(resolve(file)), env).value))
+  })
 }
 
 /** RocketMQ also starts with invalid levels, so a file that has them is not refused. */

@@ -8,7 +8,8 @@ import { parseDocument, stringify } from 'yaml'
 import type { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
-import { translateBrokerConf } from './broker-conf.ts'
+import { type Translation, translateBrokerConf } from './broker-conf.ts'
+import { usesDLegerGroup } from './broker-conf-group.ts'
 import type { BrokerConfig, NamesrvConfig } from './config.ts'
 import { configErrorText } from './config-errors.ts'
 import { configKeys, valueAt, withValueAt } from './config-keys.ts'
@@ -56,6 +57,8 @@ export interface Loaded<Config> {
 /** A valid configuration of a member. */
 export interface LoadedBroker extends Loaded<BrokerConfig> {
   readonly isBrokerConf: boolean
+  /** The `dLegerGroup` of a broker.conf, if the group may yet take that name (broker-conf-group.ts). */
+  readonly fallbackGroup: string | undefined
 }
 
 /** Reads a member's file and this process's environment. Throws `BrokerError` CONFIG_INVALID, one line for each fault. */
@@ -85,7 +88,7 @@ export function resolveBrokerConfig(
   { env, nameServers, memoryLimitBytes }: ConfigSources,
 ): LoadedBroker {
   const isBrokerConf = isProperties(text)
-  const translation = isBrokerConf
+  const translation: Translation = isBrokerConf
     ? translateBrokerConf(text, file, env)
     : { overrides: [], warnings: () => [] }
   const input = isBrokerConf ? {} : withEmptyRemoting(parseYaml(text, file))
@@ -101,7 +104,9 @@ export function resolveBrokerConfig(
     ...(nameServers === undefined ? [] : [{ path, value: nameServers, origin: 'option -n' }]),
   ]
   const { values: parsed, warnings, written } = validate(brokerSchema, input, overrides, file, env)
-  const values = withMemoryDefaults(parsed, written, memoryLimitBytes)
+  const dLegerGroup = translation.fallbackGroup?.(parsed.group)
+  const group = dLegerGroup !== undefined && usesDLegerGroup(dLegerGroup, parsed) ? dLegerGroup : parsed.group
+  const values = withMemoryDefaults({ ...parsed, group }, written, memoryLimitBytes)
   const { data, listen, remoting: classic, flushDiskType: _flush, brokerRole: _role, ...found } = values
   const own = found.members.find((one) => one.id === found.id)
   const client = listen.client ?? own?.client ?? ''
@@ -130,6 +135,7 @@ export function resolveBrokerConfig(
     values: { ...found, listen, data, ...(classic === undefined ? {} : { remoting: classic }) },
     warnings: [...translation.warnings(config), ...warnings, ...unknownVariableWarnings(env, text)],
     isBrokerConf,
+    fallbackGroup: group === dLegerGroup ? undefined : dLegerGroup,
   }
 }
 
@@ -150,7 +156,7 @@ export function resolveNamesrvConfig(
 
 /** The effective configuration as YAML that `loadBrokerConfig` reads again. */
 export function brokerConfigText(config: BrokerConfig): string {
-  const { dataFolder, awaitsAllFounders: _awaits, ...rest } = config
+  const { dataFolder, awaitsAllFounders: _awaits, fallbackGroup: _fallback, ...rest } = config
   return stringify({ ...rest, data: dataFolder }, { lineWidth: 0 })
 }
 

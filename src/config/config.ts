@@ -250,6 +250,8 @@ export interface BrokerConfig {
    * its group without being told to; it is not a key of the file.
    */
   readonly awaitsAllFounders?: boolean
+  /** The name that such a founder takes if another founder has a different `group`: the `dLegerGroup` of its file. */
+  readonly fallbackGroup?: string | undefined
   /** `undefined` is the same as an empty section. */
   readonly tls: TlsConfig | undefined
   readonly peerTls: PeerTlsConfig

@@ -49,7 +49,8 @@ export function expandPath(text: string, base: string, env: Environment): Expans
   return { value: literal, faults: [], warning }
 }
 
-function holdsData(path: string): boolean {
+/** Whether there is a file, or a directory that is not empty. */
+export function holdsData(path: string): boolean {
   try {
     return !statSync(path).isDirectory() || readdirSync(path).length > 0
   } catch (error) {

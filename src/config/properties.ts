@@ -24,6 +24,11 @@ export function parseProperties(text: string): Map<string, string> {
   )
 }
 
+/** A value without the quotes around it. The format has no quoting, but people write it as in a shell script. */
+export function unquoted(value: string): string {
+  return /^(["'])((?:(?!\1).)*)\1$/s.exec(value)?.[2]?.trim() ?? value
+}
+
 /** Drops comments and blank lines, and joins a line that ends in a backslash with the next. */
 function logicalLines(text: string): string[] {
   const lines: string[] = []

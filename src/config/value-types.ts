@@ -17,7 +17,7 @@ import {
 import { splitEndpoint } from './config.ts'
 
 const HOUR_MS = 3_600_000
-const NAME_EXPECTED = '1 to 100 letters, digits, ".", "_" or "-"'
+const NAME_EXPECTED = '1 to 100 letters, digits, ".", "@", "_" or "-"'
 const PATH_EXPECTED = 'the path of a file or directory'
 const ENDPOINT_EXPECTED = 'an address as host:port'
 const LISTEN_EXPECTED = 'an address as host:port, :port or port'
@@ -28,7 +28,7 @@ export const SECRET_TEXT = /-----BEGIN|LS0tLS1CRUdJT|secretKey[\\"']*\s*:/
 /** The name of a cluster or a broker group, or a cluster id. */
 export const name = z
   .string({ error: NAME_EXPECTED })
-  .regex(/^[A-Za-z0-9._-]{1,100}$/, { error: NAME_EXPECTED })
+  .regex(/^[A-Za-z0-9.@_-]{1,100}$/, { error: NAME_EXPECTED })
   .meta({ type: 'name' })
 
 /** A path in the file system. `config/expansion.ts` finds the keys of this type by its name. */

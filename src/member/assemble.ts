@@ -47,6 +47,8 @@ export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effec
   roleChanged(change: RoleChange): void
   /** A state transfer has completed. The member must be closed and reopened to install the received state. */
   stateReceived(): void
+  /** Another founder has a different group name. The member must be closed, and reopened under this one. */
+  groupNameDisputed(group: string): void
   /** A fatal error. Unless it is `TablesDamaged`, the process must exit with a nonzero code. */
   readonly failed: (error: unknown) => void
 }
@@ -77,6 +79,7 @@ export interface MemberParts extends Core {
   readonly groups: MemberBrokerGroups
   readonly connections: ConnectionMonitor
   readonly founding: FoundingGuard
+  readonly events: Pick<MemberEvents, 'groupNameDisputed'>
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
   readonly scrub: Scrub
@@ -301,6 +304,7 @@ export async function assemble(
     groups,
     connections: new ConnectionMonitor(broker.log, clock),
     founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
+    events,
     countLimits: new CountLimits({ view: machine, ledgers, clock, logger }),
     forecaster: new DiskForecaster({ broker, retention: () => broker.settings.retention, clock, logger }),
     scrub: openScrub(

@@ -2,6 +2,7 @@
 import { nodeId } from '../base/brand.ts'
 import { SPACE_CALL, STATE_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
+import { confMismatch } from './group-name.ts'
 
 /** TLS changes are followed until `stop` aborts. */
 export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promise<void> {
@@ -27,6 +28,15 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
     fetchLog: (first, bytesMax) => parts.storage.log.integrity.serve(first, bytesMax),
     groupLevel: () => broker.machine.level,
   })
+  if (parts.config.awaitsAllFounders === true) {
+    link.onMismatch = (other) => {
+      const { group, fallbackGroup } = parts.config
+      if (fallbackGroup === undefined || other.name === group || founding.admitsRaft())
+        return confMismatch({ name: group, clusterId: parts.storage.identity.identity.clusterId }, other)
+      parts.events.groupNameDisputed(fallbackGroup)
+      return `The members differ in brokerName, so this one takes its dLegerGroup "${fallbackGroup}" as the name of the group`
+    }
+  }
   followTls(parts, stop)
   await link.start()
 }

@@ -14,6 +14,7 @@ import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import type { AccessSetup } from './access.ts'
 import type { MemberEvents, MemberSetup } from './assemble.ts'
 import { FRONT_ENDS, openMember, type RunningMember } from './member.ts'
+import { adoptGroupName } from './group-name.ts'
 import { withBindAddresses } from './listen-addresses.ts'
 import { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
@@ -24,7 +25,7 @@ export async function startMember(
   config: BrokerConfig,
   clock: Clock,
   logger: Logger,
-  events: Omit<MemberEvents, 'stateReceived'>,
+  events: Omit<MemberEvents, 'stateReceived' | 'groupNameDisputed'>,
   tls: MemberTls,
   access: AccessSetup,
   frontEnds: readonly OpenFrontEnd[] = FRONT_ENDS,
@@ -42,12 +43,22 @@ export async function startMember(
       if (fatal === undefined) reopen()
       else events.failed(fatal)
     }
+    let isRenaming = false
+    const groupNameDisputed = (group: string): void => {
+      if (isRenaming) return
+      isRenaming = true
+      logger.info(
+        { dLegerGroup: group },
+        'the members differ in brokerName; the group is named after dLegerGroup',
+      )
+      reopen((closed) => adoptGroupName(closed, group))
+    }
     const bound = await withBindAddresses(current, { clock, logger })
     const setup: MemberSetup = {
       config: bound,
       clock,
       logger: recordingLogger(logger, journal, clock),
-      events: { ...events, stateReceived: reopen, failed },
+      events: { ...events, stateReceived: () => reopen(), groupNameDisputed, failed },
       rebuilds,
       monitoring,
       tls,
@@ -64,9 +75,12 @@ export async function startMember(
   return reopenable
 }
 
+/** `change` runs while the member is closed, and returns the configuration to open it with. */
+type Reopen = (change?: (config: BrokerConfig) => Promise<BrokerConfig>) => void
+
 class ReopenableMember implements RunningMember {
   readonly #monitoring: Monitoring
-  readonly #open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>
+  readonly #open: (config: BrokerConfig, reopen: Reopen) => Promise<RunningMember>
   /** Called when reopening the member fails. */
   onFailure: (error: unknown) => void = () => undefined
   #life: Promise<RunningMember> | null = null
@@ -80,7 +94,7 @@ class ReopenableMember implements RunningMember {
   constructor(
     config: BrokerConfig,
     monitoring: Monitoring,
-    open: (config: BrokerConfig, reopen: () => void) => Promise<RunningMember>,
+    open: (config: BrokerConfig, reopen: Reopen) => Promise<RunningMember>,
   ) {
     this.#monitoring = monitoring
     this.#config = config
@@ -89,8 +103,8 @@ class ReopenableMember implements RunningMember {
 
   async open(): Promise<void> {
     const config = this.#config
-    const life = this.#open(config, () => {
-      if (!this.#isClosed) this.#renewing = this.#renew(life)
+    const life = this.#open(config, (change) => {
+      if (!this.#isClosed) this.#renewing = this.#renew(life, change)
     })
     this.#life = life
     this.#running = await life
@@ -117,12 +131,14 @@ class ReopenableMember implements RunningMember {
   }
 
   /** Never rejects. */
-  async #renew(life: Promise<RunningMember>): Promise<void> {
+  async #renew(life: Promise<RunningMember>, change: Parameters<Reopen>[0]): Promise<void> {
     try {
       const member = await life
       this.#life = null
       this.#running = null
       await member.close()
+      if (change !== undefined)
+        this.#config = { ...(await change(this.#config)), nameServers: this.#config.nameServers }
       if (!this.#isClosed) await this.open()
     } catch (error) {
       this.onFailure(error)

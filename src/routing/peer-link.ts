@@ -24,6 +24,7 @@ import {
   type PeerTls,
   PeerTransport,
 } from '../dledger/peers/index.ts'
+import type { GroupIdentity } from '../dledger/peers/api.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
 import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
@@ -60,6 +61,8 @@ type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 export class PeerLink {
   /** Called when the peer port closes a connection because too many have not completed the greeting. */
   onPendingOverflow: () => void = () => undefined
+  /** As `PeerTransportOptions.onMismatch`. */
+  onMismatch: (other: GroupIdentity) => string | undefined = () => undefined
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #logger: Logger
@@ -106,7 +109,8 @@ export class PeerLink {
     const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onPendingOverflow = (): void => this.onPendingOverflow()
-    const parts = { identity, own, onPendingOverflow, tls: this.#tls }
+    const onMismatch = (other: GroupIdentity): string | undefined => this.onMismatch(other)
+    const parts = { identity, own, onPendingOverflow, onMismatch, tls: this.#tls }
     const { group, id } = this.#config
     const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
@@ -326,12 +330,13 @@ interface TransportParts {
   readonly identity: IdentityStore
   readonly own: PeerIdentity
   readonly onPendingOverflow: () => void
+  readonly onMismatch: PeerLink['onMismatch']
   readonly tls: () => PeerTls | undefined
 }
 
 function openTransport(
   config: BrokerConfig,
-  { identity, own, onPendingOverflow, tls }: TransportParts,
+  { identity, own, onPendingOverflow, onMismatch, tls }: TransportParts,
   clock: Clock,
   logger: Logger,
   handlers: PeerHandlers,
@@ -355,6 +360,7 @@ function openTransport(
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,
       onPendingOverflow,
+      onMismatch,
       tls,
     },
     handlers,

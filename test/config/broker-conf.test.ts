@@ -8,6 +8,7 @@ import { type LoadedBroker, resolveBrokerConfig } from '../../src/config/config-
 import { parseProperties } from '../../src/config/properties.ts'
 import { BrokerMachine } from '../../src/broker/machine/index.ts'
 import { GroupSettings } from '../../src/broker/settings/group-settings.ts'
+import { confMismatch } from '../../src/member/group-name.ts'
 
 const CONF = `# The second of three
 brokerClusterName = Prod
@@ -146,10 +147,67 @@ test('listenPort and brokerIP1 also serve classic clients', () => {
   expect(load(`${CONF}remoting.enabled=false`).config.remoting).toBeUndefined()
 })
 
-test('the VIP port is bound only where it cannot be the port of another member', () => {
-  expect(load(`${CONF}listenPort=10911`).config.remoting?.vip).toBe(true)
-  expect(load(`${CONF}listenPort=8083`).config.remoting?.vip).toBe(false)
-  expect(load(`${CONF}listenPort=8083\nremoting.vip=true`).config.remoting?.vip).toBe(true)
+test('the VIP port is bound with any listenPort, unless this file or its neighbor uses that port', () => {
+  const hasVip = (lines: string): boolean | undefined => load(CONF + lines).config.remoting?.vip
+  expect(['', 'listenPort=10911', 'listenPort=8083'].map(hasVip)).toEqual([true, true, true])
+  expect(['listenPort=40913', 'namesrvAddr=a:30909', 'remoting.vip=false'].map(hasVip)).toEqual([
+    false,
+    false,
+    false,
+  ])
+  writeFileSync(join(directory, 'other-group.conf'), 'listenPort=8081')
+  expect(hasVip('listenPort=8083')).toBe(false)
+})
+
+test('IPv6 addresses need no brackets', () => {
+  const { config } = load(`${CONF}dLegerPeers=n1-fd00::2:40911\nbrokerIP1=fd00::9`)
+  expect(config).toMatchObject({
+    members: [{ client: '[fd00::9]:30911', peer: '[fd00::2]:40911' }],
+    listen: { client: '[::]:30911' },
+  })
+  expect(load(`${CONF}bindAddress=::1`).config.listen.client).toBe('[::1]:30911')
+})
+
+test('names may contain @', () => {
+  const { config } = load(`${CONF}brokerName=east@broker\nbrokerClusterName=shop@east`)
+  expect(withImplicitFounding(config).bootstrap).toBe('east@broker-shop@east')
+})
+
+test('quotes around a value are dropped, except from the path of a directory that holds data', () => {
+  const quoted = CONF.replace(/= ?(.*)$/gm, '="$1"')
+  expect(load(`${quoted}namesrvAddr='x:1;y:1'`).config).toEqual(load(`${CONF}namesrvAddr=x:1;y:1`).config)
+  mkdirSync(join(directory, '"store"'))
+  writeFileSync(join(directory, '"store"', 'identity.json'), '{}')
+  const { config, warnings } = load(quoted)
+  expect(config.dataFolder).toBe(join(directory, '"store"'))
+  expect(warnings.join()).toContain('the quotes of storePathRootDir count')
+})
+
+test('a group is named after brokerName, unless its directory or the cluster to join has the name of dLegerGroup', () => {
+  const names = (lines = ''): unknown[] => {
+    const { config, fallbackGroup } = load(`${CONF}dLegerGroup=raft\n${lines}`)
+    return [config.group, fallbackGroup]
+  }
+  expect(names()).toEqual(['billing', 'raft'])
+  expect(names('group=own')).toEqual(['own', undefined])
+  expect(names('join=billing-Prod')[0]).toBe('billing')
+  expect(names('join=raft-Prod')[0]).toBe('raft')
+  mkdirSync(join(directory, 'store'))
+  for (const group of ['billing', 'raft']) {
+    writeFileSync(join(directory, 'store', 'identity.json'), JSON.stringify({ group }))
+    expect(names()[0]).toBe(group)
+  }
+})
+
+test('a refusal cites only values of the files', () => {
+  const own = { name: 'a', clusterId: 'a-Prod' }
+  expect(confMismatch(own, { name: 'b', clusterId: 'b-Prod' })).toMatch(
+    /"a" and "b".*brokerName.*dLegerGroup/,
+  )
+  expect(confMismatch(own, { name: 'a', clusterId: 'a-Test' })).toMatch(
+    /brokerClusterName, "Prod" and "Test"/,
+  )
+  expect(confMismatch(own, { name: 'a', clusterId: 'chosen' })).toBeUndefined()
 })
 
 test('invalid delay levels are a warning', () => {

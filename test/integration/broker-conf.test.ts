@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
-import { freePort } from '../../harness/ports.ts'
+import { freePort, serverPort } from '../../harness/ports.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { NameServerCalls } from '../../src/rpc/generated/namesrv-types.ts'
 
@@ -46,7 +46,7 @@ function logged(name: string, text: string): Promise<void> {
   return vi.waitFor(() => expect(read()).toContain(text), WAIT)
 }
 
-test('three broker.conf files form a group, and SIGHUP rotates the log and adds a name server', async () => {
+test('three broker.conf files that share only dLegerGroup form a group, and SIGHUP rotates the log and adds a name server', async () => {
   const address = `127.0.0.1:${await freePort()}`
   const names = ['n0', 'n1', 'n2']
   const peers: string[] = []
@@ -54,8 +54,9 @@ test('three broker.conf files form a group, and SIGHUP rotates the log and adds 
   const confPath = (name: string): string => join(directory, `broker-${name}.conf`)
   for (const name of names) {
     const lines = [
-      'brokerName=billing',
-      `listenPort=${await freePort()}`,
+      `brokerName=billing-${name}`,
+      'dLegerGroup=billing',
+      `listenPort=${await serverPort()}`,
       `storePathRootDir=${name}`,
       `dLegerPeers=${peers.join(';')}`,
       `dLegerSelfId=${name}`,
@@ -83,7 +84,7 @@ test('three broker.conf files form a group, and SIGHUP rotates the log and adds 
   await using client = openClient<NameServerCalls>({ service: 'dledger.v1.NameServer', address })
   await vi.waitFor(async () => {
     const { groups } = await client.call('DescribeCluster', {}, { timeoutMs: 5_000 })
-    expect(groups[0]?.leaderId).toBeGreaterThan(0)
+    expect(groups.find(({ group }) => group === 'billing')?.leaderId).toBeGreaterThan(0)
   }, WAIT)
 
   member?.kill('SIGTERM')

@@ -122,8 +122,8 @@ export function expectedIdentity(config: BrokerConfig, clusterId: string | undef
 
 /** Parses `--cluster-id`, which new members must be able to repeat under `join`. */
 export function clusterIdOption(text: string): string {
-  if (/^[A-Za-z0-9._-]{1,100}$/.test(text)) return text
-  throw new InvalidArgumentError('give 1 to 100 letters, digits, ".", "_" or "-".')
+  if (/^[A-Za-z0-9.@_-]{1,100}$/.test(text)) return text
+  throw new InvalidArgumentError('give 1 to 100 letters, digits, ".", "@", "_" or "-".')
 }
 
 /** Throws CONFIG_INVALID for a configuration that would create the directory again by itself once it is emptied. */

@@ -6,11 +6,8 @@ import { nodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { UsageError } from '../exit-codes.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import {
-  IDENTITY_PATH,
-  type IdentityExpected,
-  IdentityStore,
-} from '../../dledger/membership/identity-store.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
+import { type IdentityExpected, IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
 import {
   type SavedPeer,

@@ -77,7 +77,9 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   }
   const started = load()
   if (options.printConfig === true) return printConfig(started)
-  const config = started.isBrokerConf ? withImplicitFounding(started.config) : started.config
+  const config = started.isBrokerConf
+    ? withImplicitFounding(started.config, started.fallbackGroup)
+    : started.config
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startMember } = await import('../../member/start-member.ts')
@@ -118,7 +120,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     }
     const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
-    const events: Omit<MemberEvents, 'stateReceived'> = {
+    const events: Omit<MemberEvents, 'stateReceived' | 'groupNameDisputed'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       effectiveConfig: () => reloader.effectiveValues(),

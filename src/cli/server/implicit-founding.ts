@@ -5,14 +5,14 @@
  */
 import { existsSync, readdirSync } from 'node:fs'
 import { BrokerError } from '../../base/errors.ts'
+import { implicitClusterId } from '../../config/broker-conf-group.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { BrokerConfig } from '../../config/config.ts'
-import { IDENTITY_PATH } from '../../dledger/membership/identity-store.ts'
 
-const CLUSTER_ID_LENGTH_MAX = 100
 const ROCKETMQ_STORE_ENTRY = /^(?:commitlog|consumequeue|dledger-\w+)$/
 
 /** The configuration to start with. Throws FOLDER_REFUSED when the data directory is a RocketMQ store. */
-export function withImplicitFounding(config: BrokerConfig): BrokerConfig {
+export function withImplicitFounding(config: BrokerConfig, fallbackGroup?: string): BrokerConfig {
   const entries = existsSync(config.dataFolder) ? readdirSync(config.dataFolder) : []
   const isInitialized = entries.includes(IDENTITY_PATH)
   const foreign = entries.find((entry) => ROCKETMQ_STORE_ENTRY.test(entry))
@@ -24,6 +24,6 @@ export function withImplicitFounding(config: BrokerConfig): BrokerConfig {
   }
   if (config.bootstrap !== undefined || config.join !== undefined) return config
   // An initialized directory keeps its cluster id, which may come from "member init" or from a restore.
-  const clusterId = `${config.group}-${config.cluster}`.slice(0, CLUSTER_ID_LENGTH_MAX)
-  return { ...config, bootstrap: isInitialized ? undefined : clusterId, awaitsAllFounders: true }
+  const bootstrap = isInitialized ? undefined : implicitClusterId(config)
+  return { ...config, bootstrap, awaitsAllFounders: true, fallbackGroup }
 }

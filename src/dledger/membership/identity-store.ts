@@ -12,9 +12,8 @@ import type { Disk } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { supersedes } from './cluster-lineage.ts'
 import type { MemberAddresses } from './member-details.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
 
-/** Relative to the data directory. */
-export const IDENTITY_PATH = 'identity.json'
 /** The newest supported data directory version. Only a fenced directory has it. */
 export const FORMAT_VERSION = 3
 /** The log may hold configurations of the group. */
@@ -131,6 +130,15 @@ export class IdentityStore {
       clusterId,
       fenced: undefined,
     })
+  }
+
+  /** Atomically renames the group of a stopped member. Rule: its log is empty. */
+  static async rename(
+    disk: Disk,
+    identity: Identity,
+    names: Pick<Identity, 'group' | 'clusterId'>,
+  ): Promise<void> {
+    await replaceFile(disk, { ...identity, ...names })
   }
 
   /** Writes the identity, as the last step of initializing a directory. `folderId` must never be reused. */

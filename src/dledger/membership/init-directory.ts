@@ -1,7 +1,8 @@
 /** Creates the data directory of a founding member, so that its configuration needs no `bootstrap`. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
-import { IDENTITY_PATH, type IdentityExpected, IdentityStore } from './identity-store.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
+import { type IdentityExpected, IdentityStore } from './identity-store.ts'
 import { LogStore } from '../log/log-store.ts'
 import { MetaStore } from '../log/files/meta-store.ts'
 

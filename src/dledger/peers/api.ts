@@ -159,6 +159,8 @@ export interface PeerTransportOptions {
   readonly silenceMs: number
   /** Called when a connection that has not greeted is closed because there are too many of them. */
   readonly onPendingOverflow?: () => void
+  /** Called when a greeting names another group or cluster. It may return a better reason for the refusal. */
+  readonly onMismatch?: (other: GroupIdentity) => string | undefined
   /** The current TLS settings; `undefined` for plaintext only. Call `PeerTransport.tlsChanged` when they change. */
   readonly tls?: () => PeerTls | undefined
 }

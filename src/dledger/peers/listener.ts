@@ -208,7 +208,12 @@ export class Listener {
     const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
     const greeting = checkHello(hello, { clusterId, group, ownId, isMember })
     if (typeof greeting === 'string') {
-      this.#refuse(connection, hello, { accepted: false, reason: greeting, folderRefused: false })
+      const isMismatch = hello.toId === ownId && (hello.group !== group || hello.clusterId !== clusterId)
+      const reason =
+        (isMismatch
+          ? this.#options.onMismatch?.({ name: hello.group, clusterId: hello.clusterId })
+          : undefined) ?? greeting
+      this.#refuse(connection, hello, { accepted: false, reason, folderRefused: false })
       return
     }
     connection.handTo({

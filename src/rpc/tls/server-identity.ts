@@ -11,7 +11,7 @@ export type ServerIdentity =
   | { readonly type: 'member'; readonly cluster: string; readonly group: string }
   | { readonly type: 'namesrv'; readonly cluster: string }
 
-const IDENTITY = /^URI:dledger:\/\/([\w.-]+)\/(?:namesrv|([\w.-]+)\/member(?:\/\d+)?)$/
+const IDENTITY = /^URI:dledger:\/\/([\w.@-]+)\/(?:namesrv|([\w.@-]+)\/member(?:\/\d+)?)$/
 
 /** The URI of an identity. */
 export function identityUri(identity: ServerIdentity): string {

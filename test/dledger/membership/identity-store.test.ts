@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { IDENTITY_PATH, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
+import { IDENTITY_PATH } from '../../../src/base/identity-path.ts'
+import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { SimCrash, SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 
 const EXPECTED = {

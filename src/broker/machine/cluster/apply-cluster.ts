@@ -3,9 +3,10 @@ import { unreachable } from '../../../base/assert.ts'
 import { BROKER_GROUPS_MAX } from '../../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../../base/cluster/placement.ts'
 import type { Reply } from '../commands.ts'
+import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'
-import { clusterCommandFault } from './cluster-rules.ts'
+import { clusterCommandFault, groupNamesOf } from './cluster-rules.ts'
 import { putPlacement, removePlacement } from './placements.ts'
 
 const DONE: Reply = { type: 'done' }
@@ -13,6 +14,10 @@ const DONE: Reply = { type: 'done' }
 export function applyCluster(state: MachineState, command: ClusterCommand): Reply {
   const fault = clusterCommandFault(command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  if (state.level < ECOSYSTEM_LEVEL && groupNamesOf(command).some((name) => name.includes('@'))) {
+    const text = `a broker group name with "@" needs format level ${ECOSYSTEM_LEVEL}: upgrade all members of this group`
+    return refused('BAD_REQUEST', text)
+  }
   switch (command.type) {
     case 'setBrokerGroup':
       return setGroup(state, command)

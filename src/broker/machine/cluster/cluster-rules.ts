@@ -8,7 +8,7 @@ import {
 import { MEMBERS_MAX, TOPIC_NAME_LENGTH_MAX } from '../../../base/limits.ts'
 import type { ClusterCommand, SetPlacement } from './cluster-commands.ts'
 
-const GROUP_NAME = /^[\w.-]+$/
+const GROUP_NAME = /^[\w.@-]+$/
 
 /** Why the command is invalid; `undefined` if it is valid. */
 export function clusterCommandFault(command: ClusterCommand): string | undefined {
@@ -24,6 +24,13 @@ export function clusterCommandFault(command: ClusterCommand): string | undefined
     default:
       return unreachable(command)
   }
+}
+
+/** The broker groups that the command names. */
+export function groupNamesOf(command: ClusterCommand): readonly string[] {
+  if (command.type === 'setBrokerGroup') return [command.group.name]
+  if (command.type !== 'setPlacement') return [command.name]
+  return [...command.placement.groups, ...(command.placement.next ?? [])]
 }
 
 function groupFault(group: {
@@ -71,7 +78,9 @@ function namesFault(names: readonly string[]): string | undefined {
 function nameFault(name: string): string | undefined {
   return (
     textFault('broker group name', name) ??
-    (GROUP_NAME.test(name) ? undefined : 'a broker group name consists of letters, digits, "_", "." and "-"')
+    (GROUP_NAME.test(name)
+      ? undefined
+      : 'a broker group name consists of letters, digits, "_", ".", "@" and "-"')
   )
 }
 

@@ -29,6 +29,12 @@ test('groups and placements survive a restart with the same digest', () => {
   expect([scene.digest, scene.tableDigest()]).toEqual([digest, digest])
 })
 
+test('a group name with @ needs level 11', () => {
+  const atLevel = (level: number): unknown =>
+    new Scene().apply([{ type: 'activate', level }, joinAs('east@a')])[1]
+  expect([atLevel(10), atLevel(11)]).toMatchObject([{ code: 'BAD_REQUEST' }, DONE])
+})
+
 test('a refresh of addresses undoes neither a drain, a replacement nor a removal', () => {
   const scene = joined()
   const members = [{ id: 7, peer: 'x:1', client: 'x:2' }]
