@@ -1,4 +1,5 @@
 /** What `dledger init` deploys, and the paths and names that its files agree on. */
+import type { FailoverConfig } from '../../config/config.ts'
 
 /** One broker group, validated. Member ids are the positions in `hosts`, from 1. */
 export interface Deployment {
@@ -16,6 +17,8 @@ export interface Deployment {
   readonly nameServers: readonly string[] | undefined
   /** The client addresses of a group in the cluster that this one is to join. */
   readonly joins?: readonly string[] | undefined
+  /** How broker id 0 outlives a member, for classic clients. */
+  readonly failover?: Pick<FailoverConfig, 'name' | 'address'> | undefined
   /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
   readonly security: 'open' | 'renewing' | 'offlineCa'
 }

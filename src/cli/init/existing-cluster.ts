@@ -1,5 +1,6 @@
 /** Reads what a further group shares with its cluster from the output of an earlier `dledger init`. */
 import { join } from 'node:path'
+import { failoverHost } from '../../config/config.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -15,6 +16,8 @@ export interface ExistingCluster {
   readonly endpoints: readonly string[]
   /** Every address that its members listen on. */
   readonly addresses: readonly string[]
+  /** The name or floating address of that group for classic clients. */
+  readonly failoverHost: string | undefined
   /** The super user. `undefined` for an open cluster. */
   readonly administrator: Credentials | undefined
   readonly isOfflineCa: boolean
@@ -28,13 +31,14 @@ export function readExistingCluster(directory: string): ExistingCluster {
       `--join needs the output directory of an earlier init, but "${directory}" has no HOST/member.yaml`,
     )
   }
-  const { cluster, group, nameServers, members, tls } = loadBrokerConfig(file)
+  const { cluster, group, nameServers, members, tls, remoting } = loadBrokerConfig(file)
   return {
     cluster,
     group,
     nameServers,
     endpoints: members.map(({ client }) => client),
     addresses: members.flatMap(({ client, peer }) => [client, peer]),
+    failoverHost: remoting?.failover && failoverHost(remoting.failover),
     administrator: tls === undefined ? undefined : administratorIn(join(directory, SECRET_FILES.profile)),
     isOfflineCa: tls !== undefined && tls.caKey === undefined,
   }

@@ -70,7 +70,14 @@ function memberSecurity(deployment: Deployment): Record<string, unknown> {
 }
 
 function memberConfig(deployment: Deployment, host: string): string {
-  const { hosts, ports, listen } = deployment
+  const { hosts, ports, listen, failover } = deployment
+  // Only a wildcard listener gets the connections to an address that arrives later.
+  const wildcard = [failover?.address, host].some((one) => one?.includes(':')) ? '::' : '0.0.0.0'
+  const remotingListen = endpointOf(
+    failover?.address === undefined ? (listen ?? host) : wildcard,
+    ports.remoting,
+  )
+  const isShared = ports.remoting === ports.client
   const addresses = (at: string): { client: string; peer: string } => ({
     client: endpointOf(at, ports.client),
     peer: endpointOf(at, ports.peer),
@@ -83,12 +90,14 @@ function memberConfig(deployment: Deployment, host: string): string {
     members: hosts.map((one, at) => ({ id: at + 1, ...addresses(one) })),
     listen: {
       ...(listen === undefined ? {} : addresses(listen)),
+      ...(isShared && failover?.address !== undefined ? { client: remotingListen } : {}),
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
     nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, ports.namesrv)),
     remoting: {
-      listen: endpointOf(listen ?? host, ports.remoting),
-      ...(ports.remoting === ports.client ? { vip: false } : {}),
+      listen: remotingListen,
+      ...(isShared ? { vip: false } : {}),
+      ...(failover && { failover }),
     },
     ...memberSecurity(deployment),
   })

@@ -1,7 +1,7 @@
 /** `init --hosts LIST --out DIR`: generates the files that deploy one broker group, and prints the remaining steps. */
 import { randomBytes } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { CONFIG_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
+import { CONFIG_DEFAULTS, failoverHost, REMOTING_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
@@ -9,6 +9,8 @@ import { cliCommand, serverCommand } from '../program-path.ts'
 import { type Deployment, endpointOf, SECRET_FILES } from './deployment.ts'
 import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
 import {
+  classicAddressOption,
+  classicNameOption,
   dataDirectoryOption,
   hostOption,
   hostsOption,
@@ -40,6 +42,8 @@ interface InitOptions {
   readonly metricsPort: number
   readonly namesrvPort: number
   readonly remotingPort?: number
+  readonly classicName?: string
+  readonly classicAddress?: string
   readonly tlsNames?: readonly string[]
   readonly caDir?: string
   readonly join?: string
@@ -74,6 +78,22 @@ export function addInitCommand(program: Command): void {
       '--remoting-port <PORT>',
       `port for classic clients; the port minus 2 is its VIP channel (default: ${REMOTING_DEFAULTS.port}, or a --port that was changed)`,
       whole(PORT_MIN + REMOTING_DEFAULTS.vipPortOffset, 65_535),
+    )
+    .addOption(
+      new Option(
+        '--classic-name <NAME>',
+        'fail classic clients over with this DNS name, which the members answer',
+      )
+        .argParser(classicNameOption)
+        .conflicts('secretsOnly'),
+    )
+    .addOption(
+      new Option(
+        '--classic-address <IP/PREFIX>',
+        'fail classic clients over with this floating address, such as 10.0.0.100/24',
+      )
+        .argParser(classicAddressOption)
+        .conflicts(['classicName', 'secretsOnly']),
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
     .option('--metrics-port <PORT>', 'port of the console, /metrics, /livez and /readyz', port, METRICS_PORT)
@@ -129,11 +149,13 @@ async function init(given: InitOptions): Promise<void> {
   if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
   checkPorts(options)
   const deployment = { ...deploymentOf(options), joins: existing?.endpoints }
+  const classicHost = deployment.failover && failoverHost(deployment.failover)
+  if (classicHost !== undefined) checkClassicHost(classicHost, options, existing)
   const secrets = options.insecure
     ? undefined
     : await Secrets.create(deployment, {
         caDirectory: options.caDir,
-        tlsNames: options.tlsNames ?? [],
+        tlsNames: [...new Set([options.tlsNames ?? [], classicHost ?? []].flat())],
         administrator: existing?.administrator,
       })
   if (secrets !== undefined && options.secretsOnly) {
@@ -181,6 +203,19 @@ function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
   }
 }
 
+function checkClassicHost(host: string, options: InitOptions, existing: ExistingCluster | undefined): void {
+  const { hosts, classicAddress, listen = '::' } = options
+  const flag = classicAddress === undefined ? '--classic-name' : '--classic-address'
+  if (hosts.length === 1)
+    throw new UsageError(`${flag} needs 3 or 5 hosts: one host has nothing to fail over to`)
+  if (hosts.includes(host))
+    throw new UsageError(`${flag} is ${host}, one of --hosts: give one that nothing else uses`)
+  if (host === existing?.failoverHost)
+    throw new UsageError(`${host} belongs to group ${existing.group}: each group needs its own ${flag}`)
+  if (classicAddress !== undefined && listen !== '::' && listen !== '0.0.0.0')
+    throw new UsageError(`${flag} needs a listener on all interfaces: omit --listen ${listen}`)
+}
+
 function checkPorts(options: InitOptions): void {
   const flags = new Map<number, string>()
   const ports: [flag: string, port: number][] = [
@@ -209,7 +244,7 @@ function remotingPortOf({ remotingPort, port, peerPort, metricsPort, namesrvPort
 }
 
 function deploymentOf(options: InitOptions): Deployment {
-  const { hosts, cluster, group, listen, nameServers } = options
+  const { hosts, cluster, group, listen, nameServers, classicName: name, classicAddress: address } = options
   const prefix = group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)
   return {
     hosts,
@@ -226,6 +261,7 @@ function deploymentOf(options: InitOptions): Deployment {
     listen,
     dataDirectory: options.data,
     nameServers,
+    failover: name !== undefined ? { name } : address !== undefined ? { address } : undefined,
     security: options.insecure ? 'open' : options.offlineCa ? 'offlineCa' : 'renewing',
   }
 }

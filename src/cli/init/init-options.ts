@@ -5,8 +5,10 @@
 import { isIP } from 'node:net'
 import { posix } from 'node:path'
 import { InvalidArgumentError } from 'commander'
+import type { z } from 'zod'
 import { parseList } from '../../base/text/human-input.ts'
 import { splitEndpoint } from '../../config/config.ts'
+import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 
 const GROUP_SIZES = [1, 3, 5]
@@ -72,10 +74,27 @@ export function nameServersOption(text: string): string[] {
 
 /** Parses the name of a cluster or a group, or a cluster id. */
 export function nameOption(text: string): string {
-  if (/^[A-Za-z0-9][\w.-]{0,99}$/.test(text)) return text
+  if (/^[A-Za-z0-9][\w.@-]{0,99}$/.test(text)) return text
   throw new InvalidArgumentError(
-    'give 1 to 100 letters, digits, ".", "_" or "-", starting with a letter or digit.',
+    'give 1 to 100 letters, digits, ".", "@", "_" or "-", starting with a letter or digit.',
   )
+}
+
+/** Parses the DNS name that the members answer. */
+export function classicNameOption(text: string): string {
+  return parsed(failoverName, text)
+}
+
+/** Parses a floating address with its prefix length. */
+export function classicAddressOption(text: string): string {
+  const [host = '', prefix] = parsed(failoverAddress, text).split('/')
+  return `${hostOption(host)}/${prefix}`
+}
+
+function parsed(schema: z.ZodType<string>, text: string): string {
+  const { data, error } = schema.safeParse(text)
+  if (data === undefined) throw new InvalidArgumentError(`give ${error.issues[0]?.message}.`)
+  return data
 }
 
 /** Parses the data directory on the hosts. */

@@ -1,6 +1,7 @@
 /** The steps that remain after `dledger init`. Every indented line is a shell command, and no other line is. */
 import { join } from 'node:path'
 import { BACKUP_DIRECTORY } from './backup-units.ts'
+import { classicFailoverSteps } from './classic-failover-steps.ts'
 import {
   BACKUP_UNIT,
   BROKER_UNIT,
@@ -34,6 +35,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
   return [
     `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to port ${ports.remoting}.`,
+    ...classicFailoverSteps(deployment),
     step('1. Copy and install the files:', [
       ...hosts.map(copy),
       ...onEach(`sh ${staging}/${INSTALL_SCRIPT}`),

@@ -29,6 +29,18 @@ SystemCallArchitectures=native
 SystemCallFilter=@system-service @pkey
 SystemCallErrorNumber=EPERM`
 
+const NAME_GRANTS = [
+  '# The member answers DNS queries on port 53.',
+  'CapabilityBoundingSet=CAP_NET_BIND_SERVICE',
+  'AmbientCapabilities=CAP_NET_BIND_SERVICE',
+]
+const ADDRESS_GRANTS = [
+  '# The member adds the floating address to an interface, and announces it.',
+  'CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW',
+  'AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW',
+  'RestrictAddressFamilies=AF_PACKET',
+]
+
 /** A member can wait without limit for a peer to repair its log, and must not hold up the start of that peer. */
 const RESULT_WAIT_SECONDS = 120
 
@@ -38,15 +50,18 @@ interface Server {
   readonly command: string
   readonly unitLines: readonly string[]
   readonly serviceLines: readonly string[]
+  /** Exceptions to the sandbox. systemd adds them to its lists. */
+  readonly grants?: readonly string[]
 }
 
 /** The unit of a member. It never initializes the data directory. */
-export function brokerUnit({ group, dataDirectory }: Deployment): string {
+export function brokerUnit({ group, dataDirectory, failover }: Deployment): string {
   return unitText({
     description: `dledger member of broker group ${group}`,
     command: `broker -c ${MEMBER_CONFIG_PATH}`,
     unitLines: [`RequiresMountsFor=${dataDirectory}`],
     serviceLines: [`ReadWritePaths=${dataDirectory}`],
+    grants: failover === undefined ? [] : failover.name === undefined ? ADDRESS_GRANTS : NAME_GRANTS,
   })
 }
 
@@ -68,7 +83,7 @@ function awaitResult(onTimeout: string): string {
   return `sh -c '${script.replaceAll('$', () => '$$')}'`
 }
 
-function unitText({ description, command, unitLines, serviceLines }: Server): string {
+function unitText({ description, command, unitLines, serviceLines, grants = [] }: Server): string {
   return [
     '[Unit]',
     `Description=${description}`,
@@ -102,6 +117,7 @@ function unitText({ description, command, unitLines, serviceLines }: Server): st
     ...serviceLines,
     '',
     SANDBOX,
+    ...grants,
     '',
     '[Install]',
     'WantedBy=multi-user.target',

@@ -106,6 +106,46 @@ test('the options reach the configuration, the unit and the steps', async () => 
   expect(statSync(join(out, 'b', 'member.yaml')).mode & 0o777).toBe(0o600)
 })
 
+test('--classic-name reaches the configuration and the unit, and prints the delegation', async () => {
+  const steps = await init(
+    '--hosts',
+    '10.0.0.1,vm2.example,vm3',
+    '--classic-name',
+    'A.mq.example',
+    '--insecure',
+  )
+  expect(loadBrokerConfig(join(out, 'vm3', 'member.yaml')).remoting?.failover).toEqual({
+    name: 'a.mq.example',
+    dnsListen: 'vm3:53',
+  })
+  expect(textOf('vm3', 'dledger-broker.service')).toMatch(
+    /^CapabilityBoundingSet=$.*^AmbientCapabilities=CAP_NET_BIND_SERVICE$/ms,
+  )
+  expect(textOf('vm3', 'dledger-namesrv.service')).not.toContain('CAP_')
+  expect(steps.match(/^.* IN .*$/gm)).toEqual([
+    'a.mq.example. IN NS ns1.a.mq.example.',
+    'ns1.a.mq.example. IN A 10.0.0.1',
+    'a.mq.example. IN NS vm2.example.',
+    'a.mq.example. IN NS ns3.a.mq.example.',
+    'ns3.a.mq.example. IN A ADDRESS-OF-vm3',
+  ])
+})
+
+test.each([
+  ['10.0.0.9/24', '8081', 'b:8081', '0.0.0.0:10911', 'b:10911'],
+  ['fd00::9/64', '2001', '[::]:2001', '[::]:2001', 'b:2001'],
+])(
+  '--classic-address %s with --port %s listens on all interfaces',
+  async (address, port, client, listen, advertise) => {
+    await init('--hosts', 'a,b,c', '--classic-address', address, '--port', port, '--insecure')
+    expect(loadBrokerConfig(join(out, 'b', 'member.yaml'))).toMatchObject({
+      listen: { client },
+      remoting: { listen, advertise, failover: { address } },
+    })
+    expect(textOf('b', 'dledger-broker.service')).toContain('AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW')
+  },
+)
+
 test('a group that uses existing name servers runs none', async () => {
   const steps = await init(
     '--hosts',
@@ -157,6 +197,12 @@ test.each([
   ['--hosts a,b,localhost', /cannot reach localhost/],
   ['--hosts a,b,127.0.1.1', /cannot reach 127.0.1.1/],
   ['--hosts a,b,::1', /cannot reach ::1/],
+  ['--hosts a,b,c --classic-name broker', /give a DNS name/],
+  ['--hosts a,b,c --classic-address 10.0.0.9', /prefix length/],
+  ['--hosts a,b,c --classic-name a.example --classic-address 10.0.0.9/24', /cannot be used with/],
+  ['--hosts a --classic-name a.example', /needs 3 or 5 hosts/],
+  ['--hosts 10.0.0.9,b,c --classic-address 10.0.0.9/24', /one of --hosts/],
+  ['--hosts a,b,c --classic-address 10.0.0.9/24 --listen 10.0.0.1', /omit --listen/],
   ['--hosts a --port 80', /from 1024 to 65535/],
   ['--hosts a --port 5557', /--port and --metrics-port are both 5557/],
   ['--hosts a --data data', /absolute path/],
