@@ -157,6 +157,7 @@ export function describeMember(
     firstUser: broker.machine.level < ACCESS_LEVEL ? '' : facts.firstUser,
     ...(facts.classic && {
       remotingEndpoint: facts.classic.address,
+      remotingStableAddress: facts.classic.stableAddress,
       remotingConnections: facts.classic.connections,
       ...(facts.classic.holdsAddress !== undefined && { holdsFloatingAddress: facts.classic.holdsAddress }),
     }),

@@ -8,6 +8,7 @@ export type Check =
   | 'peer'
   | 'member'
   | 'nameServer'
+  | 'failover'
   | 'clock'
   | 'directory'
   | 'fsync'

@@ -1,10 +1,11 @@
-/** `doctor -e`: checks running members through what they report. Contacts only the given addresses. */
+/** `doctor -e`: checks running members through what they report. Contacts only the given addresses and broker id 0. */
 import { isIP } from 'node:net'
 import { nameServerFinding } from '../../admin/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkResolution, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
+import { checkGroupFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Probes } from './probes.ts'
 import { checkDescriptors, checkMemory, checkSpace } from './resource-checks.ts'
@@ -17,6 +18,12 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
   ])
   const answers = asked.flatMap(({ answer }) => (answer.ok ? [answer.value] : []))
   const statuses = answers.map(({ status }) => status)
+  const failover = [...new Set(statuses.map(({ clusterId }) => clusterId))].map((id) =>
+    checkGroupFailover(
+      statuses.filter(({ clusterId }) => clusterId === id),
+      probes,
+    ),
+  )
   const advice =
     'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host'
   return [
@@ -31,6 +38,7 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
             answer.access === undefined ? advice : ACCESS_ADVICE,
           ),
     ),
+    ...(await Promise.all(failover)).flat(),
     ...(answers.length === endpoints.length ? unchecked(statuses) : []),
     ...(answers.length > 0 ? checkClocks(answers, false) : []),
   ]

@@ -4,6 +4,7 @@ import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
+import { checkHostFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
 import { checkDescriptors, checkDisk, checkMemory } from './resource-checks.ts'
@@ -16,6 +17,7 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     ...nameServers,
     ...Object.values(listen),
     config.remoting?.listen,
+    config.remoting?.failover?.dnsListen,
   ]
   const addresses = await resolveAll(
     endpoints.filter((endpoint) => endpoint !== undefined),
@@ -47,6 +49,12 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     ...(refusal === undefined ? [] : [unreachable('member', listen.client, `member ${config.id}`, refusal)]),
     ...peers.flatMap(({ findings }) => findings),
     ...registries.map(({ address, answer }) => checkNameServer(address, answer, running, peerStates)),
+    ...(await checkHostFailover(
+      config,
+      addresses,
+      [...(running === undefined ? [] : [running]), ...peerStates],
+      probes,
+    )),
     ...(members.length > 1
       ? checkClocks(
           peers.flatMap(({ answer }) => answer ?? []),

@@ -1,11 +1,11 @@
 /** The measurements of `doctor`. Each one returns within its time limit, with a value or the reason why it has none. */
 import { randomBytes } from 'node:crypto'
-import { lookup } from 'node:dns/promises'
+import { lookup, Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
-import { open, stat, statfs, unlink } from 'node:fs/promises'
+import { access, constants, open, stat, statfs, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
-import { totalmem } from 'node:os'
-import { dirname, join } from 'node:path'
+import { networkInterfaces, totalmem } from 'node:os'
+import { delimiter, dirname, isAbsolute, join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
 import { describeError, networkFailureOf } from '../../client/error-description.ts'
@@ -13,6 +13,7 @@ import { openCliClient } from '../clients/connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { processDescriptors } from '../../rpc/limits/file-descriptors.ts'
+import { interfaceFor } from '../../remoting/failover/address-movers.ts'
 import { type DiskSpace, diskSpace } from '../../store/disk-space.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { portOwner } from '../dev/port-check.ts'
@@ -43,8 +44,19 @@ export interface MemberAnswer {
   readonly clock: { readonly offsetMs: number; readonly uncertaintyMs: number } | undefined
 }
 
+export interface DnsAnswer {
+  readonly address: string
+  readonly ttlSeconds: number
+}
+
 export interface Probes {
   resolve(host: string): Promise<Probed<string>>
+  /** Asks the DNS server at `ip:port`, or else the resolvers of this host. */
+  dns(name: string, server?: string): Promise<Probed<DnsAnswer>>
+  /** The path of a program, which is given by its path or its name. */
+  executable(program: string): Promise<Probed<string>>
+  /** The network interface with that name, or else the one in the network of the IP address. */
+  networkInterface(address: string, name: string | undefined): Promise<Probed<string>>
   /** Listens on the address and closes it again. */
   bind(host: string, port: number): Promise<Probed<void>>
   /** Names the local process that listens on a port. */
@@ -67,6 +79,16 @@ export interface Probes {
 /** The probes of this host. */
 export const SYSTEM_PROBES: Probes = {
   resolve: (host) => bounded(async () => (await lookup(host)).address),
+  dns: (name, server) => bounded(() => askDns(name, server)),
+  executable: (program) => bounded(() => findExecutable(program)),
+  networkInterface: (address, name) =>
+    bounded(async () => {
+      if (name === undefined) return interfaceFor(address, networkInterfaces())
+      await access(`/sys/class/net/${name}`).catch(() =>
+        Promise.reject(new Error(`there is no network interface ${name}`)),
+      )
+      return name
+    }),
   bind: (host, port) => bounded((signal) => bind(host, port, signal)),
   listener: (port) =>
     bounded(async () => {
@@ -124,6 +146,30 @@ async function reach(host: string, port: number, signal: AbortSignal): Promise<v
   const socket = connect({ host, port, signal })
   await once(socket, 'connect')
   socket.destroy()
+}
+
+async function askDns(name: string, server: string | undefined): Promise<DnsAnswer> {
+  const resolver = new Resolver({ timeout: CALL_MS, tries: 1 })
+  if (server !== undefined) resolver.setServers([server])
+  const [record] = await resolver.resolve4(name, { ttl: true }).catch((error: unknown) => {
+    if (!hasCode(error, 'ENODATA')) throw error
+    return resolver.resolve6(name, { ttl: true })
+  })
+  if (record === undefined) throw new Error('the answer has no address')
+  return { address: record.address, ttlSeconds: record.ttl }
+}
+
+/** A service also has the system directories in its PATH. */
+async function findExecutable(program: string): Promise<string> {
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/sbin']
+  for (const path of isAbsolute(program) ? [program] : directories.map((one) => join(one, program))) {
+    const isExecutable = await access(path, constants.X_OK).then(
+      async () => (await stat(path)).isFile(),
+      () => false,
+    )
+    if (isExecutable) return path
+  }
+  throw new Error(`${program} is missing or not executable`)
 }
 
 async function askMember(address: string, signal: AbortSignal): Promise<MemberAnswer> {

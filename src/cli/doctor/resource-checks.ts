@@ -1,4 +1,5 @@
 /** The checks of a member's data directory, descriptor limit and memory limit. */
+import { runbook } from '../../admin/status/status-facts.ts'
 import { MEMORY_LIMIT_BYTES_MIN } from '../../base/limits.ts'
 import { mebibytes, memoryFault, planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
 import type { BrokerConfig } from '../../config/config.ts'
@@ -47,7 +48,7 @@ export async function checkDisk(config: BrokerConfig, probes: Probes): Promise<F
 export function checkSpace(subject: string, freeBytes: number, log: BrokerConfig['log']): Finding {
   const finding = about('space', subject)
   const message = `${bytesText(freeBytes)} free; sends are refused below ${bytesText(log.diskReserveBytes)}`
-  const advice = 'free or add disk space, or lower "retention.hours" or "retention.bytes"'
+  const advice = `add disk space, or delete unneeded messages with "topic purge" and free their space with "log compact" (${runbook('the-disks-are-full')})`
   if (freeBytes < log.diskReserveBytes) return finding.failure(message, advice)
   return freeBytes < 2 * log.diskReserveBytes + log.segmentBytes
     ? finding.warning(message, advice)

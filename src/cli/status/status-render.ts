@@ -1,6 +1,7 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
 import { bytesText, countText, durationText } from '../output/format.ts'
 import { retentionLines } from '../output/retention-text.ts'
+import { lacksClassicFailover } from '../../admin/status/classic-failover.ts'
 import {
   committedBy,
   type GroupVerdict,
@@ -45,7 +46,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     ...labelled('why', group.reasons),
     ...labelled('warn', group.warnings),
     ...labelled('do', group.advice),
-    ...labelled('note', group.securityNotes),
+    ...labelled('note', [...group.securityNotes, ...failoverNotes(group.members)]),
     '',
     tableText(columnsOf(group.members), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
@@ -103,6 +104,13 @@ function securityLines(members: readonly MemberFacts[]): string[] {
   return [...ids].map(
     ([modes, own]) => `Security of member${own.length === 1 ? '' : 's'} ${own.join(', ')}: ${modes}.`,
   )
+}
+
+function failoverNotes(members: readonly MemberFacts[]): string[] {
+  if (!lacksClassicFailover(members.flatMap(({ status }) => status ?? []))) return []
+  return [
+    'classic clients wait up to 30 s if the leader dies: set remoting.failover (docs/operating/classic-failover.md)',
+  ]
 }
 
 /** One line for each member that serves classic clients. */

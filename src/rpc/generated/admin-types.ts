@@ -184,6 +184,11 @@ export interface MemberStatus {
   /** Whether this member has the floating address. Absent without remoting.failover.address. */
   readonly holdsFloatingAddress?: boolean
   /**
+   * What routes give as broker id 0, from remoting.failover or remoting.stableAddress. Empty: the leader's own address.
+   * Absent if the member does not serve classic clients, or is of an older version.
+   */
+  readonly remotingStableAddress?: string
+  /**
    * stored: the group has or had users. pending: it has none yet, and this member can store auth.firstUserFile.
    * Otherwise empty, as from a member of an older version.
    */

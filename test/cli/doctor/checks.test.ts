@@ -49,6 +49,9 @@ function answer(
 /** A good host whose member has not started, and whose peers have. */
 const HEALTHY: Probes = {
   resolve: (host) => ok(`10.0.0.${host[2]}`),
+  dns: () => ok({ address: '10.0.0.2', ttlSeconds: 0 }),
+  executable: (program) => ok(program),
+  networkInterface: () => ok('eth0'),
   bind: () => ok(undefined),
   listener: () => ok('nginx (pid 7)'),
   connect: () => ok(undefined),
@@ -128,6 +131,72 @@ test.each<[string, Partial<Probes>, string]>([
   ['few descriptors in this shell only', { ...member2({}), descriptorLimit: () => 64 }, ''],
 ])('doctor -c: %s', async (_name, probes, expected) => {
   expect(problemsOf(await checkHost(CONFIG, { ...HEALTHY, ...probes }))).toBe(expected)
+})
+
+const NAME = { failover: { name: 'a.example' } }
+const ADDRESS = { listen: 10_911, failover: { address: '10.0.0.100/24' } }
+const dnsPort = (code: string): Partial<Probes> => ({
+  bind: (_, port) => (port === 53 ? failed(code) : ok(undefined)),
+})
+const dnsAt = (at: string | undefined, result: ReturnType<Probes['dns']>): Partial<Probes> => ({
+  dns: (name, server) => (server === at ? result : HEALTHY.dns(name)),
+})
+
+test.each<[string, object, Partial<Probes>, string]>([
+  ['a name that works', NAME, {}, ''],
+  ['a name without a delegation', NAME, dnsAt(undefined, failed('ENOTFOUND')), 'failure failover'],
+  [
+    'a resolver that caches the name',
+    NAME,
+    dnsAt(undefined, ok({ address: '10.0.0.2', ttlSeconds: 5 })),
+    'warning failover',
+  ],
+  [
+    'a member that does not answer the name',
+    NAME,
+    dnsAt('10.0.0.3:53', failed('ETIMEOUT')),
+    'failure failover',
+  ],
+  ['another DNS server on the host', NAME, dnsPort('EADDRINUSE'), 'failure port'],
+  ['a user who may not bind port 53', NAME, dnsPort('EACCES'), 'warning port'],
+  ['an address that works', ADDRESS, {}, ''],
+  ['an address without a wildcard listener', { ...ADDRESS, listen: 'vm1:10911' }, {}, 'failure failover'],
+  ['an address in no local network', ADDRESS, { networkInterface: () => failed('') }, 'failure failover'],
+  [
+    'a host without arping',
+    ADDRESS,
+    { executable: (name) => (name === 'arping' ? failed('') : ok(name)) },
+    'failure failover',
+  ],
+])('doctor -c on %s', async (_, remoting, probes, expected) => {
+  const text = JSON.stringify({ id: 1, data: '/data', members: CONFIG.members, remoting })
+  const findings = await checkHost(parseBrokerConfig(text, 'member.yaml'), { ...HEALTHY, ...probes })
+  expect(problemsOf(findings)).toBe(expected)
+})
+
+test.each([
+  [['a:1', 'a:1', undefined], true, ''],
+  [['a:1', 'a:1', 'a:1'], false, 'failure failover'],
+  [['a:1', 'a:1', ''], true, 'failure failover'],
+  [['', '', ''], true, 'warning failover'],
+])(
+  'doctor -e on classic clients with the stable addresses %j, reachable: %s',
+  async (stable, isReachable, expected) => {
+    const member: Probes['member'] = (address) =>
+      answer(address, { remotingConnections: 1, remotingStableAddress: stable[ENDPOINTS.indexOf(address)] })
+    expect(
+      problemsOf(
+        await checkGroup(ENDPOINTS, { ...HEALTHY, member, ...(!isReachable && { connect: refused }) }),
+      ),
+    ).toBe(expected)
+  },
+)
+
+test('the advice for a full disk deletes only what the operator chooses', async () => {
+  const findings = await checkHost(CONFIG, { ...HEALTHY, ...space(0) })
+  const { advice } = findings.find(({ check }) => check === 'space') ?? {}
+  expect(advice).toMatch(/topic purge.*log compact/)
+  expect(advice).not.toContain('retention')
 })
 
 test("Debian's 127.0.1.1 is explained, and the ports are tried on all interfaces", async () => {

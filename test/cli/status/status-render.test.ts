@@ -36,6 +36,18 @@ test('a member that serves classic clients shows its endpoint and connections', 
   ])
 })
 
+test.each([
+  [{ remotingStableAddress: '', remotingConnections: 2 }, true],
+  [{ remotingStableAddress: '', remotingConnections: 0 }, false],
+  [{ remotingStableAddress: 'a.example:10911', remotingConnections: 2 }, false],
+  [{ remotingConnections: 2 }, false],
+])('whether a group with %o has a note on the failover of classic clients', (classic, hasNote) => {
+  const members = [up(1, { remotingEndpoint: 'vm1:10911', ...classic }), up(2), up(3)]
+  const text = statusText([judgeGroup({ group: 'broker-0', members })], plain)
+  expect(text).toContain('HEALTHY')
+  expect(/note .*remoting\.failover/.test(text)).toBe(hasNote)
+})
+
 test('a narrow terminal sees fewer columns and no broken lines', () => {
   const table = statusText([degraded], plain, 80).split('\n').slice(4, 7)
   expect(table[0]).toContain('LAG')
