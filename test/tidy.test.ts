@@ -118,6 +118,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'core/cluster-wide.ts',
     'core/members-handlers.ts',
     'proxy/front-end.ts',
+    'remoting/failover/open-floating-address.ts',
     'remoting/features.ts',
     'remoting/front-end.ts',
     'proxy/admin/cluster-calls.ts',

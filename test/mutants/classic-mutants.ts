@@ -184,8 +184,8 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('remoting/consumer/locks.ts', null, [
     [
       'reports a lock as granted by its queue id alone',
-      'keys.has(`${queueId}/${topic}`)',
-      'keys.has(`${queueId}/${granted[0]?.topic ?? topic}`)',
+      'keys.has(`${queues[at]?.queueId}/${topic}`)',
+      'keys.has(`${queues[at]?.queueId}/${granted[0]?.topic ?? topic}`)',
     ],
   ]),
   ...mutantsOf('remoting/consumer/start-offset.ts', null, [

@@ -12,7 +12,7 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_TRANSACTION,
 } from '../machine/index.ts'
-import { stagedPointers } from '../machine/queue/staged-codec.ts'
+import { stagedPointers } from '../machine/queue/staged-pointers.ts'
 import { STORED_HEADER_BYTES } from '../machine/queue/stored-message.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'
 import { type ClassicContext, queueNumberOf } from './classic-context.ts'

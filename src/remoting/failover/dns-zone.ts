@@ -1,6 +1,6 @@
 /**
  * The authoritative answers for the zone whose apex is `remoting.failover.name`. The apex has the address of whichever
- * member answers, so a resolver that gets no answer from a dead member finds a live one by asking the next. Pure.
+ * member answers, so a resolver that gets no answer from a dead member finds a live one by asking the next.
  */
 import * as dns from 'dns-packet'
 import { nameServerOf } from '../../config/config.ts'

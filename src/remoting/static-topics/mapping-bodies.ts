@@ -1,4 +1,4 @@
-/** The queue mapping of a static topic in RocketMQ's requests and answers. Pure. */
+/** The queue mapping of a static topic in RocketMQ's requests and answers. */
 import { z } from 'zod'
 import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { BrokerError } from '../../base/errors.ts'

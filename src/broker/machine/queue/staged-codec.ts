@@ -7,10 +7,9 @@
  * pointer: u64 position, u32 size, u32 tag hash, u32 order hash, u8 message type.
  */
 import type { LogPosition } from '../../../base/brand.ts'
-import { BytesError, type Reader, viewOf, Writer } from '../../../base/bytes.ts'
-import { MESSAGE_TYPE_FIFO } from '../catalog/topics.ts'
+import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import type { TopicId } from '../primitives.ts'
-import { orderHashOf, STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from './stored-message.ts'
+import { STORED_HEADER_BYTES } from './stored-message.ts'
 
 export const STAGED_KINDS = { stageMessages: 116, appendStaged: 120 } as const
 export const STAGED_POINTER_BYTES = 21
@@ -53,23 +52,4 @@ export function readAppendStaged(body: Reader): AppendStaged {
   if (pointers.length === 0 || pointers.length % STAGED_POINTER_BYTES !== 0)
     throw new BytesError('a staged batch has no whole number of pointers')
   return { type: 'appendStaged', topicId, queueId, firstHeader, pointers }
-}
-
-/** The pointers to valid stored messages that were staged at `position`. */
-export function stagedPointers(messages: Uint8Array, position: number): Uint8Array {
-  const view = viewOf(messages)
-  const pointers = new Writer(4096)
-  for (let at = 0; at < messages.length; ) {
-    const isTyped = view.getUint8(at) === TYPED_VERSION
-    const type = view.getUint8(at + 1)
-    const size = (isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + view.getUint32(at + 20)
-    const orderHash = isTyped && type === MESSAGE_TYPE_FIFO ? orderHashOf(view.getUint32(at + 56)) : 0
-    pointers.uint64(position + at).uint32(size)
-    pointers
-      .uint32(view.getUint32(at + 16))
-      .uint32(orderHash)
-      .uint8(type)
-    at += size
-  }
-  return pointers.done()
 }

@@ -1,0 +1,23 @@
+/** Builds the pointers of an `appendStaged` command; `staged-codec.ts` gives their layout. */
+import { viewOf, Writer } from '../../../base/bytes.ts'
+import { MESSAGE_TYPE_FIFO } from '../catalog/topics.ts'
+import { orderHashOf, STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from './stored-message.ts'
+
+/** The pointers to valid stored messages that were staged at `position`. */
+export function stagedPointers(messages: Uint8Array, position: number): Uint8Array {
+  const view = viewOf(messages)
+  const pointers = new Writer(4096)
+  for (let at = 0; at < messages.length; ) {
+    const isTyped = view.getUint8(at) === TYPED_VERSION
+    const type = view.getUint8(at + 1)
+    const size = (isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + view.getUint32(at + 20)
+    const orderHash = isTyped && type === MESSAGE_TYPE_FIFO ? orderHashOf(view.getUint32(at + 56)) : 0
+    pointers.uint64(position + at).uint32(size)
+    pointers
+      .uint32(view.getUint32(at + 16))
+      .uint32(orderHash)
+      .uint8(type)
+    at += size
+  }
+  return pointers.done()
+}
