@@ -45,9 +45,9 @@ export function configHandlers(context: AdminContext): Handler[] {
       RequestCode.GET_BROKER_CONFIG,
       () => [onCluster('Get')],
       () => {
-        const online = [...ONLINE].flatMap(([name, { keys, show }]) => {
-          const value: number | undefined = context.broker.settings.value(keys[0])
-          return value === undefined ? [] : [[name, show(value)]]
+        const online = [...ONLINE].flatMap(([name, property]) => {
+          const text = shownValue(context, property)
+          return text === undefined ? [] : [[name, text]]
         })
         const lines = [...fixedProperties(context), [PERMISSION, permissionOf(context)], ...online].map(
           (pair) => `${pair.join('=')}\n`,
@@ -65,7 +65,10 @@ export function configHandlers(context: AdminContext): Handler[] {
   ]
 }
 
-/** All or none. A tool may send back what it has read, so a fixed property passes with the value that it has. */
+/**
+ * All or none. A tool may send back what it has read, so a property that has the shown value passes and, unless it is the
+ * only one, changes nothing: it would undo a change under the setting's other name, and override the members' files.
+ */
 async function update(context: AdminContext, call: EntryCall, command: Command): Promise<Reply> {
   await caughtUp(context)
   const properties = propertiesOf(command)
@@ -85,8 +88,11 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
       if (!isInEffect(name, text, fixed.get(name))) refused.push(name.slice(0, SHOWN_KEY_LENGTH_MAX))
       continue
     }
+    if (properties.size > 1 && text.trim() === shownValue(context, online)) continue
     for (const key of online.keys) {
       const value = parseSetting({ scope: 'group', key }, online.toSetting(text.trim()))
+      if ((changes.get(key)?.value ?? value) !== value)
+        throw new BrokerError('BAD_REQUEST', `nothing was changed: the request has two values for ${key}`)
       changes.set(key, { scope: 'group', name: '', key, value })
     }
   }
@@ -111,6 +117,11 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
   }
   if (changes.size > 0) await settings.change({ ...request, requestId: '', acceptDataLoss: false })
   return SUCCESS
+}
+
+function shownValue({ broker }: AdminContext, { keys, show }: OnlineProperty): string | undefined {
+  const value: number | undefined = broker.settings.value(keys[0])
+  return value === undefined ? undefined : show(value)
 }
 
 function permissionOf({ broker }: AdminContext): string {

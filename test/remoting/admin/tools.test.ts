@@ -280,3 +280,19 @@ test('the lite topic commands show subscriptions and the largest backlogs', asyn
   })
   await expect(ask(200_075, { topic: 'orders' })).rejects.toThrow('not of type LITE')
 })
+
+test('a configuration that is sent back with one change makes that change and no other', async () => {
+  for (const line of ['topics.autoCreate=false', 'remoting.autoCreateTopics=true'])
+    await askText(25, {}, line)
+  const edited = (await askText(26)).replace(/fileReservedTime=\d+/, 'fileReservedTime=500')
+  for (const lines of [edited.split('\n').reverse(), edited.split('\n')]) {
+    await askText(25, {}, 'retention.hours=72')
+    await askText(25, {}, lines.join('\n'))
+    expect(Object.fromEntries(sim.broker.machine.settings().map(({ key, value }) => [key, value]))).toEqual({
+      'topics.autoCreate': 0,
+      'remoting.autoCreateTopics': 1,
+      'retention.hours': 500,
+    })
+  }
+  await expect(askText(25, {}, 'fileReservedTime=600\nretention.hours=700')).rejects.toThrow('two values')
+})
