@@ -65,18 +65,24 @@ export function queueCountsFault(
   }
   const hidden = topic.queueList.slice(read, queueCountsOf(topic).readQueueNums)
   for (const group of hidden.length === 0 ? [] : state.groups.byId.values()) {
-    const queue = hidden.find((one) => hasClassicBacklog(group, topic, one))
+    const queue = hasClassicReaders(group, topic) ? hidden.find((one) => hasBacklog(group, one)) : undefined
     if (queue === undefined) continue
     return `consumer group ${group.name} has a backlog in queue ${queue.queueId} of topic ${topic.name}: lower the write count first, and the read count when the group has caught up`
   }
   return undefined
 }
 
-function hasClassicBacklog({ classic, consumers, pullOffsets }: Group, topic: Topic, queue: Queue): boolean {
+/** A consumer that assigns itself queues has offsets and no subscription. */
+function hasClassicReaders({ classic, pullOffsets }: Group, { name, queues }: Topic): boolean {
   if (classic === undefined) return false
   if (!(classic.members.length === 0 ? classic.isClassic : classic.hasClusteringMembers)) return false
+  return (
+    classic.subscriptions.some(({ topic }) => topic === name) || queues.some((one) => pullOffsets.has(one))
+  )
+}
+
+function hasBacklog({ consumers, pullOffsets }: Group, queue: Queue): boolean {
   const stored = pullOffsets.get(queue.queue)?.offset
-  if (stored === undefined && !classic.subscriptions.some((one) => one.topic === topic.name)) return false
   return Math.max(stored ?? 0, consumers.get(queue.queue)?.cursor ?? 0, queue.minOffset) < queue.nextOffset
 }
 

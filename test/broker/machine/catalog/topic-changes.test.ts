@@ -78,6 +78,14 @@ describe('queue counts', () => {
     expect(backlogs).toEqual([])
   })
 
+  test('a group that assigns itself queues has a backlog also where it has not committed yet', async () => {
+    const sim = await withTopic(NORMAL, 2)
+    const commit = { requestKey: requestKey(), group: 'g', topic: 't', queueId: 0, offset: 0 }
+    await sim.finish(sim.broker.classic.commitOffset(commit))
+    await sendTo(sim, 1, message('t', 'm'))
+    await expect(update(sim, { writeQueueCount: 1, readQueueCount: 1 })).rejects.toThrow('backlog in queue 1')
+  })
+
   test('a FIFO group gets each message group in order while the write count falls and rises', () => {
     const scene = new OrderScene({ queues: 8 })
     const keys = ['a', 'b', 'c', 'd', 'e']
