@@ -5,6 +5,7 @@
 import { changes, settingsIn } from '../../base/attributes/attribute.ts'
 import { defaultQueueCount, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type {
   CreateTopicRequest,
@@ -36,6 +37,7 @@ export async function createTopic(
   const found = await findTopic(cluster, name)
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
   checkType(name, type, found.parts)
+  checkNotStatic(name, targets, found)
   const placement = isOrdered({ messageType: type }) ? placementFor(name, targets, found) : undefined
   const create = (group: string, liteExpirationMs = request.liteExpirationMs): Promise<CreateTopicResponse> =>
     cluster.on(group).admin('CreateTopic', { ...request, liteExpirationMs, brokerGroups: [], placement })
@@ -76,6 +78,20 @@ export async function createTopic(
   }
 }
 
+/** Throws ILLEGAL_OPERATION if one of `targets` would get an ordinary copy of a static topic. */
+export function checkNotStatic(
+  name: string,
+  targets: readonly string[],
+  { parts }: Results<TopicDescription>,
+): void {
+  if (addsCopy(targets, parts) && parts.some(({ value }) => value.summary?.isStatic === true))
+    throw new BrokerError('ILLEGAL_OPERATION', staticTopicText(name))
+}
+
+function addsCopy(targets: readonly string[], holders: readonly Part<TopicDescription>[]): boolean {
+  return targets.some((target) => holders.every(({ group }) => group !== target))
+}
+
 /** The placement that an ordered topic has after its creation in `targets`. Throws if it cannot be known. */
 export function placementFor(
   name: string,
@@ -84,8 +100,7 @@ export function placementFor(
 ): TopicPlacement {
   const stored = latestPlacement(parts)
   if (stored !== undefined) {
-    const isAdding = targets.some((target) => parts.every(({ group }) => group !== target))
-    if (stored.nextBrokerGroups.length === 0 || !isAdding) return stored
+    if (stored.nextBrokerGroups.length === 0 || !addsCopy(targets, parts)) return stored
     const message = `the placement of topic "${name}" is changing; repeat the command when that change has ended`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }

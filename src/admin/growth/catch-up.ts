@@ -3,7 +3,7 @@
  * itself is corrected last, so it refuses sends until all else is done and a repeat finds it again.
  */
 import { isSame } from '../../base/attributes/attribute.ts'
-import { TOPIC_RULES } from '../../base/attributes/topic.ts'
+import { queueCountsOf, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../base/cluster/placement.ts'
 import { isTypeChangeInCluster } from '../../broker/machine/catalog/topic-changes.ts'
@@ -45,8 +45,9 @@ export async function catchUp(
   const run = new CatchUp(access, survey, current, dryRun)
   for (const group of outdated.values()) await run.replaceUsers(group)
   const readers = mergeReaders(await readersOf(access, { inventories: current }))
-  for (const [name, topic] of topicsOf(survey)) await run.updateTopic(topic, [...(readers.get(name) ?? [])])
+  // A forward can forbid the type that a topic has been given since.
   for (const group of outdated.values()) await run.stopForwards(group)
+  for (const [name, topic] of topicsOf(survey)) await run.updateTopic(topic, [...(readers.get(name) ?? [])])
   for (const group of outdated.values()) await run.replaceSettings(group)
   const groups = [...survey.records.values()].map(knownGroup)
   for (const name of outdated.keys())
@@ -119,11 +120,12 @@ class CatchUp {
     for (const group of this.#survey.inventories.keys()) {
       const copy = copies.get(group)
       const isWanted = !this.#current.has(group) && (topic.copies.has(group) || owners.includes(group))
+      const wanted = isWanted && source !== topic ? this.#settingsFor(group, copy, template) : template
       const isStale =
-        copy?.messageType !== template.messageType || (source !== topic && settingsDiffer(copy, template))
+        copy?.messageType !== wanted.messageType || (source !== topic && settingsDiffer(copy, wanted))
       if (isWanted && isStale) {
         const change = `${copy === undefined ? 'create' : 'update the settings of'} topic ${name} in ${group}`
-        await this.step(group, change, () => at(group).addTopic({ topic: template, placement, readers }))
+        await this.step(group, change, () => at(group).addTopic({ topic: wanted, placement, readers }))
       }
       if (placement === undefined || copy === undefined || isSamePlacement(placementIn(copy), placement))
         continue
@@ -148,6 +150,27 @@ class CatchUp {
         this.#access.at(name).stopForward(forward),
       )
     }
+  }
+
+  /**
+   * The template, except for counts that the group would refuse. Each group has its own share of a static topic, and
+   * restored offsets can be behind in queues that the cluster has hidden since.
+   */
+  #settingsFor(group: string, copy: TopicInventory | undefined, template: TopicInventory): TopicInventory {
+    const { name } = template
+    if (template.isStatic === true && copy?.isStatic !== true)
+      this.warnings.push(
+        `static topic ${name} has no logical queues in ${group}: delete it and create it again`,
+      )
+    if (copy === undefined) return template
+    const { queueCount, writeQueueCount, readQueueCount } = copy
+    if (copy.isStatic === true) return { ...template, queueCount, writeQueueCount, readQueueCount }
+    const shown = queueCountsOf(copy).readQueueNums
+    if (template.readQueueCount === 0 || template.readQueueCount >= shown) return template
+    this.warnings.push(
+      `topic ${name} keeps ${shown} read queues in ${group}: when its consumers have caught up, use "topic update --read-queues ${template.readQueueCount}"`,
+    )
+    return { ...template, readQueueCount }
   }
 
   /** Whether only deleting a topic and creating it again explains its change of type. */

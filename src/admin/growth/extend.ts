@@ -1,6 +1,7 @@
 /** Extends topics to further groups: first the consumer groups, then the topic and its forwards, then the placement of ordered keys. */
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
+import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
 import { messageTypeName } from '../../broker/machine/index.ts'
 import type { ClusterChanges, ExtendTopicsRequest } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement } from '../placement/change-placement.ts'
@@ -22,7 +23,7 @@ import {
   takeSurvey,
   topicsOf,
 } from './survey.ts'
-import { forwardsFrom, forwardsIn, TopicCopier } from './topic-copy.ts'
+import { forwardsFrom, forwardsIn, isStaticOutside, TopicCopier } from './topic-copy.ts'
 
 /** Throws TOPIC_NOT_FOUND, BAD_REQUEST and ILLEGAL_OPERATION. Topics that were extended before a failure stay so. */
 export async function extendTopics(
@@ -34,7 +35,10 @@ export async function extendTopics(
   const survey = await takeSurvey(access)
   requireComplete(survey, 'extend topics')
   const targets = targetsOf(survey, request.brokerGroups)
-  const topics = chosenTopics(survey, request)
+  const chosen = chosenTopics(survey, request)
+  const skipped = staticObstacles(survey, chosen, targets)
+  if (!request.all && skipped.size > 0) throw refusal('extend topics', [...new Set(skipped.values())])
+  const topics = chosen.filter(({ newest }) => !skipped.has(newest.name))
   const changes = await spreadConsumerGroups(access, survey, targets, request.dryRun)
   const copier = new TopicCopier(access, survey, request.dryRun)
   for (const topic of topics) changes.push(...(await copier.copyTopic(topic, targets)))
@@ -64,7 +68,8 @@ export async function extendTopics(
     }
   }
   if (failures.length > 0) throw refusal('move all ordered keys, although the topics are created', failures)
-  return { changes, warnings }
+  const notes = Array.from(skipped, ([name, reason]) => `topic ${name} was not extended: ${reason}`)
+  return { changes, warnings: [...notes, ...warnings] }
 }
 
 function targetsOf(survey: Survey, names: readonly string[]): string[] {
@@ -98,6 +103,24 @@ function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsReques
     })
   if (conflicts.length > 0) throw refusal('extend topics', conflicts)
   return topics
+}
+
+/** By name, why topics cannot be extended: they are static, or are forwarded to one that is. */
+function staticObstacles(
+  survey: Survey,
+  topics: readonly ClusterTopic[],
+  targets: readonly string[],
+): Map<string, string> {
+  const fixed = topics.filter((topic) => isStaticOutside(topic, targets)).map(({ newest }) => newest.name)
+  const backwards = forwardsIn(survey.inventories.values()).map(({ from, to }) => ({ from: to, to: from }))
+  const chosen = new Set(topics.map(({ newest }) => newest.name))
+  return new Map(
+    fixed.flatMap((name) =>
+      [name, ...forwardsFrom([name], backwards).map(({ to }) => to)]
+        .filter((one) => chosen.has(one))
+        .map((one) => [one, staticTopicText(name)] as const),
+    ),
+  )
 }
 
 /** Copies each consumer group of the cluster to the targets that lack it. */

@@ -328,5 +328,6 @@ function topicInventory(view: MachineView, topic: TopicView): TopicInventory {
     used: [...allQueuesOf(view, topic)].some((queue) => (view.queue(queue)?.nextOffset ?? 0) > 0),
     moving: placement?.next !== undefined,
     nextPlacement: placement?.next ?? [],
+    ...(topic.queueMapping && { isStatic: true }),
   }
 }

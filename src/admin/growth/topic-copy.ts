@@ -5,6 +5,7 @@ import type {
   GroupInventory,
   TopicInventory,
 } from '../../rpc/generated/cluster-types.ts'
+import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
 import { PERMISSION_READ } from '../../broker/machine/index.ts'
 import { syncPlacement } from '../placement/change-placement.ts'
 import { mergeReaders } from './backlog.ts'
@@ -76,7 +77,16 @@ export class TopicCopier {
     for (const [group, inventory] of this.#survey.inventories) {
       if (!groups.includes(group)) continue
       const held = [...namesOfTopics(inventory), ...(this.#created.get(group) ?? [])]
-      for (const forward of forwardsFrom(held, forwards)) {
+      const blocked = forwards.filter(({ to }) => isStaticOutside(topics.get(to), [group]))
+      const open = forwardsFrom(
+        held,
+        forwards.filter((forward) => !blocked.includes(forward)),
+      )
+      for (const { from, to } of blocked) {
+        if (held.includes(from) || open.some((forward) => forward.to === from))
+          warnings.push(`${group} does not forward topic ${from}: ${staticTopicText(to)}`)
+      }
+      for (const forward of open) {
         const { from, to } = forward
         const target = topics.get(to)
         if (target === undefined || hasForward(inventory, forward)) continue
@@ -124,6 +134,13 @@ export function hasForward({ forwards }: GroupInventory, { from, to }: ForwardIn
   return forwards.some((forward) => forward.from === from && forward.to === to)
 }
 
+/** Whether the topic is static and one of `groups` has no copy. Such a group must not get one from `copyTopic`. */
+export function isStaticOutside(topic: ClusterTopic | undefined, groups: readonly string[]): boolean {
+  if (topic === undefined) return false
+  const { copies } = topic
+  return [...copies.values()].some(({ isStatic }) => isStatic) && groups.some((group) => !copies.has(group))
+}
+
 /** The copy whose settings new copies get. */
 export function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
   const all = [...copies.values()]
@@ -136,6 +153,9 @@ export function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
 function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
   return (
     copy === undefined ||
-    (copy.permission === PERMISSION_READ && template.permission !== PERMISSION_READ && !copy.used)
+    (copy.permission === PERMISSION_READ &&
+      template.permission !== PERMISSION_READ &&
+      !copy.used &&
+      copy.isStatic !== true)
   )
 }

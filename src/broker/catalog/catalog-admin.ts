@@ -46,6 +46,7 @@ export interface TopicSummary extends TopicSettings {
   readonly name: string
   readonly messageCount: number
   readonly createdMs: number
+  readonly isStatic?: boolean
 }
 
 export interface TopicDescription {
@@ -247,7 +248,8 @@ export class CatalogAdmin {
   #topicSummary(topic: TopicView): TopicSummary {
     const messageCount = messageCountOf(this.#view, topic)
     const { name, createdAt: createdMs } = topic
-    return { name, messageCount, createdMs, ...withDefaults(TOPIC_ATTRIBUTES, topic) }
+    const settings = withDefaults(TOPIC_ATTRIBUTES, topic)
+    return { name, messageCount, createdMs, ...settings, ...(topic.queueMapping && { isStatic: true }) }
   }
 
   #groupQueues(group: GroupView): GroupQueueStatus[] {

@@ -36,6 +36,11 @@ export function deliveryRefusal(group: GroupView | undefined, topic: TopicView):
     : undefined
 }
 
+/** Why a static topic gets no ordinary copy in another broker group. */
+export function staticTopicText(name: string): string {
+  return `topic ${name} is static, and Java 5.x consumers read only its logical queues: add a broker group with mqadmin updateStaticTopic`
+}
+
 /** Throws FORBIDDEN for a topic that is closed for sending. */
 export function requireWritable(topic: TopicView): void {
   if (!isWritable(topic)) throw closed(topic, 'sending')

@@ -1,6 +1,6 @@
 /** Creates and changes topics and consumer groups, singly or by list. A setting without an equivalent is refused. */
 import { z } from 'zod'
-import { placementFor } from '../../admin/cluster/topic-creation.ts'
+import { checkNotStatic, placementFor } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { isOrdered } from '../../admin/growth/survey.ts'
 import { groupConfigOf, parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
@@ -107,7 +107,13 @@ async function upsertAll<Config>(
   throw new BrokerError(first.error.code, `${counts}; ${first.name}: ${first.error.message}`)
 }
 
-export function topicUpsert(context: AdminContext, call: Call, config: TopicConfig): Upsert {
+/** With `isStatic`, the caller stores a queue mapping for the topic. */
+export function topicUpsert(
+  context: AdminContext,
+  call: Call,
+  config: TopicConfig,
+  isStatic = false,
+): Upsert {
   const { admin, broker, brokerName } = context
   const name = config.topicName
   const parsed = parseTopicConfig(config)
@@ -127,8 +133,10 @@ export function topicUpsert(context: AdminContext, call: Call, config: TopicConf
   const run = async (): Promise<void> => {
     if (existing === undefined) {
       const type = messageType ?? TOPIC_TYPE_MIXED
-      const cluster = isOrdered({ messageType: type }) ? context.cluster(call.signal) : undefined
-      const placement = cluster && placementFor(name, [brokerName], await findTopic(cluster, name))
+      const cluster = context.cluster(call.signal)
+      const found = cluster && (await findTopic(cluster, name))
+      if (found !== undefined && !isStatic) checkNotStatic(name, [brokerName], found)
+      const placement = found && isOrdered({ messageType: type }) && placementFor(name, [brokerName], found)
       const { queueCount } = settings
       const request = { name, messageType: type, queueCount, liteExpirationMs: liteExpirationMs ?? 0 }
       await admin.broker.createTopic({ ...request, brokerGroups: [], ...(placement && { placement }) })

@@ -53,7 +53,7 @@ async function upsert(context: AdminContext, call: EntryCall, command: Command):
   const isNew = broker.machine.topic(textField(command, 'topic')) === undefined
   // The tool also tells the broker groups that hold none of the queues. They need no topic.
   if (isNew && length === 0) return SUCCESS
-  const settings = topicUpsert(context, call, topicConfigIn(command))
+  const settings = topicUpsert(context, call, topicConfigIn(command), true)
   if (isNew) await settings.run()
   // An existing topic grows with its mapping, and a refused mapping leaves its settings as they are.
   const reply = await call.toLeader(command)

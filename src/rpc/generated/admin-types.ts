@@ -394,6 +394,8 @@ export interface TopicSummary {
   readonly writeQueueCount: number
   readonly readQueueCount: number
   readonly order: boolean
+  /** Its queues are logical queues of a static topic. */
+  readonly isStatic?: boolean
 }
 
 export interface TopicUsage {

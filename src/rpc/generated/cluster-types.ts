@@ -75,6 +75,8 @@ export interface TopicInventory {
   readonly writeQueueCount: number
   readonly readQueueCount: number
   readonly order: boolean
+  /** As in TopicSummary. */
+  readonly isStatic?: boolean
 }
 
 export interface ForwardInventory {

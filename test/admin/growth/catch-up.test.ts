@@ -9,7 +9,7 @@ import {
   MESSAGE_TYPE_NORMAL,
 } from '../../../src/broker/machine/index.ts'
 import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
-import { bodyText, groupRequest } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const CHANGE = { fenceMs: 200, dryRun: false }
@@ -207,6 +207,49 @@ test('a topic whose type and write count changed after the backup keeps its mess
   await world.restore(backup)
   await world.join(['a', 'b'])
   expect(world.at('b').sim.admin.describeTopic('t').summary).toMatchObject({ ...change, messageCount: 1 })
+})
+
+test('a restored group rejoins with its own share of a static topic', async () => {
+  const world = await start()
+  for (const [name, logicalIds] of Object.entries({ a: [0, 2], b: [1] })) {
+    const mapping = { epoch: 1, totalQueues: 3, logicalIds }
+    await world.finish(world.at(name).sim.broker.classic.setQueueMapping('t', mapping))
+  }
+  const backup = await world.backUp('b')
+  await world.finish(world.at('a').sim.admin.updateTopic({ name: 't', retentionMs: 3_600_000 }))
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  expect(machine(world, 'b').topic('t')).toMatchObject({ queueCount: 1, retentionMs: 3_600_000 })
+})
+
+test('a restored group rejoins with the queues that were hidden after the backup, which have a backlog again', async () => {
+  const world = await start()
+  const update = (name: string, change: object) =>
+    world.finish(world.at(name).sim.admin.updateTopic({ name: 't', ...change }))
+  for (const name of 'ab') await update(name, { queueCount: 2 })
+  const { classic } = world.at('b').sim.broker
+  await world.finish(classic.send({ ...message('t', 'unread'), queueId: 1 }))
+  await world.finish(
+    classic.commitOffset({ requestKey: requestKey(), group: 'g', topic: 't', queueId: 1, offset: 0 }),
+  )
+  const backup = await world.backUp('b')
+  await update('a', { writeQueueCount: 1, readQueueCount: 1 })
+  await world.restore(backup)
+  const { warnings } = await world.join(['a', 'b'])
+  expect(warnings).toContainEqual(expect.stringContaining('topic t keeps 2 read queues in b'))
+  expect(machine(world, 'b').topic('t')).toMatchObject({ writeQueueCount: 1, readQueueCount: 0 })
+})
+
+test('a restored group rejoins after a forward was stopped and its target got another type', async () => {
+  const world = await start()
+  const forward = { from: 't', to: 'u' }
+  for (const name of 'ab') await create(world, 'u', MESSAGE_TYPE_NORMAL, name)
+  await world.finish(world.at('b').steps.startForward(forward))
+  const backup = await world.backUp('b')
+  await world.finish(world.at('a').sim.admin.updateTopic({ name: 'u', messageType: MESSAGE_TYPE_DELAY }))
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
 })
 
 test('topics that were deleted or created again after the backup end with one type and one placement', async () => {

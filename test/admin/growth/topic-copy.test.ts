@@ -97,3 +97,20 @@ test('a group starts the forwards of a topic that is created in it, once the oth
   stop.abort()
   await watching
 })
+
+test('a static topic gets no copy without logical queues, nor does a topic that is forwarded to it', async () => {
+  const world = await start()
+  const { sim, admin } = world.at('a')
+  await world.finish(sim.admin.createTopic('plain', MESSAGE_TYPE_NORMAL, 1))
+  await world.finish(sim.broker.classic.setQueueMapping('u', { epoch: 1, totalQueues: 1, logicalIds: [0] }))
+  await world.record('a', 'b')
+  const names = async () => (await world.inventory('b')).topics.map(({ name }) => name).sort()
+  const reason = expect.stringContaining('topic u is static')
+  await expect(extend(world)).rejects.toThrow('topic u is static')
+  const all = { topics: [], all: true, brokerGroups: [], fenceMs: 200, dryRun: false }
+  expect((await world.finish(admin.extend(all, NEVER))).warnings).toEqual([reason, reason])
+  expect(await names()).toEqual(['plain', 'v'])
+  await addShard(world)
+  expect((await sync(world, 'a')).warnings).toContainEqual(reason)
+  expect(await names()).toEqual(['plain', 't', 'v'])
+})

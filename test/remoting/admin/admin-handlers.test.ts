@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
 import { BrokerAdmin, type BrokerAdminOptions } from '../../../src/admin/broker-admin.ts'
 import type { Permission } from '../../../src/auth/permission.ts'
@@ -15,6 +15,7 @@ import { testCalls } from '../../support/test-calls.ts'
 
 let sim: SimBroker
 let rates: Rates
+let cluster: object | undefined
 let handlers: EntryHandler[]
 
 beforeEach(() => start())
@@ -46,7 +47,7 @@ async function start(brokerOptions: SimBrokerOptions = {}): Promise<void> {
     admin: { broker: admin, access },
     rates,
     clock,
-    cluster: () => undefined,
+    cluster: () => cluster,
     facts: () => ({ config: {} }),
   }
   handlers = adminHandlers(context as unknown as AdminContext) as EntryHandler[]
@@ -84,6 +85,14 @@ test('a topic is created and updated, and a setting without an equivalent change
   await expect(updateTopic('orders', { attributes: '+message.type=LITE' })).rejects.toThrow('cannot change')
   const config = { readQueueNums: 2, perm: 4, attributes: { 'message.type': 'MIXED' } }
   expect(await ask(351, { topic: 'orders' })).toMatchObject(config)
+})
+
+test('a topic that is static in another broker group is not created without logical queues', async () => {
+  const client = { admin: async () => ({ summary: { isStatic: true } }) }
+  cluster = { directory: { groups: new Map([['b', {}]]) }, asMember: () => client }
+  onTestFinished(() => (cluster = undefined))
+  await expect(updateTopic('orders', { attributes: '+message.type=NORMAL' })).rejects.toThrow('is static')
+  expect(sim.broker.machine.topic('orders')).toBeUndefined()
 })
 
 test('a topic shrinks, grows again, and reports its counts, its order flag and its new type', async () => {

@@ -202,6 +202,7 @@ test('in a cluster, a MIXED topic of another group keeps its placement', async (
 
 test.each([
   ['exists in broker group b with the type FIFO', { summary: { messageType: 2 } }],
+  ['is static', { summary: { messageType: TOPIC_TYPE_MIXED, isStatic: true } }],
   ['may already exist', new BrokerError('NO_LEADER', 'the group is down')],
 ])('in a cluster, a send creates no topic that %s', async (text, described) => {
   const group = await Group.start()
