@@ -17,13 +17,15 @@ export const OPENS: readonly string[] = ['java.nio', 'java.lang', 'sun.nio.ch', 
 /** Keys of a `broker.conf`. */
 export type ApacheKeys = Readonly<Record<string, string | number | boolean>>
 
-/** Small files instead of gigabytes, and no cleaning on a well-filled disk. */
-const SMALL_STORE: ApacheKeys = {
+/** Small files instead of gigabytes, no cleaning on a well-filled disk, and no refusals on a busy machine. */
+const TEST_KEYS: ApacheKeys = {
   mappedFileSizeCommitLog: 64 * 1024 * 1024,
   mappedFileSizeTimerLog: 1024 * 1024,
   maxHashSlotNum: 10_000,
   maxIndexNum: 200_000,
   diskMaxUsedSpaceRatio: 95,
+  brokerFastFailureEnable: false,
+  osPageCacheBusyTimeOutMills: 60_000,
 }
 
 export interface ApacheSetting {
@@ -47,7 +49,7 @@ export interface Apache {
 export async function startApacheBroker(setting: ApacheSetting, keys: ApacheKeys = {}): Promise<Apache> {
   const { nameServer, process: names } = await launchNameServer(setting)
   const port = await serverPort()
-  const broker = launchBroker(setting, { node: 0, port, nameServer }, { ...SMALL_STORE, ...keys })
+  const broker = launchBroker(setting, { node: 0, port, nameServer }, { ...TEST_KEYS, ...keys })
   await eventually(async () => {
     if ((await registeredBrokers(nameServer)).has(0)) return
     throw new Error(`Apache's broker has not registered: see the logs in ${setting.folder}`)
