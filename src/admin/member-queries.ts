@@ -30,6 +30,7 @@ export class MemberQueries {
   readonly index: MessageIndex
   readonly admin: QueryAdmin
   readonly queries: Queries
+  readonly waiting: WaitingMessages
   readonly #directory: IndexDirectory
   readonly #stop = new AbortController()
   readonly #running: Promise<void>
@@ -44,9 +45,10 @@ export class MemberQueries {
     this.index = index
     const { machine, log } = options.broker
     this.queries = new Queries({ view: machine, reader, index })
+    this.waiting = new WaitingMessages({ view: machine, log, reader, clock: options.clock })
     this.admin = new QueryAdmin({
       queries: this.queries,
-      waiting: new WaitingMessages({ view: machine, log, reader, clock: options.clock }),
+      waiting: this.waiting,
       view: machine,
       reader,
       readIndex: options.readIndex,

@@ -92,6 +92,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
     brokerName,
     clusterName: cluster,
     queries: queries.queries,
+    waiting: queries.waiting,
     queryAdmin: queries.admin,
     rates,
     cluster: clusterClients,

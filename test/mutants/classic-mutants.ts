@@ -258,6 +258,20 @@ export const CLASSIC_MUTANTS = [
       'wanted[0] !== undefined || wanted.includes(name)',
     ],
   ]),
+  ...mutantsOf('remoting/message/message-type.ts', null, [
+    [
+      'starts a served timer again',
+      'delayMs === servedMs ? undefined : delayMs',
+      'delayMs === servedMs + 1 ? undefined : delayMs',
+    ],
+  ]),
+  ...mutantsOf('remoting/message/record.ts', null, [
+    [
+      'gives a due message the store time of its send',
+      'source.arrivedAtMs ?? header.storedAtMs',
+      'header.storedAtMs',
+    ],
+  ]),
   ...mutantsOf('remoting/failover/address-arbiter.ts', null, [
     ['moves the floating address to every new leader', '(id === incumbent?.id ? 2 : 0)', '0'],
     ['waits for a killed holder to fall silent', '!hasExited && silentMs', 'silentMs'],

@@ -4,13 +4,14 @@ import type { JobHealth } from '../../base/health/job-health.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { RecallRequest, ReceivedMessage } from '../leader-port.ts'
+import type { RecallRequest } from '../leader-port.ts'
 import { CLASSIC_LEVEL } from '../machine/index.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import type { QueueMapping } from '../machine/classic/classic-commands.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
+import { arrivalTime } from '../queue/arrival-time.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
 import { ClassicOffsets } from './classic-offsets.ts'
 import type {
@@ -27,7 +28,9 @@ import type {
   CommitRequest,
   LockRequest,
   ModeRequest,
+  PoppedMessage,
   SendBackRequest,
+  SendBackResult,
   SendRetryRequest,
   StalledReset,
   CopyRequest,
@@ -144,9 +147,9 @@ export class ClassicBroker implements ClassicOperations {
     return this.#offsets.pull(request)
   }
 
-  async pop(request: ClassicPopRequest): Promise<readonly ReceivedMessage[]> {
+  async pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]> {
     this.#requireReady()
-    const { view, names, protocols, operations } = this.#context
+    const { view, names, protocols, operations, reader } = this.#context
     if (view.level < ECOSYSTEM_LEVEL)
       throw new BrokerError('NOT_IMPLEMENTED', 'pop is not served until all members are upgraded')
     const topic = await names.topic(request.topic)
@@ -160,7 +163,13 @@ export class ClassicBroker implements ClassicOperations {
     await protocols.admitClassic(group)
     await names.contact(group.name, topic, request.startsAtOldest)
     await this.#modes.admit(group, topic, 'POP', request.pollUntilMono)
-    return operations.receive({ ...request, clientId: '', autoRenew: false, isPop: true })
+    const received = await operations.receive({ ...request, clientId: '', autoRenew: false, isPop: true })
+    return Promise.all(
+      received.map(async (one) => ({
+        ...one,
+        arrivedAtMs: arrivalTime(one.stored, await reader.entry(one.receipt.queue, one.receipt.offset)),
+      })),
+    )
   }
 
   async setMode(request: ModeRequest): Promise<void> {
@@ -188,12 +197,12 @@ export class ClassicBroker implements ClassicOperations {
     return this.#offsets.takeStalledResets()
   }
 
-  async sendBack(request: SendBackRequest): Promise<'retry' | 'dead'> {
+  async sendBack(request: SendBackRequest): Promise<SendBackResult> {
     this.#requireReady()
     return sendBack(this.#context, request)
   }
 
-  async sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'> {
+  async sendRetry(request: SendRetryRequest): Promise<SendBackResult> {
     this.#requireReady()
     return sendRetry(this.#context, request)
   }

@@ -1,5 +1,5 @@
 /** The leader's services and the helpers that the parts of `ClassicBroker` share. */
-import type { Millis } from '../../base/brand.ts'
+import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
@@ -7,7 +7,7 @@ import type { OffsetOperations } from '../consume/offset-operations.ts'
 import type { WritePermission } from '../groups/write-permission.ts'
 import type { LeaderOperations } from '../leader-port.ts'
 import type { Leases } from '../lease/leases.ts'
-import type { ClassicCommand } from '../machine/classic/classic-commands.ts'
+import type { ClassicCommand, Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'
@@ -44,8 +44,16 @@ export interface ClassicContext {
 }
 
 /** Resolves when the command is applied. A refusal becomes a `BrokerError`. */
-export async function proposeClassic({ log }: ClassicContext, command: ClassicCommand): Promise<void> {
+export async function proposeClassic(
+  { log }: ClassicContext,
+  command: Exclude<ClassicCommand, Requeue>,
+): Promise<void> {
   expectReply((await log.propose(encodeCommand(command))).reply, 'done')
+}
+
+/** As `proposeClassic`. Returns the log position of the message. */
+export async function proposeRequeue({ log }: ClassicContext, command: Requeue): Promise<LogPosition> {
+  return expectReply((await log.propose(encodeCommand(command))).reply, 'requeued').position
 }
 
 /** Throws BAD_REQUEST for a queue id that the topic does not have. */

@@ -1,14 +1,15 @@
 /** Pulls and offsets of classic consumers, on the leader. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { QueueName } from '../consume/offset-operations.ts'
+import type { PulledMessage, QueueName } from '../consume/offset-operations.ts'
 import { isStaleCommit } from '../machine/classic/positions.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { GroupView } from '../machine/view.ts'
+import { arrivalTime } from '../queue/arrival-time.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type ClassicContext, proposeClassic, queueNumberOf } from './classic-context.ts'
 import type {
-  ClassicMessage,
+  ClassicPulledMessage,
   ClassicPullRequest,
   ClassicPullResult,
   CommitRequest,
@@ -90,6 +91,7 @@ export class ClassicOffsets {
       request,
       () => reader !== undefined && resets.isAwaited(reader.id, queue, connection),
     )
+    const pulled = await this.#classicMessages(queue, messages)
     const redirectedMeanwhile = redirect()
     if (redirectedMeanwhile !== undefined) return redirectedMeanwhile
     const resetMeanwhile = group && this.#pendingReset(group, queue)
@@ -97,11 +99,7 @@ export class ClassicOffsets {
       return this.#result('moved', queue, resetMeanwhile)
     }
     if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, nextOffset)
-    const withTokens = messages.map(({ stored, queueId, offset, topic, deadLetter }) => {
-      requireTokenRange(queue, offset)
-      return { stored, queueId, offset, topic, deadLetter, token: queueToken(queue, offset) }
-    })
-    return this.#result('read', queue, nextOffset, withTokens)
+    return this.#result('read', queue, nextOffset, pulled)
   }
 
   /** Answers even while gRPC consumers own the group: the client's pull reports that. */
@@ -202,11 +200,30 @@ export class ClassicOffsets {
     return this.#context.view.queue(queue)?.nextOffset ?? 0
   }
 
+  async #classicMessages(
+    queue: QueueNumber,
+    messages: readonly PulledMessage[],
+  ): Promise<ClassicPulledMessage[]> {
+    const { reader } = this.#context
+    const pulled: ClassicPulledMessage[] = []
+    for (const { stored, queueId, offset, topic, deadLetter } of messages) {
+      requireTokenRange(queue, offset)
+      const at = queueOffset(offset)
+      const arrivedAtMs = arrivalTime(
+        stored,
+        reader.cachedEntry(queue, at) ?? (await reader.entry(queue, at)),
+      )
+      const token = queueToken(queue, offset)
+      pulled.push({ stored, queueId, offset, topic, deadLetter, token, arrivedAtMs })
+    }
+    return pulled
+  }
+
   #result(
     status: ClassicPullResult['status'],
     queue: QueueNumber,
     nextOffset: number,
-    messages: readonly ClassicMessage[] = [],
+    messages: readonly ClassicPulledMessage[] = [],
   ): ClassicPullResult {
     const minOffset = this.#context.view.queue(queue)?.minOffset ?? 0
     return { status, messages, nextOffset, minOffset, maxOffset: this.#end(queue) }

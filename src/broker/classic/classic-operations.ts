@@ -50,10 +50,17 @@ export interface ClassicMessage extends PulledMessage {
   readonly token: bigint
 }
 
+export interface ClassicPulledMessage extends ClassicMessage {
+  /** When it entered its queue. */
+  readonly arrivedAtMs: number
+}
+
+export type PoppedMessage = ReceivedMessage & Pick<ClassicPulledMessage, 'arrivedAtMs'>
+
 export interface ClassicPullResult {
   /** `moved` is response code 21: the offset does not belong to the queue, or the group was reset. Otherwise `messages` may be empty. */
   readonly status: 'read' | 'moved'
-  readonly messages: readonly ClassicMessage[]
+  readonly messages: readonly ClassicPulledMessage[]
   readonly nextOffset: number
   readonly minOffset: number
   /** The offset that the next message gets. */
@@ -133,6 +140,12 @@ export interface SendRetryRequest {
   readonly delayMs: number
 }
 
+export interface SendBackResult {
+  readonly target: 'retry' | 'dead'
+  /** Leads to the retry or dead letter (`message-token.ts`). */
+  readonly token: bigint
+}
+
 export interface LockRequest {
   readonly group: string
   readonly clientId: string
@@ -178,7 +191,7 @@ export interface ClassicOperations {
    * As `LeaderOperations.receive`, whose `ack` and `changeInvisible` take the receipts. Throws FORBIDDEN while gRPC
    * consumers receive for the group, or classic ones pull the topic (`consume-modes.ts`).
    */
-  pop(request: ClassicPopRequest): Promise<readonly ReceivedMessage[]>
+  pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]>
   /** Stores the mode that assignments name. Creates the group. */
   setMode(request: ModeRequest): Promise<void>
   /** Makes an existing topic static, or adds logical queues to it. It gets a queue for each. */
@@ -193,9 +206,9 @@ export interface ClassicOperations {
   /** Returns each once, a few seconds after the reset. Empty on a follower. */
   takeStalledResets(): StalledReset[]
   /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
-  sendBack(request: SendBackRequest): Promise<'retry' | 'dead'>
+  sendBack(request: SendBackRequest): Promise<SendBackResult>
   /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
-  sendRetry(request: SendRetryRequest): Promise<'retry' | 'dead'>
+  sendRetry(request: SendRetryRequest): Promise<SendBackResult>
   /** Ends the topic's previous copy session, and resolves when no copy of an earlier session can be stored any more. */
   openCopy(topic: string, session: string): Promise<void>
   /** Stores all messages or, in a retry or dead letter topic, a prefix. Throws BUSY if the session has ended. */

@@ -22,7 +22,7 @@ import type {
   StagedSendRequest,
   StagedSendResult,
 } from './classic-operations.ts'
-import { halfToken, queueToken, requireTokenRange, timerToken } from './message-token.ts'
+import { positionToken, queueToken, requireTokenRange } from './message-token.ts'
 
 /** See `ClassicOperations.send`. */
 export async function sendClassic(
@@ -39,7 +39,11 @@ export async function sendClassic(
   const { reply } = await room.admit(request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
   )
-  return expectReply(reply, 'sent').messages.map((sent) => resultOf(topic, queueId, sent))
+  const { messages, position = 0 } = expectReply(reply, 'sent')
+  // The timer of a repeated send points to the first copy.
+  return messages.map((sent) =>
+    resultOf(topic, queueId, sent, (sent.timer && view.timerInMemory(sent.timer.id)?.position) ?? position),
+  )
 }
 
 /** See `ClassicOperations.sendStaged`. Other commands enter the log between the parts. */
@@ -85,12 +89,19 @@ function requireSuitable({ name, messageType }: TopicView, types: ReadonlySet<nu
   }
 }
 
-function resultOf(topic: TopicView, chosenId: number, sent: SentMessage): ClassicSendResult {
+/** `position` is used for a delayed message, which is never part of a batch. */
+function resultOf(
+  topic: TopicView,
+  chosenId: number,
+  sent: SentMessage,
+  position: number,
+): ClassicSendResult {
   const { queueId, offset, repeated, timer, transaction } = sent
   if (transaction !== undefined) {
     const transactionId = encodeTransactionId({ topicId: topic.id, transaction })
-    return { queueId: chosenId, offset, repeated, timer, token: halfToken(transaction), transactionId }
+    return { queueId: chosenId, offset, repeated, timer, token: positionToken(transaction), transactionId }
   }
-  if (timer !== undefined) return { queueId: chosenId, offset, repeated, timer, token: timerToken(timer.id) }
+  if (timer !== undefined)
+    return { queueId: chosenId, offset, repeated, timer, token: positionToken(position) }
   return { queueId, offset, repeated, timer, token: queueToken(queueNumberOf(topic, queueId), offset) }
 }

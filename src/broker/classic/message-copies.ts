@@ -12,7 +12,7 @@ import {
   RETRY_PREFIX,
 } from '../machine/catalog/topics.ts'
 import { readBarrier } from '../replicated-log.ts'
-import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import { type ClassicContext, proposeRequeue } from './classic-context.ts'
 import type { CopiedMessage, CopyRequest } from './classic-operations.ts'
 import { sendClassic } from './classic-send.ts'
 import { retryMessage } from './retry-message.ts'
@@ -68,8 +68,8 @@ export class MessageCopies {
     const { names, space, room } = this.#context
     const { id: groupId } = await names.group(ownerOf(topic))
     const target = isRetryTopic(topic) ? 'retry' : 'dead'
-    const propose = ({ requestKey, stored, reconsumeTimes, dueMs }: CopiedMessage): Promise<void> =>
-      proposeClassic(this.#context, {
+    const propose = ({ requestKey, stored, reconsumeTimes, dueMs }: CopiedMessage): Promise<unknown> =>
+      proposeRequeue(this.#context, {
         type: 'requeue',
         groupId,
         source: { kind: 'request', request: requestKey },

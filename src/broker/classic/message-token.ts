@@ -1,15 +1,17 @@
 /**
- * The i64 that classic clients know as a commit log offset and only echo. It is no log position, because positions change
- * when retention moves a message up. Bit 63 is clear.
+ * The i64 that classic clients know as a commit log offset and only echo. For a message in a queue it is no log position,
+ * because positions change when retention moves a message up. Bit 63 is clear.
  *
  *   in a queue    bit 62 clear, 26 bits of queue number, the low 36 bits of the queue offset
- *   half message  bits 62 to 59 are 1000, then the transaction number
- *   timer         bits 62 to 59 are 1100, then the timer id
+ *   position      bits 62 to 59 are 1000, then the log position at which a half, delayed or retried message was sent.
+ *                 That of a half message is its transaction number.
+ *   no message    bits 62 to 59 are 1100. Earlier versions put a timer id behind them.
  *   in a later queue   one of the other six values of these bits, which stands for the highest bit k of the queue number
  *                 (26 to 31); then its k lower bits, and the whole offset in 59 - k bits
  *
  * Queue numbers are never reused, so the token of a deleted queue leads nowhere.
  */
+import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 
 const OFFSET_BITS = 36n
@@ -17,21 +19,19 @@ const OFFSETS_END = 2 ** 36
 const QUEUE_BITS = 26
 const QUEUES_END = 2 ** QUEUE_BITS
 const PREFIX_AT = 59
-const HALF = 2n << 61n
-const TIMER = 3n << 61n
+const POSITION = 2n << 61n
+/** For a message that is not stored. */
+export const NO_TOKEN = 3n << 61n
 /** By the highest bit of the queue number, from `QUEUE_BITS` on. */
 const LATER_PREFIXES = [0b1001, 0b1010, 0b1011, 0b1101, 0b1110, 0b1111]
 
-interface QueueToken {
+export interface QueueToken {
   readonly kind: 'queue'
   readonly queue: number
   readonly offsetLow: number
 }
 
-export type ParsedToken =
-  | QueueToken
-  | { readonly kind: 'half'; readonly transaction: number }
-  | { readonly kind: 'timer'; readonly id: number }
+export type ParsedToken = QueueToken | { readonly kind: 'position'; readonly position: LogPosition }
 
 /** The first offset of a queue that has no token: 2^33 in queue 2^26, down to 2^28 from queue 2^31 on. */
 export function tokenOffsetsEnd(queue: number): number {
@@ -61,18 +61,14 @@ function highestBit(queue: number): number {
   return 31 - Math.clz32(queue)
 }
 
-export function halfToken(transaction: number): bigint {
-  return HALF | BigInt(transaction)
-}
-
-export function timerToken(id: number): bigint {
-  return TIMER | BigInt(id)
+export function positionToken(position: number): bigint {
+  return POSITION | BigInt(position)
 }
 
 /** `undefined` for a number that is no token. */
 export function parseToken(token: bigint): ParsedToken | undefined {
   if (token < 0n || token >= 1n << 63n) return undefined
-  if (token < HALF) {
+  if (token < POSITION) {
     const offsetLow = Number(BigInt.asUintN(Number(OFFSET_BITS), token))
     return { kind: 'queue', queue: Number(token >> OFFSET_BITS), offsetLow }
   }
@@ -81,9 +77,8 @@ export function parseToken(token: bigint): ParsedToken | undefined {
     const queue = 2 ** bit + Number(BigInt.asUintN(bit, token >> BigInt(PREFIX_AT - bit)))
     return { kind: 'queue', queue, offsetLow: Number(BigInt.asUintN(PREFIX_AT - bit, token)) }
   }
-  const value = Number(BigInt.asUintN(61, token))
-  if (!Number.isSafeInteger(value)) return undefined
-  return token < TIMER ? { kind: 'half', transaction: value } : { kind: 'timer', id: value }
+  const position = Number(token - POSITION) as LogPosition
+  return Number.isSafeInteger(position) ? { kind: 'position', position } : undefined
 }
 
 /** The newest offset below `nextOffset` that the token can stand for; `undefined` if there is none. */

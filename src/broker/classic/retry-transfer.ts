@@ -11,7 +11,7 @@ import type { QueueNumber } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { GroupView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
-import { type ClassicContext, proposeClassic } from './classic-context.ts'
+import { type ClassicContext, proposeRequeue } from './classic-context.ts'
 import { retryMessage } from './retry-message.ts'
 
 const BATCH_MESSAGES_MAX = 256
@@ -26,7 +26,7 @@ export async function transferRetries(context: ClassicContext, group: GroupView)
     bytes += command.stored.byteLength
     if (commands.push(command) >= BATCH_MESSAGES_MAX || bytes >= MOVED_BYTES_TARGET) break
   }
-  await Promise.all(commands.map((command) => proposeClassic(context, command)))
+  await Promise.all(commands.map((command) => proposeRequeue(context, command)))
   return commands.length > 0
 }
 

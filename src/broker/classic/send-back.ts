@@ -1,13 +1,13 @@
 /** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
-import { millis } from '../../base/brand.ts'
+import { type LogPosition, millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { MESSAGE_TYPE_DELAY, type RetryBackoff } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
-import { type ClassicContext, proposeClassic } from './classic-context.ts'
-import type { SendBackRequest, SendRetryRequest } from './classic-operations.ts'
-import { parseToken } from './message-token.ts'
+import { type ClassicContext, proposeRequeue } from './classic-context.ts'
+import type { SendBackRequest, SendBackResult, SendRetryRequest } from './classic-operations.ts'
+import { parseToken, positionToken } from './message-token.ts'
 import { reconsumeTimesOf, retryMessage } from './retry-message.ts'
 import { messageOfToken } from './token-lookup.ts'
 
@@ -18,10 +18,10 @@ const DELAY_MS_MAX = 365 * 24 * 3_600_000
 const RECONSUME_TIMES_MAX = 2 ** 31 - 1
 const DELAYED: ReadonlySet<number> = new Set([MESSAGE_TYPE_DELAY])
 
-type Target = 'retry' | 'dead'
+type Target = SendBackResult['target']
 
 /** See `ClassicOperations.sendBack`. */
-export async function sendBack(context: ClassicContext, request: SendBackRequest): Promise<Target> {
+export async function sendBack(context: ClassicContext, request: SendBackRequest): Promise<SendBackResult> {
   const { token, delayLevel, delayLevelsMs, maxReconsumeTimes, requestKey } = request
   const message = parseToken(token)?.kind === 'queue' ? await messageOfToken(context, token) : undefined
   if (message === undefined) {
@@ -35,12 +35,12 @@ export async function sendBack(context: ClassicContext, request: SendBackRequest
     (delayLevel === 0 ? backoffMs(group.policy.backoff, before) : undefined) ??
     delayLevelsMs[Math.min(delayLevel || FIRST_RETRY_LEVEL + before, delayLevelsMs.length) - 1] ??
     0
-  const stored = retryMessage(message.stored, Math.min(before + 1, RECONSUME_TIMES_MAX))
+  const stored = retryMessage(message.stored, Math.min(before + 1, RECONSUME_TIMES_MAX), token)
   return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
 }
 
 /** See `ClassicOperations.sendRetry`. */
-export async function sendRetry(context: ClassicContext, request: SendRetryRequest): Promise<Target> {
+export async function sendRetry(context: ClassicContext, request: SendRetryRequest): Promise<SendBackResult> {
   const { requestKey, reconsumeTimes, delayMs } = request
   requireWithin('the reconsume count', reconsumeTimes, RECONSUME_TIMES_MAX)
   requireWithin('the delay in milliseconds', delayMs, DELAY_MS_MAX)
@@ -72,18 +72,16 @@ interface SentBack {
   readonly delayMs: number
 }
 
-async function store(context: ClassicContext, sent: SentBack, target: Target): Promise<Target> {
+async function store(context: ClassicContext, sent: SentBack, target: Target): Promise<SendBackResult> {
   const { group, requestKey, stored, delayMs } = sent
   context.space.requireSpace()
   const isDelayed = target === 'retry' && delayMs > 0
   const dueMs = millis(isDelayed ? context.now() + delayMs : 0)
   const source = { kind: 'request', request: requestKey } as const
-  const propose = (): Promise<void> =>
-    proposeClassic(context, { type: 'requeue', groupId: group.id, source, target, topicId: 0, dueMs, stored })
-  if (isDelayed)
-    await context.room.admit({ messageTypes: DELAYED, count: 1, bytes: stored.byteLength }, propose)
-  else await propose()
-  return target
+  const propose = (): Promise<LogPosition> =>
+    proposeRequeue(context, { type: 'requeue', groupId: group.id, source, target, topicId: 0, dueMs, stored })
+  const timer = { messageTypes: DELAYED, count: 1, bytes: stored.byteLength }
+  return { target, token: positionToken(await (isDelayed ? context.room.admit(timer, propose) : propose())) }
 }
 
 function retriesMax(group: GroupView, requested: number | undefined): number {

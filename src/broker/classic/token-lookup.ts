@@ -1,5 +1,5 @@
 /** Resolves a message token to its topic, transaction or message. */
-import { type LogPosition, queueOffset } from '../../base/brand.ts'
+import { queueOffset } from '../../base/brand.ts'
 import { isDeadLetterTopic } from '../machine/index.ts'
 import type { MachineView, TopicView, TransactionView } from '../machine/view.ts'
 import type { ClassicContext } from './classic-context.ts'
@@ -9,7 +9,7 @@ import { offsetOfToken, parseToken } from './message-token.ts'
 /** The open transaction of a half message's token. */
 export function transactionOfToken(view: MachineView, token: bigint): TransactionView | undefined {
   const parsed = parseToken(token)
-  return parsed?.kind === 'half' ? view.transaction(parsed.transaction as LogPosition) : undefined
+  return parsed?.kind === 'position' ? view.transaction(parsed.position) : undefined
 }
 
 export function topicOfToken(view: MachineView, token: bigint): TopicView | undefined {

@@ -409,7 +409,10 @@ export type Reply =
   | { readonly type: 'done' }
   | { readonly type: 'topic'; readonly topicId: TopicId }
   | { readonly type: 'group'; readonly groupId: GroupId }
-  | { readonly type: 'sent'; readonly messages: readonly SentMessage[] }
+  /** `position` is that of the first message of a `sendToQueue`. */
+  | { readonly type: 'sent'; readonly messages: readonly SentMessage[]; readonly position?: LogPosition }
+  /** `position` is that of the command's message. */
+  | { readonly type: 'requeued'; readonly position: LogPosition }
   | { readonly type: 'claimed'; readonly messages: readonly ClaimedMessage[] }
   /** For each receipt in order: whether that delivery held the message or had already acked it. */
   | { readonly type: 'acked'; readonly valid: readonly boolean[] }

@@ -27,6 +27,8 @@ export interface KeySearchOptions {
   /** The range of store times, both ends included. */
   readonly beginMs: number
   readonly endMs: number
+  /** See `KeyQuery`. */
+  readonly isByArrival?: boolean
   readonly messagesMax: number
 }
 
@@ -42,12 +44,14 @@ interface Searched {
 /** Serves a single search. */
 export class KeySearch {
   readonly #options: KeySearchOptions
+  readonly #time: 'storedAtMs' | 'arrivedAtMs'
   readonly #queues = new Map<QueueNumber, Searched>()
   // Rule: the newest first, at most messagesMax.
   readonly #newest: MessageMatch[] = []
 
   constructor(options: KeySearchOptions) {
     this.#options = options
+    this.#time = options.isByArrival === true ? 'arrivedAtMs' : 'storedAtMs'
   }
 
   /**
@@ -85,10 +89,11 @@ export class KeySearch {
     const queue = view.queue(location.queue)
     if (found === undefined || queue === undefined) return
     const { stored, ...match } = found
-    if (found.storedAtMs >= beginMs && found.storedAtMs <= endMs && hasKey(stored, key)) this.#keep(match)
-    const oldestWantedMs = this.#newest[messagesMax - 1]?.storedAtMs ?? beginMs
+    const timeMs = found[this.#time]
+    if (timeMs >= beginMs && timeMs <= endMs && hasKey(stored, key)) this.#keep(match)
+    const oldestWantedMs = this.#newest[messagesMax - 1]?.[this.#time] ?? beginMs
     if (found.arrivedAtMs + DISORDER_MS < oldestWantedMs) searched.end = 0
-    if (found.storedAtMs > endMs && ++searched.tooNewCount === TOO_NEW_MAX) {
+    if (timeMs > endMs && ++searched.tooNewCount === TOO_NEW_MAX) {
       searched.firstTooNew = await offsetByTime(reader, queue, millis(Math.max(endMs, 0) + DISORDER_MS))
     }
   }
@@ -101,7 +106,7 @@ export class KeySearch {
   }
 
   #keep(match: MessageMatch): void {
-    const at = this.#newest.findLastIndex(({ storedAtMs }) => storedAtMs >= match.storedAtMs) + 1
+    const at = this.#newest.findLastIndex((kept) => kept[this.#time] >= match[this.#time]) + 1
     this.#newest.splice(at, 0, match)
     this.#newest.splice(this.#options.messagesMax)
   }

@@ -10,6 +10,7 @@ import { topicMissing } from '../catalog/name-resolver.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
+import { arrivalTime } from '../queue/arrival-time.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
@@ -36,6 +37,8 @@ export interface KeyQuery {
   /** The range of store times, both ends included. */
   readonly beginMs: number
   readonly endMs: number
+  /** The range and the order are those of the times at which the messages entered their queues. */
+  readonly isByArrival?: boolean
   readonly messagesMax: number
 }
 
@@ -238,8 +241,7 @@ export class Queries {
     const header = stored && readStoredHeader(stored)
     if (stored === undefined || header === undefined) return undefined
     const { storedAtMs } = header
-    const sinceMs = 1_000 * ((await reader.entry(location.queue, location.offset))?.sinceSeconds ?? 0)
-    const arrivedAtMs = Math.max(storedAtMs, sinceMs)
+    const arrivedAtMs = arrivalTime(stored, await reader.entry(location.queue, location.offset))
     return { ...location, topic: topic.name, queueId: queue.queueId, stored, storedAtMs, arrivedAtMs }
   }
 }

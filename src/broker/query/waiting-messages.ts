@@ -2,7 +2,7 @@
  * Finds messages that are in no queue yet: pending delayed messages and half messages. They are not indexed, so a
  * search scans them up to a limit: first the half messages, then the timers by due time.
  */
-import type { Millis } from '../../base/brand.ts'
+import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_SCANNED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -23,6 +23,10 @@ export interface WaitingMessage {
   readonly topic: string
   /** Header and raw bytes. */
   readonly stored: Uint8Array
+  /** Where the message is in the log. For a half message: where it was sent. */
+  readonly position: LogPosition
+  /** 0 if the producer chose no queue. */
+  readonly queueId: number
   /** The due time. For a half message: the time of its next check, or when it was parked. */
   readonly dueMs: number
   /** Empty unless it is a half message. */
@@ -66,7 +70,9 @@ export interface WaitingMessagesOptions {
   readonly timersScannedMax?: number
 }
 
-interface Candidate extends Pointer, Omit<WaitingMessage, 'stored' | 'topic'> {
+interface Candidate extends Pointer, Pick<WaitingMessage, 'dueMs' | 'transactionId' | 'parked'> {
+  readonly transaction?: LogPosition
+  readonly queueId?: number | undefined
   readonly topicId: TopicId
 }
 
@@ -95,11 +101,23 @@ export class WaitingMessages {
       if (looked % SLICE_MESSAGES === 0) await new Promise<void>((resolve) => void clock.timer(0, resolve))
       const stored = await reader.message(one)
       if (!hasId(stored, id)) continue
-      const { dueMs, transactionId, parked } = one
+      const { dueMs, transactionId, parked, queueId = 0 } = one
+      const position = one.transaction ?? one.position
       const name = view.topicById(one.topicId)?.name ?? ''
-      return { found: { topic: name, stored, dueMs, transactionId, parked }, unseen: 0 }
+      return { found: { topic: name, stored, position, queueId, dueMs, transactionId, parked }, unseen: 0 }
     }
     return { found: undefined, unseen: 0 }
+  }
+
+  /** Whether the message that was sent at a log position is an open transaction, or a pending timer with this due time. */
+  async isWaiting(position: LogPosition, dueMs: number): Promise<boolean> {
+    if (this.#options.view.transaction(position) !== undefined) return true
+    let scanned = 0
+    for await (const timer of this.#timers({ dueMs, timerId: 0 })) {
+      if (timer.position === position) return true
+      if (timer.dueMs > dueMs || ++scanned >= WAITING_SCANNED_MAX) break
+    }
+    return false
   }
 
   /** Counts the pending delayed messages by topic, without reading them. `truncated`: later ones were not counted. */
@@ -153,9 +171,9 @@ export class WaitingMessages {
     for (const { transaction } of view.transactions()) {
       const open = view.transaction(transaction)
       if (open === undefined) continue
-      const { topicId, position, size, tagHash, dueAt: dueMs, parked } = open
+      const { topicId, position, size, tagHash, dueAt: dueMs, parked, queueId } = open
       const transactionId = encodeTransactionId({ topicId, transaction })
-      yield { topicId, position, size, tagHash, dueMs, transactionId, parked }
+      yield { topicId, position, size, tagHash, dueMs, transactionId, parked, transaction, queueId }
     }
     for await (const timer of this.#timers(FIRST_TIMER)) yield { ...timer, transactionId: '', parked: false }
   }

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
 import { SYS_FLAG_COMPRESSED } from '../../remoting/message/format.ts'
-import { offsetMessageId } from '../../remoting/message/record.ts'
+import { offsetMessageId } from '../../remoting/message/address.ts'
 import { type MessageRecord, propertiesOf, withProperties } from '../../remoting/message/record-reader.ts'
 
 const MARK = 'MIGRATED_FROM'

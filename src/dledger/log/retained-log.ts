@@ -70,6 +70,17 @@ export class RetainedLog {
     }
   }
 
+  /** The body of the applied entry that holds a position, which may be any number; `undefined` if there is none. */
+  async bodyAround(position: LogPosition): Promise<{ position: LogPosition; body: Uint8Array } | undefined> {
+    if (position < this.span.start || position >= this.appliedEnd) return undefined
+    const index = ((await this.#log.start.firstFrom((position + 1) as LogPosition)) - 1) as LogIndex
+    const record = await this.#log.readRecords(index, index, 0)
+    const [start] = recordStarts(record)
+    if (start === undefined || this.#log.isConfiguration(index)) return undefined
+    const body = record.subarray(RECORD_HEADER_BYTES)
+    return { position: (start.position + RECORD_HEADER_BYTES) as LogPosition, body }
+  }
+
   /** Call it after applying entries: segments may have become deletable, or ready for an index file. */
   onApplied(): void {
     this.#floor.onApplied()

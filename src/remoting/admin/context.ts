@@ -12,6 +12,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { Queries } from '../../broker/query/queries.ts'
+import type { WaitingMessages } from '../../broker/query/waiting-messages.ts'
 import type { RequestMeter } from '../../observe/request-meter.ts'
 import type { EntryHandler, Members, Permissions, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
@@ -30,6 +31,7 @@ export interface AdminContext {
   readonly access: AccessControl
   readonly admin: Pick<Administration, 'broker' | 'access' | 'settings' | 'clients'>
   readonly queries: Queries
+  readonly waiting: WaitingMessages
   readonly queryAdmin: Pick<QueryAdmin, 'read'>
   readonly clients: Pick<ClassicClients, 'list' | 'request'>
   readonly members: Pick<Members, 'toMembers'>

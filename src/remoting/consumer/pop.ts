@@ -7,10 +7,9 @@ import {
   RECEIVE_MESSAGES_MAX,
 } from '../../base/limits.ts'
 import { checkInteger } from '../../base/text/request-rules.ts'
-import type { ClassicPopRequest } from '../../broker/classic/classic-operations.ts'
+import type { ClassicPopRequest, PoppedMessage } from '../../broker/classic/classic-operations.ts'
 import { queueToken } from '../../broker/classic/message-token.ts'
 import { queueBacklog } from '../../broker/consume/group-lags.ts'
-import type { ReceivedMessage } from '../../broker/leader-port.ts'
 import { DecompressionBudget } from '../../broker/message/compression.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
@@ -73,7 +72,7 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
 function found(
   context: ConsumerContext,
   request: ClassicPopRequest,
-  messages: readonly ReceivedMessage[],
+  messages: readonly PoppedMessage[],
 ): Reply {
   const { broker, brokerName, cluster } = context
   const { topic, invisibleMs } = request
@@ -83,11 +82,15 @@ function found(
   const body: Uint8Array[] = []
   const receipts: PopReceipt[] = []
   let bytes = 0
-  for (const { stored, queueId, offset, attempt, receipt } of messages) {
+  for (const { stored, queueId, offset, attempt, receipt, arrivedAtMs } of messages) {
     const isRetry = queues[queueId] !== receipt.queue
     const popped = { popTime, invisibleMs, delivery: receipt.attempt, isRetry, queueId, offset }
     const place = { topic, queueId, queueOffset: offset, commitLogOffset: queueToken(receipt.queue, offset) }
-    const delivery = { reconsumeTimes: attempt - 1, popReceipt: writePopReceipt(popped, brokerName) }
+    const delivery = {
+      arrivedAtMs,
+      reconsumeTimes: attempt - 1,
+      popReceipt: writePopReceipt(popped, brokerName),
+    }
     const record = encodeRecord({ stored, storeAddress, cluster, ...place, ...delivery }, decompression)
     bytes += record.byteLength
     if (bytes > RECEIVE_BYTES_MAX && body.length > 0) break

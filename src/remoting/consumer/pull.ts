@@ -123,9 +123,10 @@ class Pulls {
     const body: Uint8Array[] = []
     const decompression = new DecompressionBudget()
     let bytes = 0
-    for (const { stored, topic, queueId, offset: queueOffset, token: commitLogOffset } of messages) {
+    for (const { stored, topic, queueId, offset: queueOffset, token, arrivedAtMs } of messages) {
       if (decompression.isSpent) return found(queueOffset, result, body)
-      const source = { stored, topic, queueId, queueOffset, commitLogOffset, storeAddress, cluster }
+      const place = { topic, queueId, queueOffset, commitLogOffset: token }
+      const source = { stored, storeAddress, cluster, arrivedAtMs, ...place }
       const record = encodeRecord(source, decompression)
       bytes += record.byteLength
       if (bytes > bytesMax && body.length > 0) return found(queueOffset, result, body)

@@ -16,6 +16,14 @@ export function addressBytes(host: string, port: number): Uint8Array {
   return bytes
 }
 
+/** RocketMQ's `offsetMsgId`: the store address and the commit log offset in hexadecimal. */
+export function offsetMessageId(storeAddress: Uint8Array, commitLogOffset: bigint): string {
+  const id = Buffer.allocUnsafe(storeAddress.length + 8)
+  id.set(storeAddress)
+  id.writeBigInt64BE(commitLogOffset, storeAddress.length)
+  return id.toString('hex').toUpperCase()
+}
+
 /** `ip:port` as the Java client parses it: an IPv6 address has no brackets. */
 export function addressText(address: Uint8Array): string {
   const bytes = Buffer.from(address)

@@ -11,7 +11,6 @@ export const SENT_PROPERTIES_BYTES_MAX = RECORD_PROPERTIES_BYTES_MAX - 1024
 
 export const SYS_FLAG_COMPRESSED = 0x1
 export const SYS_FLAG_MULTI_TAGS = 0x2
-export const SYS_FLAG_PREPARED = 0x4
 export const SYS_FLAG_COMMIT = 0x8
 export const SYS_FLAG_BORN_IPV6 = 0x10
 export const SYS_FLAG_STORE_IPV6 = 0x20

@@ -78,14 +78,22 @@ function dueMsOf(
 ): number | undefined {
   const level = wholeNumber(properties, 'DELAY') ?? 0
   if (level > 0) return Math.ceil(nowMs + (delayLevelsMs[Math.min(level, delayLevelsMs.length) - 1] ?? 0))
-  const seconds = wholeNumber(properties, 'TIMER_DELAY_SEC')
-  const delayMs = seconds === undefined ? wholeNumber(properties, 'TIMER_DELAY_MS') : seconds * 1000
+  const delayMs = pendingDelayMsOf(properties)
   const dueMs = delayMs === undefined ? wholeNumber(properties, 'TIMER_DELIVER_MS') : nowMs + delayMs
   if (dueMs === undefined) return undefined
   if (dueMs > nowMs + delayMsMax) {
     throw new IllegalMessage(`a message can be delayed by at most ${delayMsMax / 3600_000} hours`)
   }
   return Math.max(0, Math.ceil(dueMs))
+}
+
+/** A consumer that sends a due message on also sends its delay. As in RocketMQ, that delay does not start again. */
+function pendingDelayMsOf(properties: PropertyScan): number | undefined {
+  const seconds = wholeNumber(properties, 'TIMER_DELAY_SEC')
+  const delayMs = seconds === undefined ? wholeNumber(properties, 'TIMER_DELAY_MS') : seconds * 1000
+  if (delayMs === undefined) return undefined
+  const servedMs = Number(properties.text('TIMER_OUT_MS')) - Number(properties.text('TIMER_ENQUEUE_MS'))
+  return delayMs === servedMs ? undefined : delayMs
 }
 
 function wholeNumber(properties: PropertyScan, name: KnownProperty): number | undefined {

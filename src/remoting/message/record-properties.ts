@@ -1,6 +1,9 @@
 /** Writes the properties of a record from a stored message, and collects the other facts that the record needs. */
 import { putAscii, utf8 } from '../../base/bytes.ts'
 import { WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
+import { originTokenOf } from '../../broker/classic/retry-message.ts'
+import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
+import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../broker/machine/index.ts'
 import type { StoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import {
   CLASSIC_PART_FIELD,
@@ -11,33 +14,58 @@ import {
 import { ENCODED_BODY_PROPERTY } from '../../broker/message/compression.ts'
 import { isKey } from '../../broker/message/reserved-keys.ts'
 import { topicOf } from '../../broker/queue/stored-field.ts'
+import { offsetMessageId } from './address.ts'
 import { MESSAGE, NAME_END, RECORD_PROPERTIES_BYTES_MAX, REGION, SYSTEM, VALUE_END } from './format.ts'
 
 const ENCODING_GZIP = 2
 const SPACE = 0x20
 const QUESTION_MARK = 0x3f
 const EMPTY = new Uint8Array(0)
+const DIGIT_1 = 0x31
+const TRAN_MSG = utf8('TRAN_MSG')
+const POP_CK = utf8('POP_CK')
+const DELAY = utf8('DELAY')
 const RETRY_TOPIC = utf8('RETRY_TOPIC')
 const ORIGIN_MESSAGE_ID = utf8('ORIGIN_MESSAGE_ID')
-const TRAN_MSG = utf8('TRAN_MSG')
-const REDELIVERY_TOPIC = /^%(?:RETRY|DLQ)%/
+/** A retry or dead letter has served its delay, and would otherwise serve it again if it is sent on. */
+const OF_FIRST_DELIVERY = [
+  'DELAY',
+  'TIMER_DELAY_SEC',
+  'TIMER_DELAY_MS',
+  'TIMER_DELIVER_MS',
+  'REAL_TOPIC',
+  'REAL_QID',
+].map((name) => utf8(name))
 
-interface Target {
+/** See `RecordSource`. */
+interface Source {
+  readonly stored: Uint8Array
   readonly topic: string
+  readonly queueId: number
+  readonly storeAddress: Uint8Array
   readonly cluster: string
   readonly popReceipt?: string | undefined
   readonly isHalf?: boolean | undefined
+  readonly checkNumber?: number | undefined
 }
 
+/** Which of the stored properties to write. `origin` are the reserved ones that name the first topic and id. */
+type Selection = 'origin' | 'user' | 'reserved'
+
 /**
- * One instance serves all records; its fields describe the message that was read last. The limits on sends leave room
- * for every property but the born host and the trace context of a gRPC producer, which are left out if they do not fit.
+ * One instance serves all records; its fields describe the message that was read last. The properties are written in the
+ * order of their importance, and one that does not fit is left out. The limit on sends leaves room for all that the
+ * producer set, also in a dead letter.
  */
 export class RecordProperties {
   readonly #bytes = new Uint8Array(RECORD_PROPERTIES_BYTES_MAX)
   #at = 0
+  #isHalf = false
+  #isPopped = false
+  #isRedelivery = false
   #hasRetryTopic = false
   #hasOrigin = false
+  #hasLevel = false
   #messageId: Uint8Array = EMPTY
   #traceContext: Uint8Array = EMPTY
   part: ClassicPart | undefined
@@ -45,22 +73,26 @@ export class RecordProperties {
   bornMs = 0
   bornHost: Uint8Array = EMPTY
 
-  read(stored: Uint8Array, header: StoredHeader, target: Target): void {
+  /** Clients keep the last value of a name, so an added property replaces that of a message that was sent on. */
+  read(source: Source, header: StoredHeader, storeMs: number): void {
+    const { stored } = source
     this.#at = 0
-    this.#readMessage(stored, header, target.isHalf === true)
+    this.#isHalf = source.isHalf === true
+    this.#isRedelivery = holdsOldMessages(source.topic)
+    this.#hasLevel = false
+    this.part = undefined
+    this.#isPopped = source.popReceipt !== undefined
+    if (source.popReceipt !== undefined) this.#addText('POP_CK', source.popReceipt)
     this.#readSystem(stored, header)
-    if (REDELIVERY_TOPIC.test(target.topic)) {
-      const sentTo = topicOf(stored) ?? target.topic
-      if (!this.#hasRetryTopic && sentTo !== target.topic) this.#addText('RETRY_TOPIC', sentTo)
-      if (!this.#hasOrigin) this.#add('ORIGIN_MESSAGE_ID', this.#messageId)
-    }
-    // Clients keep the last value of a name, so this replaces the receipt of a popped message that was sent on.
-    if (target.popReceipt !== undefined) this.#addText('POP_CK', target.popReceipt)
-    this.#addText('CLUSTER', target.cluster)
+    if (this.#isRedelivery) this.#addOrigin(source, header)
+    this.#readMessage(stored, header, 'user')
+    if (header.isClassic === true) this.#readMessage(stored, header, 'reserved')
+    this.#addText('CLUSTER', source.cluster)
     this.#addText('MSG_REGION', REGION)
     this.#addText('TRACE_ON', 'true')
+    this.#addStage(source, header, storeMs)
     this.#add('TRACE_CONTEXT', this.#traceContext)
-    if (this.part === undefined) this.#add('__BORNHOST', this.bornHost)
+    if (header.isClassic !== true) this.#add('__BORNHOST', this.bornHost)
   }
 
   /** Reports that the body is delivered compressed. */
@@ -73,18 +105,45 @@ export class RecordProperties {
     return this.#bytes.subarray(0, this.#at)
   }
 
-  #readMessage(stored: Uint8Array, header: StoredHeader, isHalf: boolean): void {
-    this.part = undefined
+  #addOrigin({ stored, topic, storeAddress }: Source, header: StoredHeader): void {
     this.#hasRetryTopic = false
     this.#hasOrigin = false
+    if (header.isClassic === true) this.#readMessage(stored, header, 'origin')
+    const sentTo = topicOf(stored) ?? topic
+    if (!this.#hasRetryTopic && sentTo !== topic) this.#addText('RETRY_TOPIC', sentTo)
+    if (this.#hasOrigin) return
+    const origin = originTokenOf(header)
+    if (origin === undefined) this.#add('ORIGIN_MESSAGE_ID', this.#messageId)
+    else this.#addText('ORIGIN_MESSAGE_ID', offsetMessageId(storeAddress, origin))
+  }
+
+  /** What RocketMQ adds while it keeps a half, delayed or retried message in a topic of its own. */
+  #addStage({ topic, queueId, checkNumber }: Source, header: StoredHeader, storeMs: number): void {
+    const { messageType, value: dueMs, storedAtMs } = header
+    if (checkNumber !== undefined) this.#addText('TRANSACTION_CHECK_TIMES', String(checkNumber))
+    if (messageType === MESSAGE_TYPE_TRANSACTION) this.#add('__transactionId__', this.#messageId)
+    const isDelayed = !this.#isRedelivery && messageType === MESSAGE_TYPE_DELAY && dueMs > storedAtMs
+    if (isDelayed && !this.#hasLevel) {
+      // From these two a send recognizes a delay that has been served (`message-type.ts`).
+      this.#addText('TIMER_ENQUEUE_MS', String(storedAtMs))
+      this.#addText('TIMER_OUT_MS', String(dueMs))
+      if (storeMs >= dueMs) this.#addText('TIMER_DEQUEUE_MS', String(storeMs))
+    }
+    if (isDelayed || this.#isHalf || (this.#isRedelivery && isRetryTopic(topic))) {
+      this.#addText('REAL_TOPIC', topic)
+      this.#addText('REAL_QID', String(queueId))
+    }
+  }
+
+  #readMessage(stored: Uint8Array, header: StoredHeader, selection: Selection): void {
+    const field = selection === 'user' ? MESSAGE.userProperty : RESERVED_PROPERTY_FIELD
     const outer = new WireReader(stored, header.headerBytes, header.headerBytes + header.rawLength)
     const entry = new WireReader(stored)
     while (outer.next()) {
-      const isReserved = header.isClassic === true && outer.field === RESERVED_PROPERTY_FIELD
-      if (header.isClassic === true && outer.field === CLASSIC_PART_FIELD) {
+      if (selection === 'reserved' && outer.field === CLASSIC_PART_FIELD) {
         this.part = readClassicPart(stored, outer.valueStart, outer.valueEnd)
       }
-      if (outer.field !== MESSAGE.userProperty && !isReserved) continue
+      if (outer.field !== field) continue
       let nameStart = 0
       let nameEnd = 0
       let valueStart = 0
@@ -99,16 +158,26 @@ export class RecordProperties {
           valueEnd = entry.valueEnd
         }
       }
-      if (isReserved) {
-        // A consumer that sends a committed message on would otherwise open a transaction.
-        if (!isHalf && isKey(stored, nameStart, nameEnd, TRAN_MSG)) continue
-        this.#hasRetryTopic ||= isKey(stored, nameStart, nameEnd, RETRY_TOPIC)
-        this.#hasOrigin ||= isKey(stored, nameStart, nameEnd, ORIGIN_MESSAGE_ID)
+      if (selection !== 'user' && this.#selectionOf(stored, nameStart, nameEnd) !== selection) continue
+      if (selection === 'reserved' && isKey(stored, nameStart, nameEnd, DELAY)) {
+        this.#hasLevel = (stored[valueStart] as number) >= DIGIT_1
       }
       if (!this.#fits(nameEnd - nameStart + valueEnd - valueStart)) continue
       this.#copy(stored, nameStart, nameEnd, NAME_END)
       this.#copy(stored, valueStart, valueEnd, VALUE_END)
     }
+  }
+
+  /** Where a property with a reserved name belongs; `undefined` if it is left out. */
+  #selectionOf(stored: Uint8Array, start: number, end: number): Selection | undefined {
+    // A consumer that sends a committed message on would otherwise open a transaction.
+    if (!this.#isHalf && isKey(stored, start, end, TRAN_MSG)) return undefined
+    if (this.#isPopped && isKey(stored, start, end, POP_CK)) return undefined
+    if (!this.#isRedelivery) return 'reserved'
+    if (isKey(stored, start, end, RETRY_TOPIC)) this.#hasRetryTopic = true
+    else if (isKey(stored, start, end, ORIGIN_MESSAGE_ID)) this.#hasOrigin = true
+    else return OF_FIRST_DELIVERY.some((name) => isKey(stored, start, end, name)) ? undefined : 'reserved'
+    return 'origin'
   }
 
   #readSystem(stored: Uint8Array, header: StoredHeader): void {
@@ -117,7 +186,7 @@ export class RecordProperties {
     this.bornHost = EMPTY
     this.#messageId = EMPTY
     this.#traceContext = EMPTY
-    const isGrpc = this.part === undefined
+    const isGrpc = header.isClassic !== true
     const start = header.headerBytes + header.systemStart
     const reader = new WireReader(stored, start, start + header.systemLength)
     let hasKeys = false

@@ -5,7 +5,9 @@
  *   0 i32 size     4 i32 magic      8 i32 body CRC    12 i32 queue id    16 i32 flag    20 i64 queue offset
  *  28 i64 commit log offset        36 i32 sysFlag     40 i64 born time   48 born address
  *  56 i64 store time               64 store address   72 i32 reconsumeTimes             76 i64 prepared offset
- *  84 i32 length and body, u8 length and topic, i16 length and properties
+ *  84 i32 length and body, i8 length and topic, i16 length and properties
+ *
+ * Version 2 has an i16 for the length of the topic. Only the retry topics of gRPC groups can need it.
  */
 import { putUint32, putUint64, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
@@ -15,7 +17,7 @@ import { MESSAGE_TYPE_TRANSACTION } from '../../broker/machine/index.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import { type DecompressionBudget, gunzipBody } from '../../broker/message/compression.ts'
 import { addressBytes, IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
-import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_PREPARED, SYS_FLAG_STORE_IPV6 } from './format.ts'
+import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_STORE_IPV6 } from './format.ts'
 import { RecordProperties } from './record-properties.ts'
 
 /** One message for one classic client. */
@@ -38,11 +40,16 @@ export interface RecordSource {
   readonly popReceipt?: string | undefined
   /** The message of an open transaction. */
   readonly isHalf?: boolean | undefined
+  /** Of a check of a half message, from 1. */
+  readonly checkNumber?: number | undefined
+  /** When the message entered its queue, which is the record's store time. Absent: when it was stored. */
+  readonly arrivedAtMs?: number | undefined
 }
 
 const MAGIC = 0xdaa3_20a7
+const MAGIC_V2 = 0xdaa3_20ab
 const FIXED_BYTES = 75
-const TOPIC_BYTES_MAX = 255
+const V1_TOPIC_BYTES_MAX = 127
 const NO_ADDRESS = new Uint8Array(IPV4_ADDRESS_BYTES)
 
 // Reused for each record: writing is synchronous and the result is copied out.
@@ -59,7 +66,8 @@ export function encodeRecord(source: RecordSource, budget?: DecompressionBudget)
   const header = readStoredHeader(stored)
   if (header === undefined)
     throw new BrokerError('DATA_DAMAGED', 'the log holds bytes that are not a message')
-  properties.read(stored, header, source)
+  const storeMs = source.arrivedAtMs ?? header.storedAtMs
+  properties.read(source, header, storeMs)
   const bodyStart = header.headerBytes + header.bodyStart
   const sent = stored.subarray(bodyStart, bodyStart + header.bodyLength)
   const decoded = properties.isGzip ? gunzipBody(sent, budget) : sent
@@ -68,19 +76,18 @@ export function encodeRecord(source: RecordSource, budget?: DecompressionBudget)
   const { part } = properties
   const bornAddress = part?.bornAddress ?? bornAddressOf(properties.bornHost)
   let sysFlag = part?.sysFlag ?? 0
-  if (header.messageType === MESSAGE_TYPE_TRANSACTION) {
-    sysFlag |= source.isHalf === true ? SYS_FLAG_PREPARED : SYS_FLAG_COMMIT
-  }
+  if (header.messageType === MESSAGE_TYPE_TRANSACTION && source.isHalf !== true) sysFlag |= SYS_FLAG_COMMIT
   if (bornAddress.length === IPV6_ADDRESS_BYTES) sysFlag |= SYS_FLAG_BORN_IPV6
   if (storeAddress.length === IPV6_ADDRESS_BYTES) sysFlag |= SYS_FLAG_STORE_IPV6
 
   // Topic names are ASCII.
-  const topicBytes = Math.min(source.topic.length, TOPIC_BYTES_MAX)
+  const isV2 = source.topic.length > V1_TOPIC_BYTES_MAX
+  const topicBytes = source.topic.length + (isV2 ? 1 : 0)
   const text = properties.view()
   const size = FIXED_BYTES + bornAddress.length + storeAddress.length + body.length + topicBytes + text.length
   const record = Buffer.allocUnsafe(size)
   putUint32(record, 0, size)
-  putUint32(record, 4, MAGIC)
+  putUint32(record, 4, isV2 ? MAGIC_V2 : MAGIC)
   putUint32(record, 8, (body === sent ? header.bodyCrc : crc32(body)) & 0x7fff_ffff)
   putUint32(record, 12, source.queueId)
   putUint32(record, 16, (part?.flag ?? 0) >>> 0)
@@ -89,23 +96,16 @@ export function encodeRecord(source: RecordSource, budget?: DecompressionBudget)
   putUint32(record, 36, sysFlag)
   putUint64(record, 40, properties.bornMs)
   let at = put(record, 48, bornAddress)
-  putUint64(record, at, header.storedAtMs)
+  putUint64(record, at, storeMs)
   at = put(record, at + 8, storeAddress)
   putUint32(record, at, source.reconsumeTimes ?? (reconsumeTimesOf(stored) || (part?.reconsumeTimes ?? 0)))
   putUint64(record, at + 4, 0)
   putUint32(record, at + 12, body.length)
   at = put(record, at + 16, body)
-  record[at] = topicBytes
-  record.write(source.topic, at + 1, topicBytes, 'latin1')
-  put(record, record.writeUInt16BE(text.length, at + 1 + topicBytes), text)
+  at = record.writeUIntBE(source.topic.length, at, isV2 ? 2 : 1)
+  at += record.write(source.topic, at, 'latin1')
+  put(record, record.writeUInt16BE(text.length, at), text)
   return record
-}
-
-/** RocketMQ's `offsetMsgId`: the store address and the commit log offset in hexadecimal. */
-export function offsetMessageId(storeAddress: Uint8Array, commitLogOffset: bigint): string {
-  const id = Buffer.allocUnsafe(storeAddress.length + 8)
-  id.writeBigInt64BE(commitLogOffset, put(id, 0, storeAddress))
-  return id.toString('hex').toUpperCase()
 }
 
 /** A gRPC producer names its host as text. Consecutive messages mostly share it. */

@@ -31,6 +31,7 @@ import { isReservedKey } from '../../broker/message/reserved-keys.ts'
 import { type BatchItem, splitBatch } from './batch.ts'
 import {
   MESSAGE,
+  RECORD_PROPERTIES_BYTES_MAX,
   SENT_PROPERTIES_BYTES_MAX,
   SYS_FLAG_COMPRESSED,
   SYS_FLAG_COMPRESSOR,
@@ -54,9 +55,11 @@ export interface ClassicSend extends TypeRules {
   /** The producer's IP address as text, and with its port as `addressBytes`. */
   readonly bornHost: string
   readonly bornAddress: Uint8Array
-  /** In wire form. Those of a batch are ignored, because each of its messages has its own. */
+  /** In wire form. Those of a batch only name the batch, because each of its messages has its own. */
   readonly properties: Uint8Array
   readonly isBatch: boolean
+  /** A consumer returns a message that it received. Absent means false. */
+  readonly isRetry?: boolean
   readonly body: Uint8Array
 }
 
@@ -64,6 +67,16 @@ export interface ClassicSend extends TypeRules {
 export interface StoredSend extends SendRequest {
   /** `UNIQ_KEY` of each message, in UTF-8. */
   readonly messageIds: readonly Uint8Array[]
+}
+
+const SEND_LIMITS = { bodyBytes: MESSAGE_BODY_BYTES_MAX, propertiesBytes: SENT_PROPERTIES_BYTES_MAX }
+/**
+ * A message must be retried whatever its size. The client compresses the body again, which makes a random one up to 0.4%
+ * larger, and it adds properties to those that the broker has added.
+ */
+const RETRY_LIMITS = {
+  bodyBytes: MESSAGE_BODY_BYTES_MAX + 64 * 1024,
+  propertiesBytes: 2 * RECORD_PROPERTIES_BYTES_MAX,
 }
 
 const SPACE = 0x20
@@ -115,7 +128,7 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
   let bytes = 0
   for (let index = firstIndex; index < firstIndex + items.length; index += 1) {
     const item = items[index - firstIndex] as BatchItem
-    const properties = checkedProperties(item)
+    const properties = checkedProperties(item, send.isRetry === true ? RETRY_LIMITS : SEND_LIMITS)
     const typed = typeOf(properties, send)
     // The Go client gives the messages of a batch no id.
     const messageId = properties.value('UNIQ_KEY') ?? generatedId(send.requestKey, index)
@@ -128,15 +141,13 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
   return { topic: send.topic, count: items.length, messageTypes, messages, bytes, messageIds }
 }
 
-function checkedProperties({ body, properties: bytes }: BatchItem): PropertyScan {
-  if (body.length > MESSAGE_BODY_BYTES_MAX) {
-    throw new IllegalMessage(
-      `the body has ${body.length} bytes, at most ${MESSAGE_BODY_BYTES_MAX} are allowed`,
-    )
+function checkedProperties({ body, properties: bytes }: BatchItem, limits: typeof SEND_LIMITS): PropertyScan {
+  if (body.length > limits.bodyBytes) {
+    throw new IllegalMessage(`the body has ${body.length} bytes, at most ${limits.bodyBytes} are allowed`)
   }
-  if (bytes.length > SENT_PROPERTIES_BYTES_MAX) {
+  if (bytes.length > limits.propertiesBytes) {
     throw new IllegalMessage(
-      `the properties have ${bytes.length} bytes, at most ${SENT_PROPERTIES_BYTES_MAX} are allowed`,
+      `the properties have ${bytes.length} bytes, at most ${limits.propertiesBytes} are allowed`,
     )
   }
   if (!isUtf8(bytes, 0, bytes.length)) throw new IllegalMessage('the properties are not UTF-8')

@@ -7,16 +7,15 @@ import { Reader, Writer } from '../../base/bytes.ts'
 import { ownedClientId, splitClientId } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
-import { timerToken } from '../../broker/classic/message-token.ts'
+import { NO_TOKEN } from '../../broker/classic/message-token.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import { byteLengthOf, FLAG, json } from '../../routing/calls/codecs.ts'
 import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { addressText, plainHost } from '../message/address.ts'
+import { addressText, offsetMessageId, plainHost } from '../message/address.ts'
 import { REGION, SENT_PROPERTIES_BYTES_MAX } from '../message/format.ts'
 import { PropertyScan } from '../message/property-scan.ts'
-import { offsetMessageId } from '../message/record.ts'
 import type { ProducerOptions } from './options.ts'
 import { fieldNames, sendHeaderOf } from './send-header.ts'
 import { writeOf } from './send-quotas.ts'
@@ -94,18 +93,22 @@ async function reply(options: ProducerOptions, call: EntryCall, command: Command
   if (options.quotas.isAnySet) options.quotas.admit(writeOf(call, command))
   const { peer } = call
   const storeAddress = options.storeAddress()
+  const storeTimestamp = Math.floor(options.clock.wall())
+  const added = `MSG_REGION\u0001${REGION}\u0002TRACE_ON\u0001true\u0002PUSH_REPLY_TIME\u0001${storeTimestamp}\u0002`
   const fields = {
     ...header,
+    // Of two properties with one name, clients keep the last.
+    properties: header.properties.replace(/\u0002?$/, `\u0002${added}`),
     unitMode: false,
     bornHost: `${plainHost(peer.host)}:${peer.port}`,
     storeHost: addressText(storeAddress),
-    storeTimestamp: Math.floor(options.clock.wall()),
+    storeTimestamp,
   }
   const push = { clientId, fields }
   if (!(await pushHere(options, push, body)) && !(await pushElsewhere(options, push, body))) {
     return { code: ResponseCode.SYSTEM_ERROR, remark: `the requester ${clientId} is not connected` }
   }
-  const msgId = offsetMessageId(storeAddress, timerToken(0))
+  const msgId = offsetMessageId(storeAddress, NO_TOKEN)
   return {
     code: ResponseCode.SUCCESS,
     fields: {

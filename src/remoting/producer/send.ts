@@ -7,7 +7,7 @@ import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { confirmGroup, wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import type { ClassicSendResult } from '../../broker/classic/classic-operations.ts'
-import { queueToken, timerToken } from '../../broker/classic/message-token.ts'
+import { queueToken } from '../../broker/classic/message-token.ts'
 import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import {
   MESSAGE_TYPE_DELAY,
@@ -20,12 +20,11 @@ import type { TopicView } from '../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { addressBytes, plainHost } from '../message/address.ts'
+import { addressBytes, offsetMessageId, plainHost } from '../message/address.ts'
 import { countBatch } from '../message/batch.ts'
 import { REGION } from '../message/format.ts'
 import { IllegalMessage } from '../message/illegal-message.ts'
 import { PropertyScan } from '../message/property-scan.ts'
-import { offsetMessageId } from '../message/record.ts'
 import { type ClassicSend, type StoredSend, storeInParts, storeMessages } from '../message/store-message.ts'
 import { REQUEST_MS } from '../server/call.ts'
 import { LANE_BATCH_BYTES_MAX } from '../server/ordered-lanes.ts'
@@ -109,7 +108,7 @@ class Sends {
       const stored = storeMessages(send)
       if (header.batch) requirePlainBatch(stored)
       const results = await this.#options.broker.classic.send({ ...stored, queueId: header.queueId })
-      return this.#reply(topic, stored, results)
+      return this.#reply(topic, send, stored, results)
     } catch (error) {
       const isIllegalTopic = error instanceof BrokerError && error.code === 'ILLEGAL_TOPIC'
       if (!(error instanceof IllegalMessage || isIllegalTopic)) throw error
@@ -132,7 +131,10 @@ class Sends {
       await setImmediate()
     }
     const place = { msgId: slices.join(','), queueId: first.queueId, queueOffset: first.offset }
-    return { code: ResponseCode.SUCCESS, fields: { ...place, MSG_REGION: REGION, TRACE_ON: 'true' } }
+    return {
+      code: ResponseCode.SUCCESS,
+      fields: { ...place, transactionId: batchIdOf(send), MSG_REGION: REGION, TRACE_ON: 'true' },
+    }
   }
 
   /** A consumer does this when request 36 has failed, and when an orderly consumer gives up. */
@@ -153,7 +155,7 @@ class Sends {
     const converted = storeMessages(send)
     const stored = Buffer.concat(converted.messages)
     const typed = readStoredHeader(stored)
-    await broker.classic.sendRetry({
+    const { token } = await broker.classic.sendRetry({
       requestKey: call.requestKey,
       group,
       stored,
@@ -162,9 +164,7 @@ class Sends {
       delayMs: typed?.messageType === MESSAGE_TYPE_DELAY ? Math.max(0, typed.value - typed.storedAtMs) : 0,
     })
     // A waiting retry has no place in a queue yet.
-    return this.#reply(undefined, converted, [
-      { queueId: 0, offset: 0, repeated: false, token: timerToken(0) },
-    ])
+    return this.#reply(undefined, send, converted, [{ queueId: 0, offset: 0, repeated: false, token }])
   }
 
   #sendOf(call: Call, header: SendHeader, body: Uint8Array, topic: string, topicType: number): ClassicSend {
@@ -191,6 +191,7 @@ class Sends {
         user === undefined ? header.properties : withOwnedRequester(header.properties, user),
       ),
       isBatch: header.batch,
+      isRetry: header.topic.startsWith(RETRY_PREFIX),
       body,
       nowMs: broker.storeTime(),
       delayLevelsMs,
@@ -201,6 +202,7 @@ class Sends {
 
   #reply(
     topic: TopicView | undefined,
+    send: ClassicSend,
     { messageIds }: StoredSend,
     results: readonly ClassicSendResult[],
   ): Reply {
@@ -215,7 +217,8 @@ class Sends {
         msgId: results.map(({ token }) => offsetMessageId(address, token)).join(','),
         queueId: first?.queueId,
         queueOffset: first?.offset,
-        transactionId: first?.transactionId === undefined ? undefined : messageId && utf8Text(messageId),
+        // RocketMQ answers every send with its id, also outside a transaction.
+        transactionId: send.isBatch ? batchIdOf(send) : messageId && utf8Text(messageId),
         recallHandle:
           timer &&
           topic &&
@@ -243,6 +246,10 @@ function* plainParts(call: Call, send: ClassicSend): Generator<StoredSend> {
     yield part
     if (call.remainingMs() <= 0) throw new BrokerError('TIMEOUT', 'the batch could not be stored in time')
   }
+}
+
+function batchIdOf({ properties }: ClassicSend): string | undefined {
+  return new PropertyScan(properties).text('UNIQ_KEY')
 }
 
 function requirePlainBatch({ messageTypes }: StoredSend): void {

@@ -1,7 +1,7 @@
 /** The end of a transaction (37), and check-back to a producer of its producer group (39). */
 import { onTopic } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { halfToken, parseToken } from '../../broker/classic/message-token.ts'
+import { parseToken, positionToken } from '../../broker/classic/message-token.ts'
 import { parseTransactionId } from '../../broker/machine/index.ts'
 import { producerGroupOf } from '../../broker/message/classic-part.ts'
 import { messageIdOf } from '../../broker/queue/stored-field.ts'
@@ -9,7 +9,8 @@ import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts
 import type { Handler } from '../api.ts'
 import { bigintField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { encodeRecord, offsetMessageId } from '../message/record.ts'
+import { offsetMessageId } from '../message/address.ts'
+import { encodeRecord } from '../message/record.ts'
 import type { ProducerOptions } from './options.ts'
 
 const UNKNOWN = 0
@@ -29,7 +30,7 @@ export function endTransactionHandler({ broker }: ProducerOptions): Handler {
         throw new BrokerError('BAD_REQUEST', 'the header field "commitOrRollback" is not 0, 8 or 12')
       }
       const token = bigintField(command, 'commitLogOffset')
-      const half = parseToken(token)?.kind === 'half' ? await broker.classic.message(token) : undefined
+      const half = parseToken(token)?.kind === 'position' ? await broker.classic.message(token) : undefined
       if (half !== undefined) call.require(onTopic(half.topic, 'Pub'))
       if (half === undefined || producerGroupOf(half.stored) !== textField(command, 'producerGroup')) {
         throw new BrokerError('INVALID_TRANSACTION_ID', 'the producer group has no such open transaction')
@@ -45,17 +46,18 @@ export function endTransactionHandler({ broker }: ProducerOptions): Handler {
  * asked, and sends heartbeats to every broker group of its topics, so only the members of this group are searched.
  */
 export function classicCheckRelay(options: ProducerOptions, grpc: CheckRelay): CheckRelay {
-  const { clients, cluster, brokerName } = options
+  const { broker, clients, cluster, brokerName } = options
   return {
     async check(topic, transactionId, stored) {
       const producerGroup = producerGroupOf(stored)
       if (producerGroup === undefined) return grpc.check(topic, transactionId, stored)
       const id = parseTransactionId(transactionId)
       if (id === undefined) return false
-      const commitLogOffset = halfToken(id.transaction)
+      const commitLogOffset = positionToken(id.transaction)
       const storeAddress = options.storeAddress()
       const msgId = messageIdOf(stored)
-      const place = { topic, queueId: 0, queueOffset: 0, commitLogOffset }
+      const { queueId = 0, checks = 0 } = broker.machine.transaction(id.transaction) ?? {}
+      const place = { topic, queueId, queueOffset: 0, commitLogOffset }
       const request = {
         code: RequestCode.CHECK_TRANSACTION_STATE,
         fields: {
@@ -67,7 +69,14 @@ export function classicCheckRelay(options: ProducerOptions, grpc: CheckRelay): C
           topic,
           bname: brokerName,
         },
-        body: encodeRecord({ stored, storeAddress, cluster, isHalf: true, ...place }),
+        body: encodeRecord({
+          stored,
+          storeAddress,
+          cluster,
+          isHalf: true,
+          checkNumber: checks + 1,
+          ...place,
+        }),
       }
       try {
         return await clients.send({ producerGroup, permission: onTopic(topic, 'Pub') }, request)

@@ -135,7 +135,8 @@ class World {
 
   sendBack({ token }: { readonly token: bigint }, delayLevel = 0, key = requestKey()): Promise<string> {
     const rest = { delayLevelsMs: LEVELS_MS, maxReconsumeTimes: 2 }
-    return this.sim.finish(this.classic.sendBack({ requestKey: key, group: 'g', token, delayLevel, ...rest }))
+    const sent = this.classic.sendBack({ requestKey: key, group: 'g', token, delayLevel, ...rest })
+    return this.sim.finish(sent.then(({ target }) => target))
   }
 
   join(clientId = 'a', expression = '*', version = 1, isBroadcasting = false): Promise<void> {
@@ -310,7 +311,9 @@ describe('send-back', () => {
     world.sim.broker.names.peers = { isJoined: true, copiesOf }
     const retry = { group: 'g', stored: storedFor({}), maxReconsumeTimes: 2, delayMs: 0 }
     const send = (reconsumeTimes: number): Promise<string> =>
-      world.sim.finish(world.classic.sendRetry({ ...retry, reconsumeTimes, requestKey: requestKey() }))
+      world.sim
+        .finish(world.classic.sendRetry({ ...retry, reconsumeTimes, requestKey: requestKey() }))
+        .then(({ target }) => target)
     expect(await send(1)).toBe('retry')
     await world.propose({ type: 'deleteTopic', name: 'orders' })
     await expect(send(1)).rejects.toMatchObject({ code: 'WRONG_BROKER_GROUP' })
@@ -321,7 +324,9 @@ describe('send-back', () => {
     const world = await World.start()
     const retry = { group: 'g', stored: storedFor({}), reconsumeTimes: 1, maxReconsumeTimes: 2, delayMs: 0 }
     const send = (): Promise<string> =>
-      world.sim.finish(world.classic.sendRetry({ ...retry, requestKey: requestKey() }))
+      world.sim
+        .finish(world.classic.sendRetry({ ...retry, requestKey: requestKey() }))
+        .then(({ target }) => target)
     expect(await send()).toBe('retry')
     await world.lock('a', 0)
     expect(await send()).toBe('dead')

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest'
 import {
-  halfToken,
+  positionToken,
+  NO_TOKEN,
   offsetOfToken,
   parseToken,
   queueToken,
   requireTokenRange,
-  timerToken,
   tokenOffsetsEnd,
 } from '../../../src/broker/classic/message-token.ts'
 
 test('each kind of token is a positive i64 that parses back', () => {
   const max = Number.MAX_SAFE_INTEGER
-  expect([queueToken(2 ** 26 - 1, 2 ** 36 - 1), halfToken(max), timerToken(max)].map(parseToken)).toEqual([
+  expect([queueToken(2 ** 26 - 1, 2 ** 36 - 1), positionToken(max), NO_TOKEN + 5n].map(parseToken)).toEqual([
     { kind: 'queue', queue: 2 ** 26 - 1, offsetLow: 2 ** 36 - 1 },
-    { kind: 'half', transaction: max },
-    { kind: 'timer', id: max },
+    { kind: 'position', position: max },
+    undefined,
   ])
-  expect([-1n, 1n << 63n, halfToken(max) + 1n].map(parseToken)).toEqual([undefined, undefined, undefined])
+  expect([-1n, 1n << 63n, positionToken(max) + 1n].map(parseToken)).toEqual([undefined, undefined, undefined])
 })
 
 test('the low bits of an offset lead to the newest offset that has them', () => {

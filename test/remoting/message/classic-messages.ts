@@ -5,6 +5,8 @@ import { type ClassicSend, storeMessages } from '../../../src/remoting/message/s
 
 export const NOW_MS = 1_790_000_000_123
 
+const MAGIC_V2 = -626_843_477
+
 export type Properties = Readonly<Record<string, string>>
 
 export function propertiesText(properties: Properties): string {
@@ -113,7 +115,7 @@ export function decodeRecord(bytes: Uint8Array): DecodedRecord {
   const reconsumeTimes = i32()
   i64()
   const body = take(i32())
-  const topic = take(take(1).readUInt8()).toString()
+  const topic = take(head.magic === MAGIC_V2 ? take(2).readInt16BE() : take(1).readInt8()).toString()
   const properties = parseProperties(take(take(2).readInt16BE()).toString())
   if (at !== head.size) throw new Error(`the record has ${at} bytes and says ${head.size}`)
   return { ...head, bornAddress, storedMs, storeAddress, reconsumeTimes, body, topic, properties }

@@ -4,9 +4,9 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { retryMessage } from '../../../src/broker/classic/retry-message.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import { addressBytes } from '../../../src/remoting/message/address.ts'
+import { addressBytes, offsetMessageId } from '../../../src/remoting/message/address.ts'
 import { SENT_PROPERTIES_BYTES_MAX } from '../../../src/remoting/message/format.ts'
-import { encodeRecord, offsetMessageId, type RecordSource } from '../../../src/remoting/message/record.ts'
+import { encodeRecord, type RecordSource } from '../../../src/remoting/message/record.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import { sendBytes } from '../../proxy/support/facade-world.ts'
@@ -95,11 +95,26 @@ describe('a classic message', () => {
     expect(record.properties).toMatchObject({ RETRY_TOPIC: 'orders', ORIGIN_MESSAGE_ID: 'ID1' })
   })
 
+  test('keeps the origin of a retry that an earlier version stored without one', () => {
+    const again = retryMessage(retryMessage(storedOne(), 1), 2, 77n)
+    expect(read(again, { topic: '%DLQ%billing' }).properties['ORIGIN_MESSAGE_ID']).toBe('ID1')
+  })
+
+  test('has version 2 in a topic whose length does not fit a signed byte', () => {
+    const topic = `%RETRY%${'g'.repeat(120)}+${'t'.repeat(127)}`
+    expect(read(storedOne(), { topic })).toMatchObject({ magic: -626_843_477, topic })
+  })
+
   test('is marked as a half message only while its transaction is open', () => {
     const stored = storedOne({ TRAN_MSG: 'true', PGROUP: 'shop' }, { sysFlag: 4 })
-    expect(read(stored, { isHalf: true })).toMatchObject({ sysFlag: 4, properties: { TRAN_MSG: 'true' } })
+    expect(read(stored, { isHalf: true })).toMatchObject({ sysFlag: 0, properties: { TRAN_MSG: 'true' } })
     expect(read(stored).sysFlag).toBe(8)
-    expect(read(stored).properties).toEqual({ UNIQ_KEY: 'ID1', PGROUP: 'shop', ...ADDED })
+    expect(read(stored).properties).toEqual({
+      UNIQ_KEY: 'ID1',
+      PGROUP: 'shop',
+      __transactionId__: 'ID1',
+      ...ADDED,
+    })
   })
 })
 

@@ -22,7 +22,13 @@ import type { ClientQuery } from '../../../src/remoting/session/classic-clients.
 import type { CreateTopicRequest } from '../../../src/rpc/generated/admin-types.ts'
 import { knownGroup } from '../../broker/machine/support/cluster.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
-import { batchBody, decodeRecord, type Properties, propertiesText } from '../message/classic-messages.ts'
+import {
+  batchBody,
+  decodeRecord,
+  parseProperties,
+  type Properties,
+  propertiesText,
+} from '../message/classic-messages.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { leaderCalls } from '../../support/test-calls.ts'
 
@@ -257,9 +263,9 @@ test('a transaction is checked with, and ended by, its own producer group only',
     machine.topic('orders'),
     await group.sim.finish(classic.message(kept)),
   ]
-  if (parsed?.kind !== 'half' || topic === undefined || found === undefined)
+  if (parsed?.kind !== 'position' || topic === undefined || found === undefined)
     throw new Error('no half message')
-  const id = encodeTransactionId({ topicId: topic.id, transaction: parsed.transaction as never })
+  const id = encodeTransactionId({ topicId: topic.id, transaction: parsed.position })
   const relay = classicCheckRelay(group.options, { check: async () => false })
   expect(await relay.check('orders', id, found.stored)).toBe(true)
   expect(group.pushed).toMatchObject([{ code: 39, fields: { commitLogOffset: String(kept), msgId: 'A' } }])
@@ -294,6 +300,10 @@ test('a reply reaches a requester that is connected to another broker group', as
   expect((await a.ask(reply)).code).toBe(0)
   const fields = { topic: 'east_REPLY_TOPIC', bornHost: '10.1.2.3:40000', storeHost: '192.0.2.1:10911' }
   expect(b.pushed).toMatchObject([{ code: 326, fields, body: Buffer.from('body') }])
+  expect(parseProperties(b.pushed[0]?.fields['properties'] ?? '')).toMatchObject({
+    REPLY_TO_CLIENT: 'client@1',
+    PUSH_REPLY_TIME: '1000',
+  })
 })
 
 test('a request carries its user in the return address, and the reply is for that user alone', async () => {

@@ -1,7 +1,7 @@
 /** The explorer's gRPC and classic client operations, with their weights. */
 import { assert } from '../../../src/base/assert.ts'
 import { Aborter } from '../../../src/base/signal.ts'
-import { halfToken } from '../../../src/broker/classic/message-token.ts'
+import { positionToken } from '../../../src/broker/classic/message-token.ts'
 import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import {
@@ -189,7 +189,7 @@ export async function endTransaction(
   assert(id !== undefined, 'a transaction id can be parsed', { text })
   const resolution = prng.chance(0.8) ? 'commit' : 'rollback'
   if (prng.chance(0.5)) await broker.operations.endTransaction({ topic, id, resolution })
-  else await broker.classic.endTransaction(halfToken(id.transaction), resolution)
+  else await broker.classic.endTransaction(positionToken(id.transaction), resolution)
 }
 
 /** A gRPC producer usually sends the topic's message type; a classic producer does not know that type. */

@@ -2,7 +2,7 @@
 import type { OwedMessage } from '../../../jepsen-like/checkers/conservation.ts'
 import { assert } from '../../../src/base/assert.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { halfToken } from '../../../src/broker/classic/message-token.ts'
+import { positionToken } from '../../../src/broker/classic/message-token.ts'
 import type { SendResult } from '../../../src/broker/leader-port.ts'
 import {
   MESSAGE_TYPE_DELAY,
@@ -199,7 +199,7 @@ export class Producers {
     const answer = await cluster.call(({ broker }) =>
       protocol === 'grpc'
         ? broker.operations.endTransaction({ topic, id, resolution })
-        : broker.classic.endTransaction(halfToken(id.transaction), resolution),
+        : broker.classic.endTransaction(positionToken(id.transaction), resolution),
     )
     if (answer === undefined || !commits || this.owed.has(key)) return
     this.owed.set(key, { key, topic, sentMs, availableMs: transaction.endedMs, owedMs: cluster.nowMs })

@@ -18,7 +18,6 @@ import { type MachineState, refused } from '../state.ts'
 import { CLASSIC_KINDS, REQUEUE_HEAD_BYTES } from './classic-codec.ts'
 import type { Requeue } from './classic-commands.ts'
 
-const DONE: Reply = { type: 'done' }
 const TAG_HASH_AT = 16
 
 /** Returns or creates `%RETRY%group`. The group has an offset in it from the start, so its retries count as lag. */
@@ -35,25 +34,26 @@ export function classicRetryTopic(state: MachineState, group: Group): Topic {
 
 /** Does nothing if the source was already replaced. `bodyPosition` is the log position of the command's body. */
 export function requeue(state: MachineState, group: Group, command: Requeue, bodyPosition: number): Reply {
+  const position = (bodyPosition + REQUEUE_HEAD_BYTES) as LogPosition
+  const requeued: Reply = { type: 'requeued', position }
   const removeSource = sourceRemoval(state, group, command)
-  if (removeSource === undefined) return DONE
+  if (removeSource === undefined) return requeued
   const topic = targetOf(state, group, command)
   if (topic === undefined) return refused('LIMIT_REACHED', 'the retry topic cannot be created')
   removeSource()
   const { stored, dueMs } = command
-  const position = (bodyPosition + REQUEUE_HEAD_BYTES) as LogPosition
   const [size, tagHash] = [stored.byteLength, uint32At(stored, TAG_HASH_AT)]
   if (command.source.kind === 'request') state.observer?.sentBack(group.id, stored)
   if (isDeadLetterTopic(topic.name)) state.observer?.deadLettered(group.id, stored)
   if (dueMs > state.now) {
     state.observer?.timerAdded(topic.id, dueMs - state.now)
     state.timers.add(dueMs, topic.id, { position, size, tagHash })
-    return DONE
+    return requeued
   }
   topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
   state.rows.touch(topic)
   state.arrived.add(topic.id)
-  return DONE
+  return requeued
 }
 
 /** The change that removes the source; `undefined` if the source is gone. */

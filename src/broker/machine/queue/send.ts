@@ -127,6 +127,7 @@ export function send(
     rows.touch(topic)
     state.arrived.add(topicId)
   }
+  if (isToQueue) return { type: 'sent', messages, position: (position + first) as LogPosition }
   return { type: 'sent', messages }
 }
 
