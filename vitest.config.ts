@@ -119,6 +119,9 @@ const RELEASE = ['test/release/**/*.test.ts']
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
 
+/** Compares messages with those of Apache RocketMQ. Only `.ci/run --full` runs it. */
+const DIFFERENTIAL = ['test/interop/differential/apache.test.ts']
+
 const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
 const LONG = { testTimeout: 120_000, hookTimeout: 120_000 }
 
@@ -140,6 +143,7 @@ export default defineConfig({
           ...LAB,
           ...RELEASE,
           ...MIGRATION,
+          ...DIFFERENTIAL,
         ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
@@ -155,6 +159,7 @@ export default defineConfig({
       project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 7, 1, { ...LONG, include: RELEASE }),
       project('migration', 8, 1, { testTimeout: 600_000, hookTimeout: 600_000, include: MIGRATION }),
+      project('differential', 9, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
     ],
   },
 })
