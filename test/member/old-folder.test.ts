@@ -10,6 +10,7 @@ import { parseBrokerConfig } from '../../src/config/config-file.ts'
 import { encodeConfiguration } from '../../src/dledger/membership/configuration-codec.ts'
 import { readSnapshot } from '../../src/dledger/snapshot/snapshot-frames.ts'
 import { loadMachine } from '../../src/broker/load-machine.ts'
+import { isWriteWiped } from '../../src/broker/machine/cluster/route-grace.ts'
 import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
 import { type MemberStorage, openStorage } from '../../src/member/storage.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
@@ -266,7 +267,12 @@ test('a directory of format level 11 opens with its attributes, its queues, its 
   const topicId = machine.topic('failing')?.id ?? 0
   expect([group?.classic?.popModes.get(topicId), group?.classic?.popped.has(topicId)]).toEqual([8, true])
   expect(machine.nameValues.get('ORDER_TOPIC_CONFIG', 'wide')).toBe('broker-old:4')
-  expect(machine.digests().applied).toEqual({ index: 179, digest: '2604e654333aa2fe' })
+  const mapped = machine.topic('static')
+  expect(mapped?.queueMapping).toEqual({ epoch: 7, totalQueues: 4, logicalIds: [3, 1] })
+  // A staged batch.
+  expect(mapped?.queues.map((queue) => machine.queue(queue)?.nextOffset)).toEqual([0, 3])
+  expect(isWriteWiped(machine)).toBe(true)
+  expect(machine.digests().applied).toEqual({ index: 186, digest: '3ab65de75ea72ec5' })
   await closed(storage)
 })
 
