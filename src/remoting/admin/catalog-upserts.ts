@@ -25,6 +25,7 @@ import { type AdminContext, adminHandler, caughtUp, SUCCESS } from './context.ts
 
 /** The changes of a list that run at the same time. */
 const CONCURRENT_CHANGES = 32
+const ALL_EXISTING_QUEUES = { queueCount: 0, writeQueueCount: 0, readQueueCount: 0 }
 
 const TOPIC = z.looseObject({ topicName: z.string() })
 const GROUP = z.looseObject({ groupName: z.string() })
@@ -122,8 +123,12 @@ export function topicUpsert(
   const existing = broker.machine.topic(name)
   call.require(onTopic(name, existing === undefined ? 'Create' : 'Update'))
   if (existing === undefined) checkNewTopic(name)
+  // rocketmq-streams sends a static topic's number of logical queues to every broker group.
+  const isLogical = [parsed.queueCount, parsed.writeCount].every(
+    (count) => count === existing?.queueMapping?.totalQueues,
+  )
   const settings = {
-    ...queueCountsFor(parsed, existing?.queueCount),
+    ...(isLogical ? ALL_EXISTING_QUEUES : queueCountsFor(parsed, existing?.queueCount)),
     permission,
     // Older versions accept the flag without storing it, so it must not start to fail during an upgrade.
     order: parsed.order && broker.machine.level >= ECOSYSTEM_LEVEL,

@@ -301,4 +301,8 @@ test('a static topic is created and grown, and a group without one of its queues
     hostedQueues: { 2: [{ queueId: 0 }], 0: [{ queueId: 1 }] },
   }
   expect(await ask(351, { topic: 's' })).toMatchObject({ writeQueueNums: 2, perm: 4, mappingDetail })
+  // rocketmq-streams sends the number of logical queues to every broker group.
+  await updateTopic('s', { readQueueNums: 4, writeQueueNums: 4 })
+  expect(await ask(351, { topic: 's' })).toMatchObject({ writeQueueNums: 2, perm: 6, mappingDetail })
+  await expect(updateTopic('s', { readQueueNums: 4, writeQueueNums: 3 })).rejects.toThrow('is static')
 })
