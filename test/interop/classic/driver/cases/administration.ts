@@ -122,7 +122,9 @@ export const ADMINISTRATION: readonly Case[] = [
       const last = ['-t', topic, '-b', '__syslo__global__', '-i', '4']
       await mqadmin(s, ['sendMessage', ...last, '-p', 'hello'], / 4 +SEND_OK/)
       await mqadmin(s, ['topicStatus', '-t', topic], /^__syslo__global__ +4 +0 +1 /m)
-      await mqadmin(s, ['printMsg', '-t', topic], 'hello')
+      // rocketmq-streams does this to each static topic that it creates.
+      await mqadmin(s, ['updateTopic', ...CLUSTER, '-t', topic, '-r', '5', '-w', '5'], /success/)
+      await mqadmin(s, ['consumeMessage', '-t', topic], 'hello')
       if (s.groupCount === 1) return
       const remap = mqadmin(s, ['remappingStaticTopic', '-t', topic, '-b', 'broker-a'], '')
       await mustFail(remap, /cannot move/, 'a remapping')
@@ -213,16 +215,12 @@ export const ADMINISTRATION: readonly Case[] = [
     when: 'auth',
     async run(s) {
       const user = s.name('u')
-      const update = ['updateAclConfig', ...CLUSTER, '-a', user]
+      const update = ['updateAclConfig', ...CLUSTER, '-a', user, '-s', 'a-long-enough-secret-key']
       const policy = async (): Promise<string[]> => {
         const listed = await s.cluster.groups.cli(0, 'acl', 'list', user, '--json')
         return [...new Set(listed.match(/(Topic|Group):[^"]+/g))].sort()
       }
-      await mqadmin(
-        s,
-        [...update, '-s', 'a-long-enough-secret-key', '-t', 'orders=PUB', '-g', 'billing=SUB'],
-        /success/,
-      )
+      await mqadmin(s, [...update, '-t', 'orders=PUB', '-g', 'billing=SUB'], /success/)
       await mqadmin(s, [...update, '-t', 'audit=PUB|SUB'], /success/)
       mustEqual(
         await policy(),

@@ -1,4 +1,5 @@
 /** Consumers that the broker balances, which pull or pop. */
+import { query } from '../../../../../harness/clients/classic-calls.ts'
 import { RemotingClient } from '../../../../../src/remoting/client.ts'
 import { encodeFastjson } from '../../../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../../../src/remoting/codes.ts'
@@ -65,10 +66,11 @@ export const POPPING: readonly Case[] = [
 /** What `mqadmin setConsumeMode -c` does. */
 async function setMode(s: Scenario, topic: string, { group }: Consumer, mode: string): Promise<void> {
   const body = encodeFastjson({ topic, consumerGroup: group, mode, popShareQueueNum: 0 })
-  for (const { members } of s.cluster.groups.groups) {
-    using client = await RemotingClient.connect(members[0]?.endpoint ?? '', {
-      user: s.cluster.users?.superUser,
-    })
+  const brokers = await query(s.cluster.nameServer, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
+  const masters = [...brokers.matchAll(/[{,]"?0"?:"([^"]+)"/g)]
+  mustEqual(masters.length, s.groupCount, 'the masters')
+  for (const [, address = ''] of masters) {
+    using client = await RemotingClient.connect(address, { user: s.cluster.users?.superUser })
     const reply = await client.request({ code: RequestCode.SET_MESSAGE_REQUEST_MODE, body })
     mustEqual([reply.code, reply.remark], [0, ''], 'the answer to setConsumeMode')
   }
