@@ -69,6 +69,17 @@ async function start(started: SimBroker): Promise<void> {
           [2, await run(request)],
         ]),
     },
+    // One client with a consumer in each of two groups.
+    clients: {
+      list: async () => [
+        {
+          consumers: ['other', 'g'].map((groupName) => ({
+            groupName,
+            subscriptionDataSet: [{ topic: 'orders', subString: groupName }],
+          })),
+        },
+      ],
+    },
     rates,
     requests,
     clock,
@@ -222,6 +233,29 @@ test('an ACL 1.0 update replaces the fields that it names, and refuses what it c
   await expect(askText(50, shop)).rejects.toThrow('cannot express')
   for (const _ of [1, 2]) await askText(51, { accessKey: 'shop' })
   expect(await accounts()).toHaveLength(1)
+})
+
+test('the ACL 1.0 version counts the users, and a global white list can only be empty', async () => {
+  await askText(50, { accessKey: 'root', secretKey: 'root-secret', admin: true })
+  const { fields } = await sim.finish(run({ code: 52 }))
+  expect(JSON.parse(String(fields?.['version']))).toEqual({
+    counter: 1,
+    timestamp: sim.broker.machine.users.user('root')?.updatedAtMs,
+  })
+  expect(await sim.finish(run({ code: 53, fields: { globalWhiteAddrs: '' } }))).toEqual({ code: 0 })
+  await expect(askText(53, { globalWhiteAddrs: '10.*.*.*' })).rejects.toThrow('must be signed')
+})
+
+test('a group lists the topics that it reads, and the subscription of its own consumers', async () => {
+  await sim.finish(sim.admin.createTopic('unread', 0, 1))
+  await sim.send('orders', ['a'])
+  await sim.finish(sim.receive({ topic: 'orders', group: 'g' }))
+  expect(await ask(343, { group: 'g' })).toEqual({ topicList: ['orders'] })
+  expect(await ask(343, { group: 'unknown' })).toEqual({ topicList: [] })
+  expect(await ask(345, { group: 'g', topic: 'orders' })).toMatchObject({
+    subscriptionData: { subString: 'g' },
+  })
+  expect(await ask(345, { group: 'g', topic: 'unread' })).toEqual({ group: 'g', topic: 'unread' })
 })
 
 test('a queue lists its entries and time span, and the schedule topic counts delayed messages', async () => {
