@@ -98,7 +98,7 @@ async function reply(options: ProducerOptions, call: EntryCall, command: Command
   const fields = {
     ...header,
     // Of two properties with one name, clients keep the last.
-    properties: header.properties.replace(/\u0002?$/, `\u0002${added}`),
+    properties: header.properties + (header.properties.endsWith('\u0002') ? '' : '\u0002') + added,
     unitMode: false,
     bornHost: `${plainHost(peer.host)}:${peer.port}`,
     storeHost: addressText(storeAddress),
