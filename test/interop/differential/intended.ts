@@ -18,7 +18,7 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
   'Waiting messages': [
     {
       stage: `(${DELAYS}: (waiting|due)|${TRANSACTIONS}: (half|ended|check \\d)|retry-send: retry) by offset id`,
-      field: `topic|${PLACE}|sysFlag|properties.(REAL_TOPIC|TIMER_(EN|DE)QUEUE_MS|TRANSACTION_CHECK_TIMES)`,
+      field: `topic|${PLACE}|sysFlag|properties.(REAL_(TOPIC|QID)|TIMER_(EN|DE)QUEUE_MS|TRANSACTION_CHECK_TIMES)`,
     },
     { stage: `(${DELAYS}|${TRANSACTIONS}|${RETRIES}): .*result`, field: 'queueOffset', dledger: '0' },
     { stage: '.*: (waiting|half) by id', field: 'outcome', apache: 'failure' },
@@ -28,6 +28,7 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
   ],
   Checks: [
     { stage: 'check: check \\d', field: 'msgId|queueOffset|commitLogOffset|storeTimestamp|storeSize' },
+    { stage: 'check: check \\d', field: 'properties.WAIT', apache: 'false', dledger: 'true' },
     { stage: 'check: .*', field: 'flag', apache: '0', dledger: '7' },
   ],
   'Committed messages': [
@@ -39,7 +40,7 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
     { stage: '(commit|check): sent on', field: 'outcome', apache: 'nothing' },
   ],
   Timers: [
-    { stage: 'timer-.*', field: 'properties.TIMER_ENQUEUE_MS', dledger: '<time in send>' },
+    { stage: '(timer-|retry-timer).*', field: 'properties.TIMER_ENQUEUE_MS', dledger: '<time in send>' },
     { stage: '(level|retry-level): .*result|timer-.*: sent on result', field: 'hasRecallHandle' },
   ],
   'Retries and dead letters': [
@@ -51,7 +52,7 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
     { stage: 'pop: attempt \\d', field: 'properties.POP_CK' },
     {
       stage: 'pop: attempt 2',
-      field: 'bornHost|commitLogOffset|offsetMsgId|storeTimestamp|properties.ORIGIN_GROUP',
+      field: 'bornHost|queueId|commitLogOffset|offsetMsgId|storeTimestamp|properties.ORIGIN_GROUP',
     },
   ],
   Batches: [{ stage: 'batch: .*', field: 'properties.(CLUSTER|MSG_REGION|TRACE_ON)', apache: ABSENT }],
