@@ -2,6 +2,12 @@
 import { mutantsOf } from './mutant.ts'
 
 export const MEMBER_MUTANTS = [
+  ...mutantsOf('config/broker-conf.ts', null, [
+    ['drops the quotes from the path of a directory that holds data', 'kept.includes(key) ? value : ', ''],
+  ]),
+  ...mutantsOf('broker/machine/cluster/apply-cluster.ts', null, [
+    ['stores a group name with @ that older members refuse', 'state.level < ECOSYSTEM_LEVEL &&', 'false &&'],
+  ]),
   ...mutantsOf('cli/cluster/rolling-restart.ts', null, [
     ['hands the leadership to a learner before a restart', " && ['voter', ''].includes(role)", ''],
     [
