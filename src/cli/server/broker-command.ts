@@ -14,7 +14,7 @@ import {
   secretFileWarnings,
 } from '../../config/config-checks.ts'
 import { brokerConfigText, type LoadedBroker, resolveBrokerConfig } from '../../config/config-file.ts'
-import { configKeys } from '../../config/config-keys.ts'
+import { configKeys, withValueAt } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
 import { consoleUrl } from '../../config/console-url.ts'
@@ -109,7 +109,13 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     )
   }
   const clock = new RealClock()
-  const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load })
+  // A group that has taken its dLegerGroup as its name since the start needs no restart for that.
+  const reload = (): LoadedBroker => {
+    const next = load()
+    if (next.config.group !== started.fallbackGroup) return next
+    return { ...next, values: withValueAt(next.values, ['group'], config.group) }
+  }
+  const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load: reload })
   await runServer(log, reloader, async (failed) => {
     const fault = ownershipFault(config.dataFolder, processUser())
     if (fault !== undefined) {
