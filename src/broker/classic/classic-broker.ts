@@ -6,10 +6,11 @@ import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest } from '../leader-port.ts'
 import { CLASSIC_LEVEL } from '../machine/index.ts'
-import { isRetryTopic } from '../machine/catalog/topics.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { QueueMapping } from '../machine/classic/classic-commands.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
+import type { GroupView } from '../machine/view.ts'
 import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
 import { arrivalTime } from '../queue/arrival-time.ts'
 import { type ClassicContext, proposeClassic } from './classic-context.ts'
@@ -276,7 +277,11 @@ export class ClassicBroker implements ClassicOperations {
     this.#modes.sweep()
     this.#offsets.sweep()
     const failures: unknown[] = []
-    for (const group of [...view.groups()].filter(({ classic }) => classic !== undefined)) {
+    // A migration or a send can give retries to a group that only gRPC consumers have used.
+    const hasWork = (group: GroupView): boolean =>
+      group.classic !== undefined ||
+      (protocols.hasGrpcConsumers(group) && view.topic(RETRY_PREFIX + group.name) !== undefined)
+    for (const group of [...view.groups()].filter(hasWork)) {
       if (!log.leading || space.isReserveExhausted) break
       try {
         await this.#members.expire(group)

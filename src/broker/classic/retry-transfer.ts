@@ -19,10 +19,10 @@ const AT_ONCE = millis(0)
 
 /** Moves one bounded batch. True if there was anything to move. */
 export async function transferRetries(context: ClassicContext, group: GroupView): Promise<boolean> {
-  if (group.classic === undefined) return false
+  const isClassic = group.classic?.isClassic === true
   const commands: Requeue[] = []
   let bytes = 0
-  for await (const command of group.classic.isClassic ? toClassic(context, group) : toGrpc(context, group)) {
+  for await (const command of isClassic ? toClassic(context, group) : toGrpc(context, group)) {
     bytes += command.stored.byteLength
     if (commands.push(command) >= BATCH_MESSAGES_MAX || bytes >= MOVED_BYTES_TARGET) break
   }

@@ -694,6 +694,19 @@ describe('a change of protocol', () => {
     expect(world.sim.broker.machine.faults()).toEqual([])
   })
 
+  test('a group that has only had gRPC consumers gets the retries that are copied from another cluster', async () => {
+    const world = await World.start()
+    const { sim, classic } = world
+    expect(await world.receive()).toEqual([])
+    const stored = storedFor({ messageId: 'copy' }, {}, 'copy', sim.broker.storeTime())
+    const messages = [{ requestKey: requestKey(), stored, messageType: 1, reconsumeTimes: 1, dueMs: 0 }]
+    await sim.finish(classic.openCopy(RETRY, 'session'))
+    await sim.finish(classic.copy({ topic: RETRY, queueId: 0, session: 'session', messages }))
+    await world.wait(2_500)
+    expect(bodiesOf(await world.receive())).toEqual(['copy'])
+    expect(sim.broker.machine.faults()).toEqual([])
+  })
+
   test('classic consumers continue at the cursor and get unacknowledged messages as retries', async () => {
     const world = await World.start()
     await world.fill('failed', 'acked', 'new')
