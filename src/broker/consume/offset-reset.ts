@@ -1,4 +1,5 @@
 /** Resets a group's offsets in a topic, on the leader: resolves the offsets, then sets them all with one command. */
+import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
@@ -51,6 +52,7 @@ export class OffsetReset {
     // Checked before the contact, which fixes the group's start, so that a refused request changes nothing.
     const places = await this.#places(request, topic, known)
     const isStored = !keepsOffsetsInFiles(view, known, topic)
+    if (isStored && known.isPulled(topic.id)) requireNoHiddenBacklog(view, topic, places)
     const queues = isStored ? await this.#store(request, topic, known, places) : places
     const { isClassic = false, members = [], popped } = view.groupById(known.id)?.classic ?? {}
     // Pops follow the cursors, which have moved already.
@@ -115,9 +117,11 @@ export class OffsetReset {
         return offsetByTime(this.#options.reader, queue, millis(value))
       case 'rewind': {
         const { view, reader } = this.#options
-        const current =
-          view.pullOffset(group.id, number)?.offset ?? view.consumer(group.id, number)?.committed
-        return queueOffset(Math.min(await offsetByTime(reader, queue, millis(value)), current ?? Infinity))
+        const byTime = await offsetByTime(reader, queue, millis(value))
+        // A group can have both positions, and the one that it does not use stays behind.
+        const [pulled, received] = [view.pullOffset(group.id, number), view.consumer(group.id, number)]
+        if (pulled === undefined && received === undefined) return byTime
+        return queueOffset(Math.min(byTime, Math.max(pulled?.offset ?? 0, received?.committed ?? 0)))
       }
       case 'offset':
         return queueOffset(Math.max(queue.minOffset, Math.min(value, queue.nextOffset)))
@@ -145,6 +149,17 @@ function keepsOffsetsInFiles(view: MachineView, group: GroupView, topic: TopicVi
     'ILLEGAL_OPERATION',
     `consumer group "${name}" has no offsets here, because broadcasting consumers keep their own; reset it while its consumers run`,
   )
+}
+
+/** Consumers that pull do not see the queues from the read count on, so a backlog there would stay for ever. */
+function requireNoHiddenBacklog(view: MachineView, topic: TopicView, places: readonly QueuePlace[]): void {
+  const hidden = new Set(topic.queues.slice(queueCountsOf(topic).readQueueNums))
+  for (const { queue, offset } of places) {
+    const { queueId = 0, nextOffset = 0 } = view.queue(queue) ?? {}
+    if (!hidden.has(queue) || offset >= nextOffset) continue
+    const text = `the reset would leave a backlog in queue ${queueId} of topic "${topic.name}", which classic consumers do not see: raise the read count first`
+    throw new BrokerError('ILLEGAL_OPERATION', text)
+  }
 }
 
 function queuesOf(

@@ -119,3 +119,27 @@ test.each([
   await group.sim.run(15_000)
   expect(bodies()).toEqual([body])
 })
+
+test('a rewind starts from the cursor of a group that gRPC consumers have taken over', async () => {
+  const { group, reset } = await start()
+  const { sim } = group
+  await group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
+  const receipts = (await sim.finish(sim.receive())).map(({ receipt }) => receipt)
+  await sim.finish(sim.broker.operations.ack({ requestKey: requestKey(), clientId: '', receipts }))
+  expect(await reset('rewind', sim.clock.wall() + 1_000)).toEqual([{ queueId: 0, offset: 3 }])
+})
+
+test('a reset that would leave a backlog in a queue that the consumers do not see is refused', async () => {
+  const { group, reset } = await start({})
+  const { sim } = group
+  const update = (change: object) =>
+    sim.finish(sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, ...change }))
+  await update({ queueCount: 2 })
+  await sim.send('t', ['d', 'e'])
+  await reset('latest')
+  await update({ writeQueueCount: 1, readQueueCount: 1 })
+  await expect(reset('earliest')).rejects.toThrow(/queue 1 .* raise the read count/)
+  expect(await reset('latest')).toHaveLength(2)
+  await update({ readQueueCount: 2 })
+  expect(await reset('earliest')).toMatchObject([{ offset: 0 }, { offset: 0 }])
+})
