@@ -5,7 +5,7 @@
  * The body of COPY_MESSAGES has, for each message, its due time as an i64 (0: it is due) and its record.
  */
 import { createHash } from 'node:crypto'
-import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import { onCluster, onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
@@ -57,11 +57,13 @@ export function copyItem(record: Buffer, dueMs: number): Buffer {
   return Buffer.concat([due, record])
 }
 
-/** A copy names its own born host and is not counted against quotas, so Pub alone does not suffice. */
+/** A copy names its own born host and is not counted against quotas, which the owner of a topic must not evade. */
 function copyPermissions(command: Command): Permission[] {
   const topic = textField(command, 'topic')
-  if (holdsOldMessages(topic)) return [onGroup(ownerOf(topic), 'Update'), onGroup(ownerOf(topic), 'Sub')]
-  return [onTopic(topic, 'Update'), onTopic(topic, 'Pub'), onTopic(topic, 'Sub')]
+  const own = holdsOldMessages(topic)
+    ? [onGroup(ownerOf(topic), 'Update'), onGroup(ownerOf(topic), 'Sub')]
+    : [onTopic(topic, 'Update'), onTopic(topic, 'Pub'), onTopic(topic, 'Sub')]
+  return [onCluster('Update'), ...own]
 }
 
 async function copy(options: ProducerOptions, call: Call, command: Command): Promise<Reply> {

@@ -5,7 +5,8 @@ import { onGroup, onTopic, type Permission } from '../../../src/auth/permission.
 import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
 import type { AdminContext } from '../../../src/remoting/admin/context.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
-import { requestName } from '../../../src/remoting/codes.ts'
+import { RequestCode, requestName } from '../../../src/remoting/codes.ts'
+import { copyHandlers } from '../../../src/remoting/producer/copies.ts'
 import { producerHandlers } from '../../../src/remoting/producer/handlers.ts'
 import type { ProducerOptions } from '../../../src/remoting/producer/options.ts'
 import { Caller } from '../../../src/remoting/server/access.ts'
@@ -61,6 +62,14 @@ test('a member that may have missed a revocation refuses retryably', () => {
   expect(() => allowed(['Pub Topic:t'], [onTopic('t', 'Pub')], world)).toThrow(
     expect.objectContaining({ code: 'NO_LEADER' }),
   )
+})
+
+test('a user who administers only a topic cannot evade its quota with copies', () => {
+  const handler = copyHandlers({} as ProducerOptions).find(({ code }) => code === RequestCode.COPY_MESSAGES)
+  const command = commandOf({ code: RequestCode.COPY_MESSAGES, fields: { topic: 't' } })
+  const needs = typeof handler?.permissions === 'function' ? handler.permissions(command) : []
+  expect(() => allowed(['All Topic:t'], needs)).toThrow('Update on Cluster')
+  expect(() => allowed(['All Topic:t', 'Update Cluster:*'], needs)).not.toThrow()
 })
 
 test('the reference lists exactly the requests that are served, and marks the audited ones', async () => {
