@@ -7,7 +7,7 @@ import type { Command, Request } from '../../../src/remoting/api.ts'
 import { decodeFastjson, encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
 import { poppedQueues, pulledQueues } from '../../../src/remoting/consumer/allocation.ts'
-import { groupRequest, requestKey } from '../../support/sim-broker.ts'
+import { groupRequest, requestKey, typed } from '../../support/sim-broker.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 
 const NAMES = { consumerGroup: 'g', topic: 't' }
@@ -297,4 +297,28 @@ test.each([
   [{ topic: 'missing' }, /does not exist/],
 ])('a pop with %j is refused', async (fields, error) => {
   await expect(pop(await start(), fields)).rejects.toThrow(error)
+})
+
+test('a FIFO group that leaves a popped topic gets the redriven messages that waited behind another', async () => {
+  const group = await ConsumerHarness.start()
+  const { sim } = group
+  await sim.finish(sim.admin.createTopic('f', 2, 1))
+  await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'default', 0, 1), fifo: true }))
+  const messages = ['m0', 'm1'].map((body) => typed('f', body, { messageType: 2, hash: 7n << 32n }))
+  for (const one of messages) await sim.finish(sim.broker.operations.send(one))
+  await group.heartbeat(new FakeConnection(2), 'a')
+  await setMode(group, 'POP', { topic: 'f' })
+  for (const _ of messages) {
+    await pop(group, { topic: 'f', maxMsgNums: 1, invisibleTime: 1_000 })
+    await sim.run(3_000)
+  }
+  await sim.finish(
+    sim.broker.deadLetters.redrive({ group: 'g', to: 'f', until: [{ queueId: 0, offset: 2 }] }),
+  )
+  expect(await pop(group, { topic: 'f', maxMsgNums: 1 })).toHaveLength(1)
+  expect(await pop(group, { topic: 'f' })).toEqual([])
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'leaveTopic', group: 'g', topic: 'f' })))
+  expect(sim.broker.machine.faults()).toEqual([])
+  await sim.run(7_000)
+  expect(recordsOf(await pull(group, RETRY, 0))).toHaveLength(2)
 })

@@ -10,6 +10,7 @@ import type { LeaveTopic, Reply, UpdateGroup, UpdateTopic } from '../commands.ts
 import { Consumer } from '../consume/consumer.ts'
 import { attributesOf, type GroupPolicy } from './group-policy.ts'
 import type { Group } from './groups.ts'
+import { endPops } from '../classic/pop-mode.ts'
 import { classicRetryTopic } from '../classic/requeue.ts'
 import { growthRefusal, queueCountsFault, typeChangeFault } from './topic-changes.ts'
 import { listClaim } from '../consume/claim-ownership.ts'
@@ -137,6 +138,8 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   }
   // Consumer and claim rows may be written again under keys that are deleted here.
   state.rows.expectKeysAgain()
+  const ended = endPops(state, group, topic.id)
+  if (ended.type === 'refused') return ended
   forgetTopic(state, group, topic)
   state.deletedTopics.take(group.id, topic.name)
   topicLeft(state, group, topic)

@@ -1,7 +1,7 @@
 /** Applies the commands that decide whether a classic group pulls or pops a topic. */
 import type { Group } from '../catalog/groups.ts'
 import { isRetryTopic, type Topic } from '../catalog/topics.ts'
-import type { Reply } from '../commands.ts'
+import type { Reply, TopicId } from '../commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { SetConsumeMode, SetPopped } from './classic-commands.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from './classic-group.ts'
@@ -46,6 +46,14 @@ export function setPopped(state: MachineState, group: Group, { topicId, isPopped
   changeClassicGroup(state, group).popped.add(topicId)
   handToClaims(state, group, consumers)
   return DONE
+}
+
+/** Call it before the group leaves a topic. Its retry topic for that topic stays, and is no longer popped. */
+export function endPops(state: MachineState, group: Group, topicId: TopicId): Reply {
+  if (group.classic?.popped.has(topicId) !== true) return DONE
+  const retryId = group.retryTopics.get(topicId)
+  const consumers = [...group.consumers.values()].filter(({ queue }) => queue.topicId === retryId)
+  return handToPulls(state, group, consumers, ({ popped }) => popped.delete(topicId))
 }
 
 function unfit(topic: Topic | undefined): Reply {
