@@ -146,6 +146,18 @@ test('retries wait until the consumers of the old cluster have stopped', async (
   expect(await migrate(only)).toMatchObject({ code: 0, counts: { deferred: 0, copied: 1 } })
 })
 
+test('the copies of retries are found in every retry queue of their group', async () => {
+  const only = [...args, '--topics', 'tasks']
+  await old.createTopic('tasks', 1)
+  await old.createGroup('wide', { retryQueueNums: 3 })
+  await fill('tasks', 0, 0, 3)
+  await old.commit('wide', 'tasks', 0, 3)
+  for (const record of await old.records('tasks', 0)) await old.sendBack('wide', record, 1)
+  await old.reaches('%RETRY%wide', 2, 1)
+  expect(await migrate(only)).toMatchObject({ code: 0, counts: { copied: 3, verified: 3 } })
+  expect(await migrate(only)).toMatchObject({ code: 0, counts: { copied: 0, verified: 3 } })
+})
+
 test('a run after a kill completes the copy without duplicates', async () => {
   const only = [...args, '--topics', 'bulk']
   await old.createTopic('bulk', 16)

@@ -149,6 +149,9 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('cli/migrate/copies.ts', null, [
     ['moves a migrated position over a message that is no copy', 'if (newStart > at) break', ''],
   ]),
+  ...mutantsOf('cli/migrate/topic-migration.ts', null, [
+    ['counts copies that retention has deleted', 'await this.#target.forgetDeleted()', ''],
+  ]),
   ...mutantsOf('cli/migrate/old-delays.ts', null, [
     ['migrates a recalled message', 'if (recalls !== undefined) recalled.add(recalls)', ''],
   ]),

@@ -40,6 +40,16 @@ export class Copies<Place> {
     } else runs.push({ origin, oldStart: offset, newStart: newOffset, count: 1 })
   }
 
+  dropBefore(place: Place, newOffset: number): void {
+    const kept = (this.#runs.get(place) ?? []).flatMap(({ origin, oldStart, newStart, count }) => {
+      const lost = Math.max(0, newOffset - newStart)
+      return lost < count
+        ? { origin, oldStart: oldStart + lost, newStart: newStart + lost, count: count - lost }
+        : []
+    })
+    this.#runs.set(place, kept)
+  }
+
   addDelayed(digest: string): void {
     this.#delayed.add(digest)
   }

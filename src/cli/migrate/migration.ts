@@ -141,7 +141,7 @@ class Migration {
       const { topic } = destinationOf(this.#old, name)
       sources.set(topic, [...(sources.get(topic) ?? []), name])
     }
-    const results: TopicResult[] = []
+    const proofs: (() => Promise<TopicResult>)[] = []
     // Retries come last: they need the topics that they were sent to.
     const ordered = [...sources].sort(
       ([one], [other]) => Number(holdsOldMessages(one)) - Number(holdsOldMessages(other)),
@@ -153,13 +153,16 @@ class Migration {
       const { missing } = unverified(job)
       if (holdsOldMessages(topic) && from.every(({ unconsumed }) => unconsumed.end === 0) && missing === 0)
         continue
-      results.push(await this.#migrate(job, `Topic ${index + 1} of ${ordered.length}, ${topic}`))
+      proofs.push(await this.#migrate(job, `Topic ${index + 1} of ${ordered.length}, ${topic}`))
     }
+    // Counting comes last, because the copies of a later topic can make retention delete those of an earlier one.
+    const results: TopicResult[] = []
+    for (const proof of proofs) results.push(await proof())
     return results
   }
 
   /** A copied retry or delayed message would be delivered in both clusters, so these wait for the old consumers to stop. */
-  async #migrate(whole: Omit<TopicJob, 'to'>, title: string): Promise<TopicResult> {
+  async #migrate(whole: Omit<TopicJob, 'to'>, title: string): Promise<() => Promise<TopicResult>> {
     const { dryRun, force, progress } = this.#options
     const { topic, groups } = whole
     const isTransient = isRetryTopic(topic) || whole.delayed.length > 0
@@ -172,7 +175,8 @@ class Migration {
     const to = await this.#target.queuesOf(topic)
     const refusal =
       this.#refusal(topic) ?? (to.length === 0 && !dryRun ? 'it could not be created' : undefined)
-    if (refusal !== undefined) return { ...unverified(job), deferred, problems: [refusal] }
+    if (refusal !== undefined)
+      return () => Promise.resolve({ ...unverified(job), deferred, problems: [refusal] })
     const seen = { read: 0, stored: 0 }
     const show = (read: number, stored: number): void => {
       seen.read += read
@@ -180,7 +184,8 @@ class Migration {
       progress(`${title}: ${total} unconsumed, ${seen.stored} copied, ${seen.read} read back`)
     }
     const events = { onRead: () => show(1, 0), onStored: (count: number) => show(0, count) }
-    return { ...(await migrateTopic({ ...job, to }, { dryRun, force, ...events })), deferred }
+    const proof = await migrateTopic({ ...job, to }, { dryRun, force, ...events })
+    return async () => ({ ...(await proof()), deferred })
   }
 
   #refusal(topic: string): string | undefined {

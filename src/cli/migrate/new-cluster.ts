@@ -1,12 +1,15 @@
 /** The broker groups of the new cluster, as classic clients reach them. */
-import { BrokerError } from '../../base/errors.ts'
-import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { ownerOf } from '../../broker/classic/message-copies.ts'
+import { isDeadLetterTopic, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { AdminClient } from '../clients/admin-client.ts'
 import { memberSecurity } from '../clients/connections.ts'
 import type { NewQueue } from './new-topic.ts'
 import type { OldCluster } from './old-cluster.ts'
 import { Peer } from './peer.ts'
+
+const MISSING: readonly ErrorCode[] = ['TOPIC_NOT_FOUND', 'ILLEGAL_TOPIC', 'GROUP_NOT_FOUND', 'ILLEGAL_GROUP']
 
 export class NewCluster {
   readonly #admin: AdminClient
@@ -51,22 +54,30 @@ export class NewCluster {
       throw new BrokerError('BAD_REQUEST', `${shared} belongs to both the old and the new cluster`)
   }
 
-  /** In the order in which clients list them; none if the topic does not exist. */
+  /** In the order in which clients list them; none if the topic does not exist and is not created on demand. */
   async queuesOf(topic: string): Promise<NewQueue[]> {
-    const peers = [...this.#peers]
-    // Each broker group creates its retry and dead letter topics on demand.
-    if (holdsOldMessages(topic)) return peers.map(([, peer]) => ({ peer, queue: { topic, queueId: 0 } }))
-    try {
-      const { queues } = await this.#admin.call('DescribeTopic', { name: topic })
-      return peers.flatMap(([name, peer]) =>
-        queues
-          .filter(({ brokerGroup = name }) => brokerGroup === name)
-          .map(({ queueId }) => ({ peer, queue: { topic, queueId } })),
-      )
-    } catch (error) {
-      if (error instanceof BrokerError && ['TOPIC_NOT_FOUND', 'ILLEGAL_TOPIC'].includes(error.code)) return []
-      throw error
-    }
+    const existing = (await unlessMissing(this.#admin.call('DescribeTopic', { name: topic })))?.queues ?? []
+    const onDemand = await this.#countOnDemand(topic)
+    return [...this.#peers].flatMap(([name, peer]) => {
+      const length = existing.filter(({ brokerGroup = name }) => brokerGroup === name).length || onDemand
+      return Array.from({ length }, (_, queueId) => ({ peer, queue: { topic, queueId } }))
+    })
+  }
+
+  /** The queues of a retry or dead letter topic, which each broker group creates for its first message. */
+  async #countOnDemand(topic: string): Promise<number> {
+    if (!isRetryTopic(topic)) return isDeadLetterTopic(topic) ? 1 : 0
+    const group = await unlessMissing(this.#admin.call('DescribeGroup', { name: ownerOf(topic) }))
+    return group?.summary?.retryQueueCount ?? 1
+  }
+}
+
+async function unlessMissing<Description>(call: Promise<Description>): Promise<Description | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (error instanceof BrokerError && MISSING.includes(error.code)) return undefined
+    throw error
   }
 }
 

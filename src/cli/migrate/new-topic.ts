@@ -73,6 +73,12 @@ export class NewTopic {
     }
   }
 
+  /** Drops the copies that retention has deleted since they were read back. */
+  async forgetDeleted(): Promise<void> {
+    for (const place of this.queues)
+      this.copies.dropBefore(place, (await place.peer.range(place.queue)).start)
+  }
+
   /** Adds a record to the current batch. `dueMs` is 0 for a message that is due. */
   async append(to: NewQueue, record: Buffer, dueMs: number): Promise<void> {
     const batch = this.#batch

@@ -73,19 +73,26 @@ export interface GroupCounts {
   readonly repeats: number
 }
 
-/** A failure becomes a problem in the result. */
-export async function migrateTopic(job: TopicJob, options: RunOptions): Promise<TopicCounts> {
+/** Counts what the new cluster has at the time of the call. */
+export type Proof = () => Promise<TopicCounts>
+
+/** A failure becomes a problem in the counts. */
+export async function migrateTopic(job: TopicJob, options: RunOptions): Promise<Proof> {
   let copied = 0
   const onStored = (count: number): void => {
     copied += count
     options.onStored(count)
   }
-  try {
-    const counts = await retrying(() => new TopicMigration(job, { ...options, onStored }).run())
-    return { ...counts, copied }
-  } catch (error) {
+  const failed = (error: unknown): TopicCounts => {
     if (!(error instanceof BrokerError)) throw error
     return { ...unverified(job), copied, problems: [error.message] }
+  }
+  try {
+    const migration = await retrying(() => new TopicMigration(job, { ...options, onStored }).run())
+    return () => migration.count().then((counts) => ({ ...counts, copied }), failed)
+  } catch (error) {
+    const counts = failed(error)
+    return () => Promise.resolve(counts)
   }
 }
 
@@ -111,7 +118,7 @@ class TopicMigration {
     this.#target = new NewTopic(job.topic, job.to, watched, options.onStored)
   }
 
-  async run(): Promise<TopicCounts> {
+  async run(): Promise<this> {
     const { dryRun, onRead } = this.#options
     const { from, delayed } = this.#job
     const target = this.#target
@@ -121,7 +128,7 @@ class TopicMigration {
     // A group that starts during the copy must not start after it.
     if (!dryRun) await this.#movePositions()
     for (const old of from) await this.#storing(old.origin, () => this.#copyQueue(old))
-    if (dryRun) return this.#count()
+    if (dryRun) return this
     // Some of the delayed messages may have been in the queues by now.
     await target.readBack(onRead)
     if (delayed.length > 0) {
@@ -129,7 +136,7 @@ class TopicMigration {
       await target.readBack(onRead)
     }
     await this.#movePositions()
-    return this.#count()
+    return this
   }
 
   /** Offsets in marks mean nothing once the old topic has been created again. */
@@ -229,7 +236,8 @@ class TopicMigration {
     }
   }
 
-  async #count(): Promise<TopicCounts> {
+  async count(): Promise<TopicCounts> {
+    await this.#target.forgetDeleted()
     const { from, delayed, groups } = this.#job
     const { copies } = this.#target
     const counts = unverified(this.#job)

@@ -4,23 +4,10 @@ import { marked, markOf, originalOf } from '../../../src/cli/migrate/marks.ts'
 import { destinationOf, type OldBroker } from '../../../src/cli/migrate/old-cluster.ts'
 import { findDelayed } from '../../../src/cli/migrate/old-delays.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
-import {
-  type MessageRecord,
-  readRecord,
-  withProperties,
-} from '../../../src/remoting/message/record-reader.ts'
+import { readRecord } from '../../../src/remoting/message/record-reader.ts'
+import { recordOf } from './records.ts'
 
 const OLD = { brokers: [], topics: new Set(['orders', 'a_b']), groups: new Set(['g', 'g_a']) }
-
-/** A record with no body, stored at 1,000 ms. */
-function recordOf(offset: number, properties: Record<string, string>): MessageRecord {
-  const bytes = Buffer.alloc(91)
-  bytes.writeUInt32BE(91, 0)
-  bytes.writeUInt32BE(0xdaa3_20a7, 4)
-  bytes.writeUInt32BE(offset, 24)
-  bytes.writeUInt32BE(1_000, 60)
-  return readRecord(withProperties(readRecord(bytes), new Map(Object.entries(properties))))
-}
 
 test('pending messages are those after the delay offset or the checkpoint, once each and unless recalled', async () => {
   const timed = (UNIQ_KEY: string, TIMER_OUT_MS: string) => ({ UNIQ_KEY, TIMER_OUT_MS })

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import { marked, originalOf } from '../../../src/cli/migrate/marks.ts'
+import type { Peer, Range } from '../../../src/cli/migrate/peer.ts'
+import { migrateTopic } from '../../../src/cli/migrate/topic-migration.ts'
+import { type MessageRecord, readRecord } from '../../../src/remoting/message/record-reader.ts'
+import { recordOf } from './records.ts'
+
+const ORIGIN = 'old/a/orders/0'
+
+/** A broker with one queue, and no delayed messages or positions. */
+function peerOf(records: readonly MessageRecord[], range: Range): Peer {
+  return {
+    range: async () => ({ ...range }),
+    read: (_: unknown, { start, end }: Range) => records.slice(start, end),
+    call: async () => ({ fields: {}, body: Buffer.alloc(0) }),
+    position: async () => undefined,
+  } as unknown as Peer
+}
+
+test('copies that retention deletes before the end of the run are missing', async () => {
+  const queue = { topic: 'orders', queueId: 0 }
+  const originals = [0, 1, 2].map((offset) => recordOf(offset, { UNIQ_KEY: `m${offset}` }))
+  const copies = originals.map((one, at) => readRecord(marked(originalOf(one, 'orders'), ORIGIN, at)))
+  const [unconsumed, retained] = [
+    { start: 0, end: 3 },
+    { start: 0, end: 3 },
+  ]
+  const old = { origin: ORIGIN, queue, unconsumed, positions: new Map([['g', 1]]), firstTopic: undefined }
+  const from = [{ ...old, peer: peerOf(originals, unconsumed) }]
+  const proof = await migrateTopic(
+    { topic: 'orders', groups: ['g'], from, delayed: [], to: [{ peer: peerOf(copies, retained), queue }] },
+    { dryRun: true, force: false, onRead: () => undefined, onStored: () => undefined },
+  )
+  expect(await proof()).toMatchObject({ verified: 3, missing: 0 })
+  retained.start = 2
+  expect(await proof()).toMatchObject({ verified: 1, missing: 2, groups: [{ waiting: 1, missing: 1 }] })
+})
