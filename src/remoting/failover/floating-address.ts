@@ -154,9 +154,10 @@ export class FloatingAddress {
     const { ownId, role, voters } = this.#options
     const { leader, term } = role()
     const all = voters()
-    const isLed = leader !== 0 && all.some(({ id }) => id === ownId)
-    this.#leaderlessMs = isLed ? 0 : this.#leaderlessMs + TICK_MS
-    if (this.#leaderlessMs >= LEADERLESS_MS) this.#holder.want(false)
+    this.#leaderlessMs = leader === 0 ? this.#leaderlessMs + TICK_MS : 0
+    // The leader tells only voters, and a removed member cannot forward the requests that it would draw.
+    const isVoter = all.some(({ id }) => id === ownId)
+    if (!isVoter || this.#leaderlessMs >= LEADERLESS_MS) this.#holder.want(false)
     this.#holder.step()
     if (leader !== ownId) {
       this.#leadership = undefined

@@ -30,6 +30,8 @@ class Group {
   /** The host that took the address last, which gets the traffic. */
   target = 0
   readonly events: string[] = []
+  /** Members that run, but are no voters any more. */
+  readonly removed = new Set<number>()
   leader = 1
   term = 1
 
@@ -51,7 +53,7 @@ class Group {
           id: peer,
           hasExited: state === 'killed',
           silentMs,
-        })),
+        })).filter((voter) => !this.removed.has(voter.id)),
       calls: {
         serve: (_call, handler) => void (member.handler = handler as Handler),
         toMember: async (_call, to, request) => {
@@ -183,6 +185,13 @@ test('a holder that is cut off releases the address by itself', async () => {
   expect(await group.run(LEADERLESS_MS + 100)).toEqual(['take 2', 'reset 1', 'release 1'])
   group.member(1).state = 'up'
   expect(await group.run(5_000)).toEqual([])
+})
+
+test('a holder that is removed from the group releases the address at once', async () => {
+  const group = await startGroup(2)
+  group.removed.add(1)
+  await group.run(500)
+  expect([...group.hosts]).toEqual([2])
 })
 
 test('a stopping holder keeps the address until another member has it', async () => {
