@@ -245,7 +245,7 @@ export class BrokerAdmin {
       return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
     })
     serve(UPDATE_TOPIC, async (request) => {
-      const { name, permission = 0 } = request
+      const { name, permission } = request
       if (permission !== 0 && !isWritable({ permission }))
         await broker.writePermission.beforeClosingTopic(name)
       return catalog.updateTopic(request)
