@@ -10,7 +10,7 @@ import { topicConfigIn, topicUpsert } from './catalog-upserts.ts'
 import { type AdminContext, adminHandler, caughtUp, SUCCESS } from './context.ts'
 
 export function staticTopicHandlers(context: AdminContext): Handler[] {
-  const { broker, brokerName } = context
+  const { admin, broker, brokerName } = context
   const code = RequestCode.UPDATE_AND_CREATE_STATIC_TOPIC
   return [
     adminHandler(
@@ -28,6 +28,8 @@ export function staticTopicHandlers(context: AdminContext): Handler[] {
           textField(command, 'topic'),
           parseMapping(command.body, brokerName),
         )
+        // A client keeps a route without the mapping until its next refresh.
+        await admin.broker.serving(broker.machine.appliedIndex)
         return SUCCESS
       },
     },

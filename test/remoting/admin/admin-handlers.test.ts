@@ -7,6 +7,7 @@ import { adminHandlers } from '../../../src/remoting/admin/admin-handlers.ts'
 import type { AdminContext } from '../../../src/remoting/admin/context.ts'
 import { Rates } from '../../../src/remoting/admin/rates.ts'
 import type { EntryCall, EntryHandler, Handler, LeaderHandler, Request } from '../../../src/remoting/api.ts'
+import { RequestCode } from '../../../src/remoting/codes.ts'
 import { bodyOf, commandOf } from '../../../src/remoting/codec/command.ts'
 import { decodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { mappingDetailOf } from '../../../src/remoting/static-topics/mapping-bodies.ts'
@@ -15,6 +16,8 @@ import { testCalls } from '../../support/test-calls.ts'
 
 let sim: SimBroker
 let rates: Rates
+/** The queue mapping of `orders` that the name servers were last given. */
+let published: object | undefined
 let cluster: object | undefined
 let handlers: EntryHandler[]
 
@@ -28,7 +31,7 @@ async function start(brokerOptions: SimBrokerOptions = {}): Promise<void> {
   const options = { members: () => [1], broker, catalog: sim.admin, calls }
   const admin = new BrokerAdmin({
     ...options,
-    routesPublished: async () => undefined,
+    routesPublished: async () => void (published = broker.machine.topic('orders')?.queueMapping),
     deleteGroup: (_name: string, run: () => Promise<unknown>) => run().then(() => []),
   } as unknown as BrokerAdminOptions)
   const access: AccessAdmin = new AccessAdmin({
@@ -93,6 +96,16 @@ test('a topic that is static in another broker group is not created without logi
   onTestFinished(() => (cluster = undefined))
   await expect(updateTopic('orders', { attributes: '+message.type=NORMAL' })).rejects.toThrow('is static')
   expect(sim.broker.machine.topic('orders')).toBeUndefined()
+})
+
+test('a new static topic is answered when the name servers have its mapping', async () => {
+  const code = RequestCode.UPDATE_AND_CREATE_STATIC_TOPIC
+  const atLeader = handlers.findLast((one) => one.code === code)
+  const toLeader = async (request: Request) => atLeader?.handle({} as EntryCall, commandOf(request))
+  const mapping = { bname: 'a', epoch: 1, totalQueues: 2, hostedQueues: { 1: [{ bname: 'a', queueId: 0 }] } }
+  const fields = { topic: 'orders', readQueueNums: 1, writeQueueNums: 1, perm: 6 }
+  await ask(code, fields, mapping, { toLeader } as Partial<EntryCall>)
+  expect(published).toMatchObject({ logicalIds: [1] })
 })
 
 test('a topic shrinks, grows again, and reports its counts, its order flag and its new type', async () => {
