@@ -1,6 +1,6 @@
 /** Applies the commands that change existing topics and groups. */
 import { collect, faultOf } from '../../../base/attributes/attribute.ts'
-import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
+import { queueCountsOf, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { QueueMapping } from '../classic/classic-commands.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
@@ -12,8 +12,10 @@ import { attributesOf, type GroupPolicy } from './group-policy.ts'
 import type { Group } from './groups.ts'
 import { endPops } from '../classic/pop-mode.ts'
 import { classicRetryTopic } from '../classic/requeue.ts'
-import { growthRefusal, queueCountsFault, typeChangeFault } from './topic-changes.ts'
+import { growthRefusal, hasClassicReaders, queueCountsFault, typeChangeFault } from './topic-changes.ts'
 import { listClaim } from '../consume/claim-ownership.ts'
+import { storePullOffset } from '../consume/pull-offset-commands.ts'
+import type { Queue } from '../queue/consume-queue.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
@@ -43,16 +45,37 @@ export function updateTopic(state: MachineState, command: UpdateTopic, mapping?:
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (queueCount !== null && !isRoomForQueues(state))
     return refused('LIMIT_REACHED', 'there are too many queues')
+  const hidden = topic.queueList.slice(queueCountsOf(topic).readQueueNums)
   if (queueCount !== null) grow(state, topic, queueCount)
   Object.assign(
     topic,
     collect(TOPIC_RULES, (_, key) => command[key] ?? undefined),
+  )
+  const { readQueueNums } = queueCountsOf(topic)
+  reveal(
+    state,
+    topic,
+    hidden.filter(({ queueId }) => queueId < readQueueNums),
   )
   topic.messageType = messageType
   topic.nextQueue %= topic.writableCount
   state.rows.touch(topic)
   state.markCatalogChanged()
   return { type: 'topic', topicId: topic.id }
+}
+
+/**
+ * Classic groups that arrived while these queues were hidden start at their oldest message. Without an offset, a client
+ * starts a trimmed queue at its end, and misses what was sent before its next rebalance.
+ */
+function reveal(state: MachineState, topic: Topic, queues: readonly Queue[]): void {
+  for (const group of queues.length === 0 ? [] : state.groups.byId.values()) {
+    if (!group.isPulled(topic.id) || !hasClassicReaders(group, topic)) continue
+    for (const { queue, minOffset } of queues) {
+      if (!group.pullOffsets.has(queue) && !group.consumers.has(queue))
+        storePullOffset(state, group, queue, minOffset)
+    }
+  }
 }
 
 /** Groups that read the topic start its new queues at offset 0, so that they miss no message. */

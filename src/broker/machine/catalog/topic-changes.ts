@@ -73,7 +73,7 @@ export function queueCountsFault(
 }
 
 /** A consumer that assigns itself queues has offsets and no subscription. */
-function hasClassicReaders({ classic, pullOffsets }: Group, { name, queues }: Topic): boolean {
+export function hasClassicReaders({ classic, pullOffsets }: Group, { name, queues }: Topic): boolean {
   if (classic === undefined) return false
   if (!(classic.members.length === 0 ? classic.isClassic : classic.hasClusteringMembers)) return false
   return (

@@ -86,6 +86,28 @@ describe('queue counts', () => {
     await expect(update(sim, { writeQueueCount: 1, readQueueCount: 1 })).rejects.toThrow('backlog in queue 1')
   })
 
+  test('a group that arrived while a queue was hidden misses nothing when the topic grows back', async () => {
+    const harness = await ConsumerHarness.start()
+    const { sim } = harness
+    await update(sim, { queueCount: 2 })
+    await sendTo(sim, 1, message('t', 'expired'))
+    await update(sim, { writeQueueCount: 1, readQueueCount: 1, retentionMs: 60_000 })
+    await sim.run(120_000, 5_000)
+    expect(sim.admin.describeTopic('t').queues[1]).toMatchObject({ minOffset: 1 })
+    await harness.heartbeat(new FakeConnection(), 'a')
+    const offsetIn = (queueId: number) =>
+      harness.ask({
+        code: RequestCode.QUERY_CONSUMER_OFFSET,
+        fields: { consumerGroup: 'g', topic: 't', queueId },
+      })
+    await offsetIn(0)
+    await update(sim, { writeQueueCount: 0, readQueueCount: 0 })
+    await sendTo(sim, 1, message('t', 'before the next rebalance'))
+    // Without an offset, the client would start at the end of the queue.
+    expect(await offsetIn(1)).toMatchObject({ code: 0, fields: { offset: '1' } })
+    expect(sim.broker.machine.faults()).toEqual([])
+  })
+
   test('a FIFO group gets each message group in order while the write count falls and rises', () => {
     const scene = new OrderScene({ queues: 8 })
     const keys = ['a', 'b', 'c', 'd', 'e']
