@@ -91,6 +91,11 @@ export const CLASSIC_MUTANTS = [
   ]),
   ...mutantsOf('remoting/consumer/pop-ack.ts', null, [
     [
+      'applies a batch acknowledgement of a retry to the topic itself',
+      "isRetry: r !== '0'",
+      "isRetry: r === '1'",
+    ],
+    [
       'accepts a receipt from before its topic was created',
       'popped.popTime < createdAt',
       'popped.popTime < 0',
@@ -145,6 +150,33 @@ export const CLASSIC_MUTANTS = [
   ]),
   ...mutantsOf('broker/broker.ts', null, [
     ['takes sends before a restored group has rejoined', 'this.brokerGroups.sendRefusal()', 'null'],
+  ]),
+  ...mutantsOf('broker/machine/classic/pop-mode.ts', null, [
+    [
+      'leaves the retry topic out of a switch between pop and pull',
+      ' || queue.topicId === group.retryTopics.get(topicId)',
+      '',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
+    [
+      'gives every message of a staged batch the first tag',
+      'pointers.getUint32(at + 12)',
+      'pointers.getUint32(12)',
+    ],
+  ]),
+  ...mutantsOf('broker/query/sent-message.ts', null, [
+    [
+      'looks up a dead letter in the retry topic',
+      "(target === 'dead' ? DEAD_LETTER_PREFIX : RETRY_PREFIX)",
+      'RETRY_PREFIX',
+    ],
+  ]),
+  ...mutantsOf('cli/migrate/topic-migration.ts', null, [
+    ['counts a delayed message without a copy as migrated', ' + missingDelayed', ''],
+  ]),
+  ...mutantsOf('remoting/failover/member-name.ts', null, [
+    ['directs clients to a member that is stopping', 'this.#isConnected = undefined', ''],
   ]),
   ...mutantsOf('cli/migrate/copies.ts', null, [
     ['moves a migrated position over a message that is no copy', 'if (newStart > at) break', ''],

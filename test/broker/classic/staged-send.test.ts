@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
+import { ALL_MESSAGES, parseTagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { type StoredSend, storeInParts, storeMessages } from '../../../src/remoting/message/store-message.ts'
@@ -22,7 +22,7 @@ afterEach(() => sim.finish(sim.broker.close()))
 /** One part for each message, of the same request every time. `between` runs after each. */
 function sendStaged(between: () => void = () => undefined): Promise<unknown> {
   const body = batchBody(
-    IDS.map((UNIQ_KEY) => ({ flag: 0, body: Buffer.from('x'), properties: { UNIQ_KEY } })),
+    IDS.map((UNIQ_KEY) => ({ flag: 0, body: Buffer.from('x'), properties: { UNIQ_KEY, TAGS: UNIQ_KEY } })),
   )
   function* parts(): Generator<StoredSend> {
     for (const part of storeInParts(classicSend({}, { isBatch: true, body }), 1)) {
@@ -33,10 +33,10 @@ function sendStaged(between: () => void = () => undefined): Promise<unknown> {
   return sim.finish(sim.broker.classic.sendStaged({ topic: 'orders', queueId: 3, parts: parts() }))
 }
 
-async function storedIds(): Promise<(string | undefined)[]> {
+async function storedIds(filter = ALL_MESSAGES): Promise<(string | undefined)[]> {
   const pull = { group: 'reader', isDetached: true, topic: 'orders', queueId: 3, offset: 0, messagesMax: 32 }
   const { signal } = new AbortController()
-  const pulling = sim.broker.classic.pull({ ...pull, filter: ALL_MESSAGES, pollUntilMono: 0, signal })
+  const pulling = sim.broker.classic.pull({ ...pull, filter, pollUntilMono: 0, signal })
   return (await sim.finish(pulling)).messages.map(({ stored }) => messageIdOf(stored))
 }
 
@@ -49,6 +49,11 @@ test('sends between the parts of a batch do not get between its offsets', async 
   expect(await sendStaged(sendOther)).toMatchObject({ queueId: 3, offset: 3, repeated: false })
   await Promise.all(others)
   expect(await storedIds()).toEqual(['other', 'other', 'other', ...IDS])
+})
+
+test('each message of a batch is found by its own tag', async () => {
+  await sendStaged()
+  for (const id of IDS) expect(await storedIds(parseTagFilter(id))).toEqual([id])
 })
 
 test('an interrupted batch leaves nothing, and a new leader stores its retries once', async () => {

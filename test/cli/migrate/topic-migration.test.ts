@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { marked, originalOf } from '../../../src/cli/migrate/marks.ts'
+import type { DelayedMessage } from '../../../src/cli/migrate/old-delays.ts'
 import type { Peer, Range } from '../../../src/cli/migrate/peer.ts'
 import { migrateTopic } from '../../../src/cli/migrate/topic-migration.ts'
 import { type MessageRecord, readRecord } from '../../../src/remoting/message/record-reader.ts'
@@ -34,4 +35,16 @@ test('copies that retention deletes before the end of the run are missing', asyn
   expect(await proof()).toMatchObject({ verified: 3, missing: 0 })
   retained.start = 2
   expect(await proof()).toMatchObject({ verified: 1, missing: 2, groups: [{ waiting: 1, missing: 1 }] })
+})
+
+test.each([true, false])('a delayed message without a copy is missing (dry run: %s)', async (dryRun) => {
+  const queue = { topic: 'orders', queueId: 0 }
+  // The old broker has deleted the message since it was listed.
+  const broker = { peer: { read: () => [] } }
+  const delayed = [
+    { ...queue, broker, offset: 0, dueMs: 1, digest: 'd', target: queue } as unknown as DelayedMessage,
+  ]
+  const job = { topic: 'orders', groups: [], from: [], delayed, to: [] }
+  const proof = await migrateTopic(job, { dryRun, force: false, onRead() {}, onStored() {} })
+  expect(await proof()).toMatchObject({ delayed: 1, verified: 0, missing: 1, problems: [] })
 })

@@ -265,8 +265,9 @@ test('a reset and a topic that is created again invalidate receipts', async () =
   expect([offsetsOf(await pop(group)), await ack(group, before), lagOf(group)]).toEqual([[0], 208, 1])
 })
 
-test('an exhausted message becomes a dead letter, and is popped again after a redrive', async () => {
-  const group = await start('POP', { attemptsMax: 1 })
+/** The message m0 has become a dead letter, was redriven, and has been popped again. */
+async function popRedriven(policy: object = {}): Promise<[ConsumerHarness, Popped | undefined]> {
+  const group = await start('POP', { attemptsMax: 1, ...policy })
   const { sim } = group
   for (const one of (await pop(group, { invisibleTime: 1_000 })).slice(1)) await ack(group, one)
   await sim.run(3_000)
@@ -275,9 +276,30 @@ test('an exhausted message becomes a dead letter, and is popped again after a re
     sim.broker.deadLetters.redrive({ group: 'g', to: 't', until: [{ queueId: 0, offset: 1 }] }),
   )
   await sim.run(2_000)
-  const [again] = await pop(group)
+  return [group, (await pop(group))[0]]
+}
+
+test('an exhausted message becomes a dead letter, and is popped again after a redrive', async () => {
+  const [group, again] = await popRedriven()
   expect(again?.receipt.split(' ').slice(4)).toEqual(['2', 'a', '0', '0'])
   expect(await ack(group, again, '%RETRY%g+t')).toBe(0)
+})
+
+test('a batch acknowledges a message of the retry topic', async () => {
+  const [group, again] = await popRedriven()
+  const [, pt, it, rq] = (again?.receipt ?? '').split(' ').map(Number)
+  const acks = [{ c: 'g', t: 't', r: '2', so: 0, q: 0, rq, pt, it, b: Buffer.of(1).toString('base64') }]
+  await group.ask({ code: RequestCode.BATCH_ACK_MESSAGE, body: encodeFastjson({ acks }) })
+  await group.sim.run(7_000)
+  expect(recordsOf(await pull(group, '%DLQ%g', 1))).toEqual([])
+})
+
+test('a FIFO group that returns to pulls gets an unacknowledged redriven message at once', async () => {
+  const [group, again] = await popRedriven({ fifo: true })
+  expect(again).toBeDefined()
+  await setMode(group, 'PULL')
+  await group.sim.run(2_000)
+  expect(recordsOf(await pull(group, RETRY, 0))).toMatchObject([{ reconsumeTimes: 0 }])
 })
 
 test('a new group that asks for the oldest message starts there after a purge', async () => {

@@ -277,6 +277,11 @@ describe('the ids of a send result', () => {
     await expect(view(token, { require })).rejects.toThrow('denied')
   })
 
+  test('lead to the dead letter that an exhausted retry became', async () => {
+    const { msgId } = await send({ RETRY_TOPIC: 'orders' }, { b: '%RETRY%g', e: 0, j: 3, l: 2 })
+    expect(await view(tokenOf(msgId))).toEqual(await read(0, '%DLQ%g', 0))
+  })
+
   test('lead nowhere after a rollback or a recall', async () => {
     const half = tokenOf((await send(HALF))['msgId'])
     const { msgId, recallHandle } = await send({ TIMER_DELAY_SEC: '5' })
