@@ -30,6 +30,7 @@ const NEVER_CARRIED = [
   'messages that pop and gRPC consumers have in flight: stop those consumers, let their invisible time pass, then run again',
   'offsets that clients keep themselves, such as those of broadcasting consumers: delete them when the client moves',
   'queue offsets, offset message ids, store times and recall handles: the copies have new ones',
+  'the order between copies and later gRPC messages, if a topic spans several broker groups: let FIFO consumers finish the copies first',
   'users and ACLs: use "import plain_acl.yml", or "user" and "acl"',
 ]
 
