@@ -373,7 +373,7 @@ public final class Stories {
     return created;
   }
 
-  /** All clients share one connection, so all messages have the same born host. */
+  /** All clients share one instance, and so its connections. */
   private static <T extends ClientConfig> T configured(T client) {
     client.setNamesrvAddr(nameServer);
     client.setInstanceName("stories");

@@ -1,6 +1,6 @@
 /**
  * Makes two runs of the stories comparable. A value that differs from run to run is replaced by its relation to the
- * rest of its story: a time by its period, an id by the stage that showed it first, and an address by its order. Pure.
+ * rest of its story: a time by its period, and an id by the stage that showed it first. Pure.
  */
 import { addressBytes } from '../../../src/remoting/message/address.ts'
 
@@ -101,7 +101,8 @@ class Relations {
       return `<time in ${this.#periods.findLast(({ startMs }) => startMs <= Number(value))?.period}>`
     }
     if (value === this.#broker) return '<broker>'
-    if (ADDRESS.test(value)) return this.#name('address', value, 'the story')
+    // A client can reconnect at any time.
+    if (ADDRESS.test(value)) return value.replace(/:[1-9]\d*$/, ':<port of the client>')
     if (!ID.test(value)) return value
     if (!value.startsWith(this.#offsetIdPrefix)) return this.#name('id', value, stage)
     return `<broker>${this.#name('offset', String(BigInt(`0x${value.slice(-16)}`)), stage)}`
