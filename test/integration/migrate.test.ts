@@ -141,9 +141,9 @@ test('retries wait until the consumers of the old cluster have stopped', async (
   await old.sendBack('workers', (await old.records('jobs', 0))[0], 1)
   await old.reaches('%RETRY%workers', 0, 1)
   await old.join('workers', 'jobs')
-  expect(await migrate(only)).toMatchObject({ code: 0, counts: { deferred: 1, copied: 0 } })
+  expect(await migrate(only)).toMatchObject({ code: 1, proven: false, counts: { deferred: 1, copied: 0 } })
   await old.leave('workers')
-  expect(await migrate(only)).toMatchObject({ code: 0, counts: { deferred: 0, copied: 1 } })
+  expect(await migrate(only)).toMatchObject({ code: 0, proven: true, counts: { deferred: 0, copied: 1 } })
 })
 
 test('the copies of retries are found in every retry queue of their group', async () => {

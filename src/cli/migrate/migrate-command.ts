@@ -75,7 +75,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
   const hasProblems =
     report.catalog.some(({ action }) => action === 'fail') ||
     report.topics.some(({ problems }) => problems.length > 0)
-  const isProven = !hasProblems && counts.missing === 0 && counts.duplicates === 0
+  const isProven = !hasProblems && counts.missing + counts.duplicates + counts.deferred === 0
   if (dryRun ? hasProblems : !isProven) process.exitCode = EXIT.failed
   if (options.json === true) {
     const catalog = report.catalog.map(({ calls: _calls, ...entry }) => entry)
@@ -88,7 +88,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
       `Deferred while consumers are connected to the old cluster: ${counts.deferred} retries and delayed messages. Run again once they have stopped.`,
     )
   }
-  const { copied, verified, missing, duplicates } = counts
+  const { copied, verified, missing, duplicates, deferred } = counts
   if (dryRun)
     say(`Dry run, nothing was changed: ${countText(missing, 'message')} to copy, ${verified} already copied.`)
   else if (isProven)
@@ -97,7 +97,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
     )
   else
     say(
-      `Not proven: ${missing} missing, ${duplicates} duplicated, ${verified} verified; this run copied ${copied}.`,
+      `Not proven: ${missing} missing, ${duplicates} duplicated, ${deferred} deferred, ${verified} verified; this run copied ${copied}.`,
     )
 }
 
