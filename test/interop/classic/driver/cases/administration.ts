@@ -210,7 +210,7 @@ export const ADMINISTRATION: readonly Case[] = [
   },
   {
     name: 'admin-accounts',
-    about: '`updateAclConfig`, `clusterAclConfigVersion` and `deleteAccessConfig` of ACL 1.0 manage a user.',
+    about: '`updateAclConfig`, `clusterAclConfigVersion` and `deleteAclConfig` of ACL 1.0 manage a user.',
     needs: ['plain-acl'],
     when: 'auth',
     async run(s) {
@@ -234,7 +234,7 @@ export const ADMINISTRATION: readonly Case[] = [
         'a global white list',
       )
       await mqadmin(s, ['clusterAclConfigVersion', ...CLUSTER], /DefaultCluster +broker-a .* users/)
-      await mqadmin(s, ['deleteAccessConfig', ...CLUSTER, '-a', user], /success/)
+      await mqadmin(s, ['deleteAclConfig', ...CLUSTER, '-a', user], /success/)
       await mustFail(policy(), /does not exist/, 'listing the deleted user')
     },
   },
