@@ -62,7 +62,9 @@ export const ADMINISTRATION: readonly Case[] = [
       grpc.on(consumer, () => undefined)
       await grpc.ask('lite', { name: consumer, group, topic, liteTopics: ['chat'] })
       await grpc.ask('producer', { name: producer, topics: [topic] })
-      await grpc.send(producer, topic, 'hello', { liteTopic: 'chat', properties: { fail: '99' } })
+      // The pause keeps the message in the backlog.
+      await s.cluster.groups.cli(0, 'group', 'update', group, '--paused')
+      await grpc.send(producer, topic, 'hello', { liteTopic: 'chat' })
       const [parent, ofGroup] = [
         ['-p', topic],
         ['-p', topic, '-g', group],
