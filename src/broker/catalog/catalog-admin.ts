@@ -87,6 +87,8 @@ export interface GroupQueueStatus {
   readonly storedOffset?: number
   readonly storedAtMs?: number
   readonly liteTopic?: string
+  /** POP, or absent for PULL. */
+  readonly consumeMode?: string
   /** Set by `withBacklog`. */
   readonly retrying?: number
   readonly lagMs?: number
@@ -282,6 +284,7 @@ export class CatalogAdmin {
       missed: this.#view.missed(group.id, number),
       ...(stored !== undefined && { storedOffset: stored.offset, storedAtMs: stored.storedAt }),
       ...(liteTopic !== undefined && { liteTopic }),
+      ...(group.classic?.popModes.has(topic.id) === true && { consumeMode: 'POP' }),
     }
   }
 

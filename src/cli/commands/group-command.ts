@@ -7,7 +7,7 @@ import {
   GROUP_OPTIONS,
   groupSettingsIn,
 } from '../../base/attributes/group.ts'
-import type { GroupDescription, GroupSummary } from '../../rpc/generated/admin-types.ts'
+import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
@@ -127,6 +127,7 @@ function groupTable(groups: readonly GroupSummary[]): string {
       { head: 'GROUP', worth: 9, cell: (group) => group.name },
       { head: 'LAG', worth: 8, right: true, cell: (group) => String(group.lag) },
       { head: 'IN FLIGHT', worth: 7, right: true, cell: (group) => String(group.inFlight) },
+      ...pausedColumn(groups),
       ...protocolColumn(groups),
       { head: 'STARTS AT', worth: 5, cell: (group) => group.start },
       { head: 'ORDER', worth: 4, cell: (group) => (group.fifo ? 'FIFO' : '') },
@@ -136,6 +137,11 @@ function groupTable(groups: readonly GroupSummary[]): string {
     groups,
     terminalWidth(),
   )
+}
+
+function pausedColumn(groups: readonly GroupSummary[]): Column<GroupSummary>[] {
+  if (!groups.some(({ paused }) => paused === true)) return []
+  return [{ head: 'PAUSED', worth: 8, cell: (group) => (group.paused === true ? 'yes' : '') }]
 }
 
 /** Only if a group uses the Remoting protocol. */
@@ -168,6 +174,7 @@ function groupText(name: string, { summary, queues, losses }: GroupDescription):
       },
       ...brokerGroupColumn(queues),
       { head: 'QUEUE', worth: 9, right: true, cell: (queue) => String(queue.queueId) },
+      ...modeColumn(queues),
       { head: 'DONE', worth: 7, right: true, cell: (queue) => String(queue.committed) },
       { head: 'HANDED OUT', worth: 6, right: true, cell: (queue) => String(queue.cursor) },
       { head: 'NEXT', worth: 7, right: true, cell: (queue) => String(queue.nextOffset) },
@@ -178,6 +185,11 @@ function groupText(name: string, { summary, queues, losses }: GroupDescription):
     terminalWidth(),
   )
   return [head, ...lost, '', rows].join('\n')
+}
+
+function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatus>[] {
+  if (queues.every(({ consumeMode }) => consumeMode === undefined)) return []
+  return [{ head: 'MODE', worth: 6, cell: (queue) => queue.consumeMode ?? 'PULL' }]
 }
 
 async function remove(name: string, options: CommonOptions): Promise<void> {

@@ -659,6 +659,8 @@ export interface GroupQueueStatus {
   readonly liteTopic?: string
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
+  /** POP if `mqadmin setConsumeMode` has set that mode for the group and the topic. Left out for PULL. */
+  readonly consumeMode?: string
 }
 
 export interface GroupDescription {

@@ -106,6 +106,16 @@ async function start(mode = 'POP', policy?: object): Promise<ConsumerHarness> {
   return group
 }
 
+test('the description of a group has the mode POP on the queues of that topic only', async () => {
+  const group = await start()
+  const modes = (): unknown[] =>
+    group.sim.admin.describeGroup('g').queues.map(({ topic, consumeMode }) => [topic, consumeMode])
+  expect(modes()).toContainEqual(['t', 'POP'])
+  expect(modes()).not.toContainEqual([RETRY, 'POP'])
+  await setMode(group, 'PULL')
+  expect(modes()).toContainEqual(['t', undefined])
+})
+
 test('every queue is pulled by one consumer and popped by at least one', () => {
   for (const strategyName of ['AVG', 'AVG_BY_CIRCLE']) {
     for (let size = 0; size < 81; size++) {
