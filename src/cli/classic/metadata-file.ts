@@ -16,8 +16,8 @@ const FILE_NAMES = [
   'plain_acl.yml',
 ]
 const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
-/** Keys that only describe the file. */
-const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion']
+/** Keys that only describe the file, or hold statistics. */
+const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion', 'pullOffsetTable']
 
 /** The entries are not validated yet, so that an invalid one fails alone. */
 export interface Metadata {

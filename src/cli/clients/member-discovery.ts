@@ -148,7 +148,10 @@ export async function discoverMembers(
 function causeText(error: unknown): string {
   if (!(error instanceof BrokerError)) return String(error)
   if (error.code === 'NOT_IMPLEMENTED') return 'not a dledger name server; name a member with --endpoints'
-  return describeError(error, NAME_SERVER_MS_MAX)
+  const description = describeError(error, NAME_SERVER_MS_MAX)
+  // RocketMQ's name server closes a gRPC connection, which leaves no cause to describe.
+  if (!description.includes('No connection established')) return description
+  return `check that it is a dledger name server, not one of Apache RocketMQ: ${description}`
 }
 
 /** The client addresses of the named or the only group, with the leader first. Throws `BrokerError`. */

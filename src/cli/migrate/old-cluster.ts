@@ -1,9 +1,11 @@
 /** Surveys the old cluster: its brokers, topics, consumer groups and positions. It only reads. */
 import { z } from 'zod'
+import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isBuiltInGroup, isBuiltInTopic } from '../../base/text/system-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
-import { RequestCode } from '../../remoting/codes.ts'
+import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
+import { RequestCode, ResponseCode } from '../../remoting/codes.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { Peer } from './peer.ts'
 
@@ -69,14 +71,21 @@ export async function surveyOldCluster(
   const { nameServers, security } = address
   // Name servers check no signature, and one could be replayed.
   using names = new Peer('the old name server', nameServers, { tls: security.tls })
-  const { brokerAddrTable } = await names.json({ code: RequestCode.GET_BROKER_CLUSTER_INFO }, CLUSTER_INFO)
+  const request = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
+  const { code, body } = await names.call(request, [ResponseCode.REQUEST_CODE_NOT_SUPPORTED])
+  if (code !== ResponseCode.SUCCESS) {
+    const text = `${nameServers.join(' or ')} is not a name server: --from needs the old cluster's namesrvAddr`
+    throw new BrokerError('BAD_REQUEST', text)
+  }
+  const { brokerAddrTable } = parseShape(CLUSTER_INFO, decodeFastjson(body), `the answer of ${names.name}`)
   const all = Object.entries(brokerAddrTable).sort(([one], [other]) => (one < other ? -1 : 1))
   const clusters = [...new Set(all.map(([, { cluster }]) => cluster))]
   const cluster = address.cluster ?? (clusters.length === 1 ? clusters[0] : undefined)
   if (cluster === undefined || !clusters.includes(cluster)) {
     const known =
       clusters.length === 0 ? 'no broker' : `${clusters.join(', ')}: choose one with --from-cluster`
-    throw new BrokerError('BAD_REQUEST', `the old name server knows ${known}`)
+    const unknown = cluster === undefined ? '' : `has no cluster "${cluster}"; it `
+    throw new BrokerError('BAD_REQUEST', `the old name server ${unknown}knows ${known}`)
   }
   const brokers: OldBroker[] = []
   for (const [name, { brokerAddrs }] of all.filter(([, broker]) => broker.cluster === cluster)) {

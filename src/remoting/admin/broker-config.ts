@@ -2,7 +2,7 @@
 import { onCluster } from '../../auth/permission.ts'
 import { deletesData, parseSetting, settingText } from '../../base/attributes/setting-values.ts'
 import { GROUP_SETTING_KEYS, GROUP_SETTINGS, type GroupSettingKey } from '../../base/attributes/settings.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
 import { isWriteWiped } from '../../broker/machine/cluster/route-grace.ts'
 import { unconfirmed } from '../../broker/settings/settings-operations.ts'
 import { BROKER_CONF_DIRECT_KEYS } from '../../config/broker-conf.ts'
@@ -90,7 +90,7 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
     }
     if (properties.size > 1 && text.trim() === shownValue(context, online)) continue
     for (const key of online.keys) {
-      const value = parseSetting({ scope: 'group', key }, online.toSetting(text.trim()))
+      const value = settingOf(name, key, online.toSetting(text.trim()))
       if ((changes.get(key)?.value ?? value) !== value)
         throw new BrokerError('BAD_REQUEST', `nothing was changed: the request has two values for ${key}`)
       changes.set(key, { scope: 'group', name: '', key, value })
@@ -117,6 +117,18 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
   }
   if (changes.size > 0) await settings.change({ ...request, requestId: '', acceptDataLoss: false })
   return SUCCESS
+}
+
+/** An error names the property as the caller wrote it. */
+function settingOf(name: string, key: GroupSettingKey, text: string): number {
+  try {
+    return parseSetting({ scope: 'group', key }, text)
+  } catch (error) {
+    const subject = name === key ? '' : `${name} is invalid: `
+    throw new BrokerError('BAD_REQUEST', `nothing was changed: ${subject}${messageOf(error)}`, {
+      cause: error,
+    })
+  }
 }
 
 function shownValue({ broker }: AdminContext, { keys, show }: OnlineProperty): string | undefined {

@@ -91,6 +91,7 @@ test('every setting that is not carried over is reported', () => {
   const file = fileOf({
     topicConfigTable: { log: { ...queues(1), attributes: { 'cleanup.policy': 'COMPACTION' } } },
     forbiddenTable: { billing: { orders: 4 } },
+    pullOffsetTable: { 'orders@billing': { 0: 7 } },
   })
   expect(plan([file])[0]?.notes).toEqual(['the attribute cleanup.policy=COMPACTION is not supported'])
   expect(file.otherSections).toEqual(['forbiddenTable'])

@@ -182,7 +182,9 @@ test('a configuration change is applied whole or not at all, and what was read c
   await expect(askText(25, {}, 'fileReservedTime=100\nlistenPort=1\nbrokerName=b')).rejects.toThrow(
     'listenPort, brokerName cannot be changed online',
   )
-  await expect(askText(25, {}, 'fileReservedTime=100\ntransactionCheckMax=0')).rejects.toThrow('checksMax')
+  await expect(askText(25, {}, 'fileReservedTime=100\ntransactionCheckMax=0')).rejects.toThrow(
+    /nothing was changed: transactionCheckMax .*checksMax/,
+  )
   await askText(25, {}, before)
   expect(await askText(26)).toBe(before)
   await askText(

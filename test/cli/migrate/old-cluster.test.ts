@@ -1,0 +1,47 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { discoverMembers } from '../../../src/cli/clients/member-discovery.ts'
+import { surveyOldCluster } from '../../../src/cli/migrate/old-cluster.ts'
+import { type Reply, RESPONSE_FLAG } from '../../../src/remoting/codec/command.ts'
+import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../../../src/remoting/codec/frame.ts'
+
+/** Answers every Remoting request with `reply`, and closes a connection of another protocol, as RocketMQ does. */
+async function rocketmqServer(reply: Reply): Promise<string> {
+  const server = createServer((socket) => {
+    let bytes = Buffer.alloc(0)
+    socket.on('error', () => socket.destroy())
+    socket.on('data', (chunk: Buffer) => {
+      bytes = Buffer.concat([bytes, chunk])
+      if (bytes[0] !== 0) socket.end()
+      else if (bytes.length >= PREFIX_BYTES && bytes.length === frameBytesAt(bytes, 0))
+        socket.end(encodeFrame(reply, decodeFrame(bytes).opaque, RESPONSE_FLAG, 'json'))
+    })
+  }).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+async function survey(reply: Reply, cluster?: string): Promise<unknown> {
+  const nameServers = [await rocketmqServer(reply)]
+  return surveyOldCluster({ nameServers, cluster, security: {} }, (peer) => peer)
+}
+
+test('the address of a broker is refused as that of the old name server', async () => {
+  await expect(survey({ code: 3, remark: 'request type 106 not supported' })).rejects.toThrow(
+    /is not a name server: --from needs/,
+  )
+})
+
+test('an unknown cluster is named in the error', async () => {
+  const brokerAddrTable = { a: { cluster: 'east', brokerAddrs: {} } }
+  const body = Buffer.from(JSON.stringify({ brokerAddrTable }))
+  await expect(survey({ code: 0, body }, 'west')).rejects.toThrow('has no cluster "west"; it knows east')
+})
+
+test('a name server of RocketMQ in place of the new one is suggested as the cause', async () => {
+  await expect(discoverMembers([await rocketmqServer({ code: 0 })], undefined)).rejects.toThrow(
+    'not one of Apache RocketMQ',
+  )
+})
