@@ -1,6 +1,6 @@
 /** The explorer's administrative and ledger operations, with their weights. */
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
-import type { SettingChange } from '../../../src/base/attributes/settings.ts'
+import { SENDS_CLOSED_KEY, type SettingChange } from '../../../src/base/attributes/settings.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
@@ -14,7 +14,7 @@ import {
   MESSAGE_TYPE_TRANSACTION,
   TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
-import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { ECOSYSTEM_LEVEL, encodeCommand } from '../../../src/broker/machine/index.ts'
 import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
 import type { LedgerCommand } from '../../../src/broker/machine/ledger/commands.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
@@ -164,6 +164,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
     },
   ],
   changeBrokerGroup: [1, changeBrokerGroup],
+  wipeWritePermission: [1, wipeWritePermission],
   setPlacement: [
     1,
     ({ broker }, scratch) => {
@@ -274,8 +275,8 @@ async function changeBrokerGroup(
   const group: KnownGroup = { name, clusterId: scratch.text(), members, state: 'active' }
   if (known === undefined) return clusterChanges.setGroup(group, OWN_GROUP)
   if (prng.chance(0.3)) return clusterChanges.forgetGroup(name)
-  cluster.spawn(endDrain(scratch, name))
   if (name === OWN_GROUP) await writePermission.beforeClosingGroup()
+  cluster.spawn(endDrain(scratch, name))
   await clusterChanges.updateGroup(known, { state: 'draining', members })
 }
 
@@ -285,6 +286,22 @@ async function endDrain({ cluster }: Scratch, name: string): Promise<void> {
     const known = broker.machine.brokerGroups.groups.get(name)
     if (known !== undefined) await broker.clusterChanges.updateGroup(known, { state: 'active' })
   })
+}
+
+/** As brief as a drain. The change is proposed without an `await` after the timer starts, so it precedes its reversal. */
+async function wipeWritePermission({ broker }: Service, scratch: Scratch): Promise<void> {
+  if (broker.machine.level < ECOSYSTEM_LEVEL) return
+  await broker.writePermission.beforeClosingGroup()
+  scratch.cluster.spawn(restoreWritePermission(scratch))
+  const changes = [{ scope: 'group', name: '', key: SENDS_CLOSED_KEY, value: 1 }] as const
+  await broker.log.propose(encodeCommand({ type: 'changeSettings', request: scratch.key(), changes }))
+}
+
+async function restoreWritePermission(scratch: Scratch): Promise<void> {
+  await scratch.cluster.sleep(DRAINING_MS)
+  await scratch.cluster.retryOnLeader(({ broker }) =>
+    broker.writePermission.setGroupWritable(scratch.key(), true),
+  )
 }
 
 function ledgerOf({ prng }: Scratch): string {
