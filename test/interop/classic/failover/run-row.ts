@@ -16,7 +16,8 @@ import { CLIENT_HOST, hostOf, REMOTING_PORT, Site } from './site.ts'
 import { QUEUES, TOPIC, Traffic } from './traffic.ts'
 
 const NAME_SERVER = `${CLIENT_HOST}:9876`
-const WAIT_MS_MAX = 120_000
+/** The Go client keeps its connection to a silent host for 120 s. */
+const WAIT_MS_MAX = 180_000
 /** The JVM keeps a resolved name for 30 s. */
 const NAME_CACHE_MS = 31_000
 const SETTLE_MS = 3_000
