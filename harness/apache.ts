@@ -106,7 +106,11 @@ function launch(
   const lines = Object.entries({ bindAddress: '127.0.0.1', ...keys }).map(
     ([key, value]) => `${key}=${value}\n`,
   )
-  mkdirSync(folder, { recursive: true })
+  // Version 4 does not start without its logging configuration.
+  const conf = join(folder, name, 'conf')
+  mkdirSync(conf, { recursive: true })
+  for (const role of ['namesrv', 'broker'])
+    writeFileSync(join(conf, `logback_${role}.xml`), '<configuration/>')
   writeFileSync(file, lines.join(''))
   return startJava(classPath, join(folder, name), [...jvm, ...OPENS, main, '-c', file])
 }
