@@ -5,7 +5,7 @@
 import { millis, queueOffset } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { dropUnreadableClaims, trimUnreadable } from '../consume/skip-unreadable.ts'
-import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
+import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
@@ -46,7 +46,9 @@ async function* toClassic(context: ClassicContext, group: GroupView): AsyncGener
         const stored = retryMessage(read, attemptOf(attempt))
         yield { ...common, source: { kind: 'claim', queue, offset }, dueMs: visibleAt, stored }
       }
-      const cursor = isRetryTopic(topic.name) ? view.consumer(groupId, queue)?.cursor : undefined
+      // Not any retry topic: a copy from `%RETRY%group` into itself would be copied again, forever.
+      const holdsRedriven = topic.name.startsWith(`${RETRY_PREFIX}${group.name}+`)
+      const cursor = holdsRedriven ? view.consumer(groupId, queue)?.cursor : undefined
       for await (const { source, stored } of backlog(context, queue, cursor)) {
         // A redriven message gets all its attempts again.
         yield { ...common, source, dueMs: AT_ONCE, stored: retryMessage(stored, 0) }

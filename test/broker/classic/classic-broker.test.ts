@@ -732,6 +732,22 @@ describe('a change of protocol', () => {
     expect(await world.lag()).toBe(0)
   })
 
+  test('retries are not copied into their own topic after gRPC consumers have read it', async () => {
+    const world = await World.start()
+    await world.fill('m')
+    await world.sendBack(await world.first(0), 1)
+    await world.sim.finish(world.sim.receive({ topic: RETRY, messagesMax: 1 }))
+    await world.join()
+    await world.wait(GRPC_IDLE_MS + 500)
+    await world.sendBack(await world.first(0), 1)
+    await world.wait(2_500)
+    const { index } = world
+    await world.wait(2_500)
+    expect(world.index - index).toBeLessThan(5)
+    const { messages } = await world.pull(0, RETRY)
+    expect(messages.length).toBeLessThanOrEqual(3)
+  })
+
   test('a receive that only watches this broker group, as in a cluster, gets the pending retries', async () => {
     const world = await World.start()
     await world.receive()
