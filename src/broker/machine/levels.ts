@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 11
+export const NEWEST_LEVEL = 12
 
 /** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -64,6 +64,9 @@ export const OPERATIONS_LEVEL = 10
 
 /** Adds what the tools of classic RocketMQ need. docs/reference/machine-formats.md lists the changes. */
 export const ECOSYSTEM_LEVEL = 11
+
+/** Lowers the cost of a send. docs/reference/machine-formats.md lists the changes. */
+export const SPEED_LEVEL = 12
 
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {

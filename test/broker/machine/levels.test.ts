@@ -45,6 +45,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
     '116.1',
     '120.1',
   ],
+  12: [],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */
