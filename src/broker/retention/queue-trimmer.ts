@@ -1,6 +1,6 @@
 /** Finds each queue's new minimum offset for a rising floor, and proposes the deletion of earlier pointers. */
 import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } from '../../base/brand.ts'
-import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
+import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../machine/commands.ts'
@@ -16,6 +16,12 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 
 /** Applying a trim visits every group for each queue. */
 export const QUEUES_PER_COMMAND = 32
+/**
+ * A busy leader completes one read or commit per turn of its event loop. Taken one by one, thousands of queues would
+ * delay the next round by minutes, while the log grows.
+ */
+const SEARCHES_MAX = 8
+const DROPS_MAX = 256
 
 /** A floor: its position, and the log time of the first entry at or after it. */
 export interface FloorMark {
@@ -59,8 +65,7 @@ export class QueueTrimmer {
   async plan(floor: FloorMark, deadSince: Millis): Promise<{ queues: Trim['queues']; kept: ExpiredRange[] }> {
     const queues: Trim['queues'][number][] = []
     const kept: ExpiredRange[] = []
-    for (const [topic, queue] of this.#queues()) {
-      const end = await this.#firstAfterFloor(queue, floor)
+    for await (const { topic, queue, end } of this.#endsAt(floor)) {
       const group = ownerGroupOf(topic.name)
       let start = end
       if (group !== undefined) {
@@ -74,17 +79,33 @@ export class QueueTrimmer {
     return { queues, kept }
   }
 
+  /** Each queue, with the end of its messages that entered before the floor. */
+  async *#endsAt(floor: FloorMark): AsyncGenerator<{ topic: TopicView; queue: QueueView; end: QueueOffset }> {
+    const all = this.#queues()
+    for (let at = 0; at < all.length; at += SEARCHES_MAX) {
+      yield* await Promise.all(
+        all
+          .slice(at, at + SEARCHES_MAX)
+          .map(async ([topic, queue]) => ({ topic, queue, end: await this.#firstAfterFloor(queue, floor) })),
+      )
+    }
+  }
+
   /**
    * The offset of the first message that entered the queue after the floor; every message before it entered earlier.
    * A message is compared by its position if it entered when it was sent, and otherwise by the time at which it entered.
    * Rule: from the result on, only late pointers lead below the floor.
    */
   async #firstAfterFloor(queue: QueueView, floor: FloorMark): Promise<QueueOffset> {
-    let first = await binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
+    const isAfter = async (offset: QueueOffset): Promise<boolean> => {
       const entry = await this.#reader.entry(queue.queue, offset)
       if (entry === undefined) return false
       return entry.sinceSeconds > 0 ? enqueuedSince(entry, floor.stampMs) : entry.position >= floor.position
-    })
+    }
+    // The result is usually near the start, so the pages that are read need not depend on the length of the queue.
+    let end = queueOffset(queue.minOffset + QUEUE_PAGE_POINTERS)
+    while (end < queue.nextOffset && !(await isAfter(end))) end = queueOffset(2 * end - queue.minOffset)
+    let first = await binarySearch(queue.minOffset, queueOffset(Math.min(end, queue.nextOffset)), isAfter)
     // Times are whole seconds and can be set back, so the search can stop at a late pointer that precedes expired messages.
     const afterFloorMs = millis(floor.stampMs + this.#view.setBackMs + 1000)
     for (let at: number = first; at < queue.nextOffset; at++) {
@@ -169,15 +190,27 @@ export class QueueTrimmer {
 
   /** Deletes the pages before the minimum of each queue, unless they are still needed. */
   async dropPages(): Promise<void> {
-    for (const [, queue] of this.#queues()) {
-      const endPage = Math.floor(queue.minOffset / QUEUE_PAGE_POINTERS)
-      let before = -1
-      for (;;) {
-        const first = this.#view.queue(queue.queue)?.firstPage
-        if (first === undefined || first >= endPage || first === before) break
-        before = first
-        await this.#log.propose(encodeCommand({ type: 'dropPages', queue: queue.queue, endPage }))
-      }
+    let drops: Promise<void>[] = []
+    let pages = 0
+    for (const [, { queue, minOffset, firstPage }] of this.#queues()) {
+      const endPage = Math.floor(minOffset / QUEUE_PAGE_POINTERS)
+      if (firstPage === undefined || firstPage >= endPage) continue
+      drops.push(this.#dropPagesOf(queue, endPage))
+      pages += endPage - firstPage
+      if (drops.length < DROPS_MAX && pages < PAGES_DROPPED_MAX) continue
+      await Promise.all(drops)
+      drops = []
+      pages = 0
+    }
+    await Promise.all(drops)
+  }
+
+  async #dropPagesOf(queue: QueueNumber, endPage: number): Promise<void> {
+    for (let before = -1; ; ) {
+      const first = this.#view.queue(queue)?.firstPage
+      if (first === undefined || first >= endPage || first === before) return
+      before = first
+      await this.#log.propose(encodeCommand({ type: 'dropPages', queue, endPage }))
     }
   }
 
