@@ -37,13 +37,13 @@ export class ClaimHeap<T extends Timed> {
 
   /** The claim that becomes visible first. */
   peek(): T | undefined {
-    this.#dropOld()
+    this.dropStale()
     return this.#claims[0]
   }
 
   /** Removes the claim that becomes visible first. */
   pop(): T | undefined {
-    this.#dropOld()
+    this.dropStale()
     return this.#removeTop()
   }
 
@@ -79,7 +79,8 @@ export class ClaimHeap<T extends Timed> {
     return this.#claims.some((other, at) => other === claim && this.#turns[at] === claim.turn)
   }
 
-  #dropOld(): void {
+  /** Removes the stale entries at the top. */
+  dropStale(): void {
     for (let left = this.#popsMax; left > 0; left--) {
       const top = this.#claims[0]
       if (top === undefined || !isOld(top, this.#turns[0] as number)) return

@@ -112,6 +112,8 @@ function dropClaim(state: MachineState, claim: Claim): void {
   state.inFlight--
   consumer.group.inFlight--
   state.rows.remove(claim)
+  // Only the leader reads this heap, so a follower would keep dozens of ended claims for each queue.
+  consumer.waiting.dropStale()
   noteWork(consumer)
   forgetMoved(state, consumer.queue, [claim.offset])
 }

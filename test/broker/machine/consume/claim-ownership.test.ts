@@ -46,6 +46,12 @@ test('a batch and a client are forgotten with their last claim', () => {
   expect([state.batches.size, state.clients.size]).toEqual([0, 0])
 })
 
+test('a queue keeps no ended claims, although nobody asks it for work', () => {
+  const { state, consumer, claims } = setUp()
+  for (const claim of claims.toReversed()) endClaim(state, claim)
+  expect(consumer.waiting.size).toBe(0)
+})
+
 test('a request that claims again joins what it still holds, another client with its key does not', () => {
   const { state, batch, claims } = setUp()
   expect(openBatch(state, requestKey(1), clientHash(1))).toBe(batch)
