@@ -44,6 +44,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   [
+    'sustained',
+    'send, receive, acknowledge and query while retention deletes (--minutes 20 --interval 60 --after 60 --rate N --batch 1 --topics 1 --megabytes 512 --baseline DIR)',
+  ],
+  [
     'scale',
     'a million timers and keys, a backlog of 10 million, minutes (--timers N --keys N --backlog N --folder PATH)',
   ],
