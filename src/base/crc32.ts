@@ -12,9 +12,13 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
 
 /** CRC-32 of `bytes`, continuing from `seed` (the CRC of the preceding bytes). Returns 0 to 2^32 - 1. */
 export function crc32(bytes: Uint8Array, seed = 0): number {
-  if (bytes.length > SHORT_BYTES_MAX) return zlibCrc32(bytes, seed)
+  return bytes.length > SHORT_BYTES_MAX ? zlibCrc32(bytes, seed) : crc32Between(bytes, 0, bytes.length, seed)
+}
+
+/** As `crc32`, for a short range within `bytes`, which needs no view. */
+export function crc32Between(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   let crc = ~seed
-  for (let at = 0; at < bytes.length; at++) {
+  for (let at = start; at < end; at++) {
     crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[at] as number)) & 0xff] as number)
   }
   return ~crc >>> 0

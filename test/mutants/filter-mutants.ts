@@ -21,15 +21,13 @@ export const FILTER_MUTANTS = [
     ['takes a property for one with a longer name', 'name.byteLength === end - start && ', ''],
   ]),
   ...mutantsOf('broker/query/message-index.ts', null, [
-    [
-      'indexes queues that are older than the index',
-      'if (this.#options.applied() < this.#reach) return false',
-      '',
-    ],
-    ['keeps runs of which nothing is left', 'if (!this.#isNeeded(ends))', 'if (false)'],
+    ['deletes runs during a replay', 'if (applied() < this.#rows.reach) return', ''],
+    ['skips a message that is not in memory', 'offset === next ? reader', 'true ? reader'],
+    ['leaves a burst unindexed', 'queueMicrotask(() => this.#indexApplied())', 'void 0'],
     ['finds what retention took away', 'offset >= live.minOffset', 'offset >= 0'],
   ]),
   ...mutantsOf('broker/query/index-store.ts', null, [
+    ['keeps runs of which nothing is left', 'if (run.witness === undefined) await', 'if (false) await'],
     ['stores a run over the one before', 'this.#summary.lastRun + 1', 'this.#summary.lastRun'],
   ]),
   ...mutantsOf('broker/query/word-run.ts', null, [

@@ -44,6 +44,7 @@ import type { Lane } from './fifo/lane.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages } from './retention/needed-messages.ts'
+import type { AppendListener } from './rows/rows.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
@@ -288,6 +289,14 @@ export class StateView implements MachineView {
 
   queues(): Iterable<QueueView> {
     return this.state.topics.queues.values()
+  }
+
+  watchAppends(listener: AppendListener): () => void {
+    const { rows } = this.state
+    rows.onAppend = listener
+    return () => {
+      if (rows.onAppend === listener) rows.onAppend = undefined
+    }
   }
 
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined {

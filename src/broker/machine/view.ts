@@ -34,6 +34,7 @@ import type { LatePage } from './queue/late-pages.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
+import type { AppendListener } from './rows/rows.ts'
 import type { QueueMapping } from './classic/classic-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
 
@@ -293,6 +294,8 @@ export interface MachineView {
   redriven(queue: QueueNumber): ReadonlySet<number>
   /** Every queue that `queue` finds, including those of lite topics. */
   queues(): Iterable<QueueView>
+  /** Sets the one listener, until the returned function is called. */
+  watchAppends(listener: AppendListener): () => void
   consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined
   /** Whether the queue has messages that were never delivered to the group or that are visible again at `now`. */
   hasWork(groupId: GroupId, queue: QueueNumber, now: Millis): boolean

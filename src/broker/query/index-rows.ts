@@ -4,8 +4,8 @@
  * thousand, in indexing order. A key holds 2^53 - 1 minus the run number, so that the newest run sorts first.
  *
  *   1 words     u8 1, u8 highest byte of the hash, u64 run -> for each word: u32 hash, u32 queue, u48 offset
- *   2 progress  u8 2, u32 queue -> u64 offset before which everything is indexed
- *   3 run       u8 3, u64 run -> for each queue that it has words of: u32 queue, u64 end offset
+ *   2 progress  u8 2, u32 queue -> u64 offset. Only version 0.2 writes these; the run rows have the same facts.
+ *   3 run       u8 3, u64 run -> for each queue that it covers: u32 queue, u64 end offset
  *   4 summary   u8 4 -> u64 applied index that the index has seen, u64 last run, u32 sum over progress and run rows
  *
  * Pure.
@@ -79,17 +79,7 @@ export function placesIn(value: Uint8Array, hash: number): MessageLocation[] | u
   return locations
 }
 
-export function progressKey(queue: QueueNumber): Uint8Array {
-  return new Writer(5).uint8(PROGRESS).uint32(queue).done()
-}
-
 export const PROGRESS_RANGE = [Uint8Array.of(PROGRESS), Uint8Array.of(PROGRESS + 1)] as const
-
-export function queueOfProgress(key: Uint8Array): QueueNumber {
-  const reader = new Reader(key)
-  reader.take(1)
-  return reader.uint32()
-}
 
 export function runKey(run: number): Uint8Array {
   return new Writer(9).uint8(RUN).uint64(countedDown(run)).done()
@@ -134,17 +124,6 @@ export function decodeSummary(value: Uint8Array): IndexSummary | undefined {
   const reader = new Reader(value)
   if (reader.uint8() !== VERSION) return undefined
   return { reach: reader.uint64(), lastRun: reader.uint64(), sum: reader.uint32() }
-}
-
-/** The value of a progress row. */
-export function encodeNumber(value: number): Uint8Array {
-  return new Writer(9).uint8(VERSION).uint64(value).done()
-}
-
-/** `undefined` for a row of an unknown version. */
-export function decodeNumber(value: Uint8Array): number | undefined {
-  const reader = new Reader(value)
-  return reader.uint8() === VERSION ? reader.uint64() : undefined
 }
 
 function countedDown(run: number): number {

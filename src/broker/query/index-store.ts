@@ -6,22 +6,18 @@
  *   `open` reads.
  * - Every run has all its word rows, which never change, and run numbers are not reused. So a scan knows its rows.
  */
+import { queueOffset } from '../../base/brand.ts'
 import { BytesError, uint32At, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { Kv, KvRows, KvWrite } from '../../base/ports.ts'
+import type { Kv, KvWrite } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { laneA, rowCrc } from '../machine/rows/digest.ts'
 import {
-  decodeNumber,
   decodeRun,
   decodeSummary,
-  encodeNumber,
   encodeSummary,
   type IndexSummary,
   PROGRESS_RANGE,
-  progressKey,
-  type QueueEnds,
-  queueOfProgress,
   RUN_RANGE,
   runKey,
   runOf,
@@ -30,9 +26,12 @@ import {
   wordsKey,
   wordsRange,
 } from './index-rows.ts'
+import type { MessageLocation } from './message-location.ts'
 import type { WordRun } from './word-run.ts'
 
 const CRC_BYTES = 4
+/** Runs that one trim examines. New runs wait for it. */
+const TRIM_RUNS_MAX = 16
 
 /** The index is damaged or of another version, and must be deleted and rebuilt. */
 export class IndexDamaged extends BrokerError {
@@ -41,13 +40,18 @@ export class IndexDamaged extends BrokerError {
   }
 }
 
+interface Run {
+  /** Its row's term in the summary's sum. */
+  readonly sum: number
+  /** One of its messages that was retained at the last trim. The row is not read again while it still is. */
+  witness: MessageLocation | undefined
+}
+
 /** Every method rejects with `IndexDamaged` when it finds damage. Writes must not overlap. */
 export class IndexStore {
   readonly #kv: Kv
-  /** The stored offset before which each queue is indexed. */
-  readonly #progress = new Map<QueueNumber, number>()
-  /** Each run row's term in the summary's sum. Rule: in ascending order of runs. */
-  #runs = new Map<number, number>()
+  // Rule: in ascending order.
+  #runs = new Map<number, Run>()
   /** The run that is being deleted: scans no longer expect it. */
   #deleting: number | undefined
   #summary: IndexSummary = { reach: 0, lastRun: 0, sum: 0 }
@@ -56,14 +60,12 @@ export class IndexStore {
     this.#kv = kv
   }
 
-  static async open(kv: Kv): Promise<IndexStore> {
+  /** `progress` is the offset before which each queue is indexed. */
+  static async open(
+    kv: Kv,
+  ): Promise<{ readonly store: IndexStore; readonly progress: Map<QueueNumber, number> }> {
     const store = new IndexStore(kv)
-    await store.#load().catch(rethrow)
-    return store
-  }
-
-  get progress(): ReadonlyMap<QueueNumber, number> {
-    return this.#progress
+    return { store, progress: await store.#load().catch(rethrow) }
   }
 
   /** The applied index of the member when words were last stored. */
@@ -71,50 +73,68 @@ export class IndexStore {
     return this.#summary.reach
   }
 
-  /** The rows that may hold words with this hash, the newest run first. */
+  /** The rows that may hold words with this hash, the newest run first. Verifies that each run has one. */
   async *words(hash: number): AsyncGenerator<Uint8Array> {
-    for await (const [, value] of this.#ofEachRun(this.#kv.scan(...wordsRange(hash)))) yield value
-  }
-
-  /** Each run, with the end offsets of the queues that it covers. */
-  async *runs(): AsyncGenerator<readonly [run: number, ends: QueueEnds]> {
-    for await (const [run, value] of this.#ofEachRun(this.#kv.scan(...RUN_RANGE))) {
-      yield [run, known(decodeRun(value))]
+    const expected = [...this.#runs.keys()]
+    const passRunsAbove = (run: number): void => {
+      while ((expected.at(-1) ?? 0) > run) {
+        const skipped = expected.pop() ?? 0
+        const isKept = this.#runs.has(skipped) && skipped !== this.#deleting
+        if (isKept) throw new IndexDamaged(`a row of run ${skipped} is missing`)
+      }
     }
+    try {
+      for await (const rows of this.#kv.scan(...wordsRange(hash))) {
+        for (const [key, stored] of rows) {
+          const value = unsealed(key, stored)
+          const run = runOf(key)
+          passRunsAbove(run)
+          if (expected.at(-1) !== run) continue
+          expected.pop()
+          yield value
+        }
+      }
+    } catch (error) {
+      rethrow(error)
+    }
+    passRunsAbove(0)
   }
 
-  /** Stores words as a new run, atomically with the corresponding progress. */
-  async append(words: WordRun, progress: ReadonlyMap<QueueNumber, number>, reach: number): Promise<void> {
+  /** Stores words as a new run. */
+  async append(words: WordRun, applied: number): Promise<void> {
     const lastRun = this.#summary.lastRun + 1
-    const writes = words.size === 0 ? [] : words.writes(lastRun)
-    const [runRow] = writes
-    const runSum = runRow === undefined ? undefined : sumOf(runRow.key, runRow.value)
-    let sum = this.#summary.sum + (runSum ?? 0)
-    for (const [queue, next] of progress) {
-      writes.push({ key: progressKey(queue), value: encodeNumber(next) })
-      sum += progressSum(queue, next) - progressSum(queue, this.#progress.get(queue))
-    }
-    await this.#write(writes, { reach, lastRun, sum: sum >>> 0 })
-    if (runSum !== undefined) this.#runs.set(lastRun, runSum)
-    for (const [queue, next] of progress) this.#progress.set(queue, next)
+    const writes = words.writes(lastRun)
+    const sum = sumOf(runKey(lastRun), writes[0]?.value ?? null)
+    const reach = Math.max(this.#summary.reach, applied)
+    await this.#write(writes, { reach, lastRun, sum: (this.#summary.sum + sum) >>> 0 })
+    this.#runs.set(lastRun, { sum, witness: undefined })
   }
 
-  async deleteRun(run: number): Promise<void> {
+  /** Deletes runs without a retained message. It reads a limited number of runs, and the next call continues. */
+  async trim(isRetained: (location: MessageLocation) => boolean): Promise<void> {
+    let reads = 0
+    for (const [number, run] of this.#runs) {
+      if (run.witness !== undefined && isRetained(run.witness)) continue
+      if (reads++ === TRIM_RUNS_MAX) return
+      run.witness = (await this.#lastMessages(number).catch(rethrow)).find(isRetained)
+      if (run.witness === undefined) await this.#delete(number, run)
+    }
+  }
+
+  /** The last message of each queue that a run covers. */
+  async #lastMessages(run: number): Promise<MessageLocation[]> {
+    const stored = await this.#kv.get(runKey(run))
+    if (stored === undefined) throw new IndexDamaged(`the row of run ${run} is missing`)
+    const ends = known(decodeRun(unsealed(runKey(run), stored)))
+    return Array.from(ends, ([queue, end]) => ({ queue, offset: queueOffset(end - 1) }))
+  }
+
+  async #delete(run: number, { sum }: Run): Promise<void> {
     const writes: KvWrite[] = [{ key: runKey(run), value: null }]
     for (let row = 0; row < WORD_ROWS; row++) writes.push({ key: wordsKey(row, run), value: null })
     this.#deleting = run
-    await this.#write(writes, this.#summaryWithout(this.#runs.get(run) ?? 0))
+    await this.#write(writes, { ...this.#summary, sum: (this.#summary.sum - sum) >>> 0 })
     this.#runs.delete(run)
-  }
-
-  async deleteProgress(queue: QueueNumber): Promise<void> {
-    const sum = progressSum(queue, this.#progress.get(queue))
-    await this.#write([{ key: progressKey(queue), value: null }], this.#summaryWithout(sum))
-    this.#progress.delete(queue)
-  }
-
-  #summaryWithout(sum: number): IndexSummary {
-    return { ...this.#summary, sum: (this.#summary.sum - sum) >>> 0 }
   }
 
   async #write(writes: readonly KvWrite[], summary: IndexSummary): Promise<void> {
@@ -125,54 +145,28 @@ export class IndexStore {
     this.#summary = summary
   }
 
-  async #load(): Promise<void> {
+  /** Returns the end of each queue's newest run. A queue whose runs were all deleted has no retained indexed message. */
+  async #load(): Promise<Map<QueueNumber, number>> {
     let sum = 0
     for await (const rows of this.#kv.scan(...PROGRESS_RANGE)) {
-      for (const [key, stored] of rows) {
-        const value = unsealed(key, stored)
-        this.#progress.set(queueOfProgress(key), known(decodeNumber(value)))
-        sum = (sum + sumOf(key, value)) >>> 0
-      }
+      for (const [key, stored] of rows) sum = (sum + sumOf(key, unsealed(key, stored))) >>> 0
     }
-    const runs: [number, number][] = []
+    const progress = new Map<QueueNumber, number>()
+    const runs: [number, Run][] = []
     for await (const rows of this.#kv.scan(...RUN_RANGE)) {
       for (const [key, stored] of rows) {
-        const runSum = sumOf(key, unsealed(key, stored))
-        runs.push([runOf(key), runSum])
-        sum = (sum + runSum) >>> 0
+        const value = unsealed(key, stored)
+        const run = { sum: sumOf(key, value), witness: undefined }
+        for (const [queue, end] of known(decodeRun(value))) if (!progress.has(queue)) progress.set(queue, end)
+        runs.push([runOf(key), run])
+        sum = (sum + run.sum) >>> 0
       }
     }
     this.#runs = new Map(runs.reverse())
     const summary = await this.#kv.get(SUMMARY_KEY)
     if (summary !== undefined) this.#summary = known(decodeSummary(unsealed(SUMMARY_KEY, summary)))
     if (sum !== this.#summary.sum) throw new IndexDamaged('rows are missing or stale')
-  }
-
-  /** Verifies that a scan, which must not have started, has one row of each run, the newest first. */
-  async *#ofEachRun(chunks: KvRows): AsyncGenerator<readonly [run: number, value: Uint8Array]> {
-    const expected = [...this.#runs.keys()]
-    const passRunsAbove = (run: number): void => {
-      while ((expected.at(-1) ?? 0) > run) {
-        const skipped = expected.pop() ?? 0
-        const isKept = this.#runs.has(skipped) && skipped !== this.#deleting
-        if (isKept) throw new IndexDamaged(`a row of run ${skipped} is missing`)
-      }
-    }
-    try {
-      for await (const rows of chunks) {
-        for (const [key, stored] of rows) {
-          const value = unsealed(key, stored)
-          const run = runOf(key)
-          passRunsAbove(run)
-          if (expected.at(-1) !== run) continue
-          expected.pop()
-          yield [run, value]
-        }
-      }
-    } catch (error) {
-      rethrow(error)
-    }
-    passRunsAbove(0)
+    return progress
   }
 }
 
@@ -189,10 +183,6 @@ function unsealed(key: Uint8Array, stored: Uint8Array): Uint8Array {
 
 function sumOf(key: Uint8Array, value: Uint8Array | null): number {
   return value === null ? 0 : laneA(rowCrc(key, value))
-}
-
-function progressSum(queue: QueueNumber, next: number | undefined): number {
-  return next === undefined ? 0 : sumOf(progressKey(queue), encodeNumber(next))
 }
 
 /** Unwraps a decoded row. Throws `IndexDamaged` for a row of an unknown version. */

@@ -2,41 +2,46 @@
  * Maps message ids and keys to queue offsets (RocketMQ: Index). Each member derives it from its own committed queues,
  * in a separate directory that can be deleted at any time and is then rebuilt. It is not part of the log or the digest.
  *
- * Indexing uses at most 10% of the thread unless a query is waiting. It needs a few bytes of memory per queue, plus the
- * buffered words. Messages that retention deleted are not returned. Hashes can collide, so the caller must compare the
- * message itself. A crash loses the buffered words, whose messages are then indexed again. Damaged rows are never used:
- * they cause a rebuild.
+ * Messages are indexed right after they are applied, while their bytes are in memory, so the cost of the index limits
+ * the send rate and the index cannot fall behind. A queue with a message that is no longer in memory *lags* until the
+ * backfill has caught up with it (backfill.ts).
+ *
+ * Messages that retention deleted are not returned. Hashes can collide, so the caller must compare the message itself.
+ * A crash loses the buffered words, whose messages are then indexed again. Damaged rows are never used: they cause a
+ * rebuild.
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Clock, Kv, Logger } from '../../base/ports.ts'
-import type { QueueNumber, TopicId } from '../machine/commands.ts'
+import type { Pointer, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
-import { placesIn, type QueueEnds } from './index-rows.ts'
+import { backfillRound } from './backfill.ts'
+import { placesIn } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import type { MessageLocation } from './message-location.ts'
 import { messageWords, topicHash } from './message-words.ts'
 import { WordRun } from './word-run.ts'
 
-/** The sleep when there is nothing to index. */
-const IDLE_MS = 200
-/** The minimum sleep between passes unless a query is waiting, because each pass has a fixed cost. */
-const PASS_INTERVAL_MS = 20
-/** Unless a query is waiting, indexing works for one slice and then sleeps `PAUSE_FACTOR` times as long. */
-const SLICE_MS = 1
-const PAUSE_FACTOR = 9
+/** Applied messages are indexed together once they have this many bytes. It is far less than the log's tail cache. */
+const APPLIED_BYTES_MAX = 256 * 1024
+/** The interval of maintenance, and of retries after a failure. */
+const IDLE_MS = 1_000
+/** The sleep between rounds of the backfill unless a query is waiting. */
+const ROUND_INTERVAL_MS = 20
 /** A lookup yields to the event loop after this many candidates. */
 const SLICE_LOCATIONS = 2_048
 /** How often a waiting query checks the progress. */
 const POLL_INTERVAL_MS = 5
-/** Messages that are indexed per queue and pass. */
-const BLOCK_MESSAGES_MAX = 32
-const BLOCK_BYTES_MAX = 1024 * 1024
-/** Words that are buffered before they are stored as a run. */
-const RUN_WORDS = 16_384
+/**
+ * Words that are buffered before they are stored as a run. Large runs cost less per word, but a crash loses more. So a
+ * run also ends at `RUN_BYTES_MAX` of messages, and at a quarter of its words if it is older than `RUN_MS`.
+ */
+const RUN_WORDS = 65_536
+const RUN_BYTES_MAX = 256 * 1024 * 1024
+const RUN_MS = 5_000
 /** The pause between rebuilds doubles while damage recurs, so that a failing disk is not rewritten in a loop. */
 const REBUILD_PAUSE_MS_MIN = 1_000
 const REBUILD_PAUSE_MS_MAX = 3_600_000
@@ -60,23 +65,33 @@ export class MessageIndex {
   readonly #options: MessageIndexOptions
   /** The offset before which a queue is indexed. */
   readonly #progress: Map<QueueNumber, number>
-  /** Queues whose progress is not stored yet. */
-  readonly #unstored = new Set<QueueNumber>()
-  readonly #words: WordRun
+  /** Applied messages that are not indexed yet, in log order. */
+  #applied: (MessageLocation & { readonly pointer: Pointer })[] = []
+  #appliedBytes = 0
+  /** Queues that need the backfill, in the order of their turns. */
+  readonly #lagging = new Set<QueueNumber>()
+  /** Lagging queues that could not be read, and when to try again. They do not hold up the others. */
+  readonly #retryMono = new Map<QueueNumber, number>()
+  /** The run that takes new words. */
+  #open: WordRun
+  #openBytes = 0
+  #openedMono: number
+  /** The run before it until that is stored, and then empty. */
+  #closed: WordRun
+  /** Settles when the changes of the store that were started so far have ended. */
+  #written: Promise<unknown> = Promise.resolve()
   #rows: IndexStore
   /** Damage that was found. Until the store is replaced, nothing is indexed or looked up. */
   #damage: IndexDamaged | undefined
   #rebuiltMono = Number.NEGATIVE_INFINITY
   #rebuildPauseMs = REBUILD_PAUSE_MS_MIN
-  /** Below this applied index the member is still replaying its log, and its queues are older than the index. */
-  #reach: number
-  /** A fingerprint that shows whether a queue was created, deleted or trimmed since the last `#trim`. */
-  #floors = ''
+  #maintainedMono = Number.NEGATIVE_INFINITY
+  /** `health.failuresTotal` at that time. */
+  #failuresSeen = 0
   #waiting = 0
   #wake: () => void = () => undefined
-  #sliceBegan = 0
 
-  private constructor(options: MessageIndexOptions, rows: IndexStore) {
+  private constructor(options: MessageIndexOptions, rows: IndexStore, progress: Map<QueueNumber, number>) {
     this.#options = options
     this.health = new JobHealth(
       'message_index',
@@ -84,14 +99,16 @@ export class MessageIndex {
       options,
     )
     this.#rows = rows
-    this.#progress = new Map(rows.progress)
-    this.#reach = rows.reach
-    this.#words = new WordRun(options.runWords ?? RUN_WORDS)
+    this.#progress = progress
+    this.#open = new WordRun(options.runWords ?? RUN_WORDS)
+    this.#closed = new WordRun(options.runWords ?? RUN_WORDS)
+    this.#openedMono = options.clock.mono()
   }
 
   /** Resumes from the rows in `kv`. Throws DATA_DAMAGED for rows that are damaged or of another version. */
   static async open(options: MessageIndexOptions): Promise<MessageIndex> {
-    return new MessageIndex(options, await IndexStore.open(options.kv))
+    const { store, progress } = await IndexStore.open(options.kv)
+    return new MessageIndex(options, store, progress)
   }
 
   /** Messages of all queues that are not indexed yet. Visits every queue. */
@@ -105,16 +122,163 @@ export class MessageIndex {
 
   /** Indexes committed messages until the signal aborts, then stores the buffered words. Failures are retried. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#options
+    const { view } = this.#options
+    const unwatch = view.watchAppends((queue, offset, pointer) => this.#appended(queue, offset, pointer))
+    this.#findLagging(view.queues())
     while (!signal.aborted) {
-      this.#sliceBegan = clock.mono()
-      const { failuresTotal } = this.health
       if (this.#damage !== undefined) await this.#rebuild(this.#damage)
-      const did = this.#damage === undefined && (await this.#pass(signal))
-      if (this.health.failuresTotal === failuresTotal) this.health.clear()
-      await this.#pause(did ? this.#pauseAfter(PASS_INTERVAL_MS) : IDLE_MS, signal)
+      this.#indexApplied()
+      const isWorking = this.#damage === undefined && (await this.#backfill())
+      await this.#maintain()
+      const busyMs = this.#waiting > 0 ? 0 : ROUND_INTERVAL_MS
+      await this.#pause(isWorking && this.#isBackfillDue ? busyMs : IDLE_MS, signal)
     }
-    if (this.#damage === undefined) await this.#tried('runs', () => this.#store())
+    unwatch()
+    this.#indexApplied()
+    await this.#storeClosed()
+    this.#closeRun()
+    await this.#storeClosed()
+  }
+
+  /** Runs inside `apply`, so it only takes note. The microtask runs when the committed entries are applied. */
+  #appended(queue: QueueNumber, offset: QueueOffset, pointer: Pointer): void {
+    const wasDue = this.#appliedBytes >= APPLIED_BYTES_MAX
+    this.#applied.push({ queue, offset, pointer })
+    this.#appliedBytes += pointer.size
+    if (!wasDue && this.#appliedBytes >= APPLIED_BYTES_MAX) queueMicrotask(() => this.#indexApplied())
+  }
+
+  /** Indexes the applied messages from memory, and leaves the others to the backfill. */
+  #indexApplied(): void {
+    const { view, reader } = this.#options
+    const messages = this.#applied
+    this.#applied = []
+    this.#appliedBytes = 0
+    const wasDue = this.#isBackfillDue
+    for (const { queue: number, offset, pointer } of messages) {
+      const queue = view.queue(number)
+      if (queue === undefined) continue
+      const next = this.#nextOf(queue)
+      if (offset < next) continue
+      const stored = offset === next ? reader.cachedNoCopy(pointer) : undefined
+      const isAdded = stored && this.#add(number, offset, pointer, messageWords(stored, queue.topicId))
+      if (isAdded !== true) this.#lagging.add(number)
+    }
+    if (!wasDue && this.#isBackfillDue) this.#wake()
+  }
+
+  get #isBackfillDue(): boolean {
+    return this.#damage === undefined && this.#lagging.size > this.#retryMono.size
+  }
+
+  /** Adds the next message of a queue. False if both runs are full. */
+  #add(queue: QueueNumber, offset: QueueOffset, pointer: Pointer, words: readonly number[]): boolean {
+    const isFull = !this.#open.hasRoom(words.length) || this.#openBytes >= RUN_BYTES_MAX
+    if (isFull) {
+      if (!this.#closeRun()) return false
+      void this.#storeClosed()
+    }
+    this.#open.add(words, queue, offset)
+    this.#openBytes += pointer.size
+    this.#progress.set(queue, offset + 1)
+    return true
+  }
+
+  /** Starts a new run. False if the one before is not stored yet. */
+  #closeRun(): boolean {
+    const spare = this.#closed
+    if (!spare.isEmpty) return false
+    this.#closed = this.#open
+    this.#open = spare
+    this.#openBytes = 0
+    this.#openedMono = this.#options.clock.mono()
+    return true
+  }
+
+  #storeClosed(): Promise<boolean> {
+    return this.#write(async () => {
+      if (this.#closed.isEmpty || this.#damage !== undefined) return
+      await this.#rows.append(this.#closed, this.#options.applied())
+      this.#closed.clear()
+    })
+  }
+
+  /** Changes the store after all earlier changes. False if that failed. */
+  async #write(change: () => Promise<void>): Promise<boolean> {
+    const changed = this.#written.then(change)
+    this.#written = changed.catch(() => undefined)
+    try {
+      await changed
+      return true
+    } catch (error) {
+      if (error instanceof IndexDamaged) this.#damage = error
+      this.health.failed(error, { what: 'runs' })
+      return false
+    }
+  }
+
+  #findLagging(queues: Iterable<QueueView>): void {
+    for (const queue of queues) if (this.#nextOf(queue) < queue.nextOffset) this.#lagging.add(queue.queue)
+  }
+
+  /** Indexes one round of the lagging queues. False if its words could not be stored. */
+  async #backfill(): Promise<boolean> {
+    const { reader, clock } = this.#options
+    const queues = this.#dueQueues()
+    if (queues.length === 0) return true
+    const startedMono = clock.mono()
+    const nextOf = (queue: QueueView): number => this.#nextOf(queue)
+    const failed = ({ queue }: QueueView, error: unknown): void => {
+      this.#retryMono.set(queue, clock.mono() + IDLE_MS)
+      this.health.failed(error, { what: queue })
+    }
+    const served = new Set<QueueNumber>()
+    for (const { queue, offset, pointer, words } of await backfillRound(queues, { reader, nextOf, failed })) {
+      while (
+        words !== undefined &&
+        offset === nextOf(queue) &&
+        !this.#add(queue.queue, offset, pointer, words)
+      ) {
+        if (!(await this.#storeClosed()) || this.#damage !== undefined) return false
+      }
+      served.add(queue.queue)
+    }
+    for (const queue of served) {
+      if ((this.#retryMono.get(queue) ?? 0) <= startedMono) this.#retryMono.delete(queue)
+      this.#lagging.delete(queue)
+      this.#lagging.add(queue)
+    }
+    return true
+  }
+
+  /** The lagging queues that can be read now. Forgets those that have caught up or were deleted. */
+  #dueQueues(): QueueView[] {
+    const mono = this.#options.clock.mono()
+    const due: QueueView[] = []
+    for (const number of this.#lagging) {
+      const queue = this.#options.view.queue(number)
+      if (queue === undefined || this.#nextOf(queue) >= queue.nextOffset) {
+        this.#lagging.delete(number)
+        this.#retryMono.delete(number)
+      } else if ((this.#retryMono.get(number) ?? 0) <= mono) due.push(queue)
+    }
+    return due
+  }
+
+  /** Stores a run that is old or whose write failed, and forgets what retention has deleted. */
+  async #maintain(): Promise<void> {
+    const { view, clock, applied, runWords = RUN_WORDS } = this.#options
+    if (this.#damage !== undefined || clock.mono() - this.#maintainedMono < IDLE_MS) return
+    this.#maintainedMono = clock.mono()
+    if (this.health.failuresTotal === this.#failuresSeen && this.#retryMono.size === 0) this.health.clear()
+    this.#failuresSeen = this.health.failuresTotal
+    if (clock.mono() - this.#openedMono >= RUN_MS && this.#open.size >= runWords / 4) this.#closeRun()
+    await this.#storeClosed()
+    // While the member replays its log, it lacks queues that the index already has.
+    if (applied() < this.#rows.reach) return
+    for (const queue of this.#progress.keys())
+      if (view.queue(queue) === undefined) this.#progress.delete(queue)
+    await this.#write(() => this.#rows.trim((location) => this.#isRetained(location)))
   }
 
   /** Starts again from an empty store, unless the last rebuild is too recent. */
@@ -127,23 +291,17 @@ export class MessageIndex {
       ? Math.min(2 * this.#rebuildPauseMs, REBUILD_PAUSE_MS_MAX)
       : REBUILD_PAUSE_MS_MIN
     this.#rebuiltMono = clock.mono()
-    await this.#tried('runs', async () => {
-      this.#rows = await IndexStore.open(await recreate(damage.message))
+    await this.#write(async () => {
+      this.#rows = (await IndexStore.open(await recreate(damage.message))).store
       this.#progress.clear()
-      this.#unstored.clear()
-      this.#words.clear()
-      this.#reach = 0
+      this.#open.clear()
+      this.#closed.clear()
+      this.#findLagging(this.#options.view.queues())
       this.#damage = undefined
     })
   }
 
-  /** The sleep time that the work of the current slice requires. */
-  #pauseAfter(leastMs: number): number {
-    if (this.#waiting > 0) return 0
-    return Math.max(leastMs, PAUSE_FACTOR * (this.#options.clock.mono() - this.#sliceBegan))
-  }
-
-  /** Sleeps for `pauseMs`, or until a query starts waiting. */
+  /** Sleeps for `pauseMs`, or until a query starts waiting or a queue starts to lag. */
   async #pause(pauseMs: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return
     let cancel = (): void => undefined
@@ -154,17 +312,18 @@ export class MessageIndex {
     })
     signal.removeEventListener('abort', this.#wake)
     cancel()
-    this.#sliceBegan = this.#options.clock.mono()
   }
 
   /** Resolves when the current content of the queues is indexed. Throws BUSY if the signal aborts first. */
   async caughtUp(queues: readonly QueueNumber[], signal: AbortSignal): Promise<void> {
     const { view, clock } = this.#options
+    this.#indexApplied()
     const ends = queues.map((queue) => view.queue(queue)?.nextOffset ?? 0)
     const isDone = (queue: QueueNumber, i: number): boolean => {
       const live = view.queue(queue)
       return live === undefined || this.#nextOf(live) >= (ends[i] ?? 0)
     }
+    if (this.#damage === undefined && queues.every(isDone)) return
     this.#waiting++
     this.#wake()
     try {
@@ -190,7 +349,7 @@ export class MessageIndex {
   }
 
   /**
-   * As `find`, but yields all candidates, run by run, in descending offset order per queue. If the buffered run is
+   * As `find`, but yields all candidates, run by run, in descending offset order per queue. If a buffered run is
    * stored meanwhile, its candidates appear twice.
    */
   async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessageLocation[]> {
@@ -200,7 +359,8 @@ export class MessageIndex {
     let inSlice = 0
     try {
       if (this.#damage !== undefined) throw this.#damage
-      yield this.#words.find(hash).filter((location) => this.#isRetained(location))
+      const buffered = [...this.#open.find(hash), ...this.#closed.find(hash)]
+      yield buffered.filter((location) => this.#isRetained(location))
       for await (const value of rows.words(hash)) {
         const locations = known(placesIn(value, hash))
         if (locations.length > 0) yield locations.filter((location) => this.#isRetained(location))
@@ -226,101 +386,5 @@ export class MessageIndex {
 
   #nextOf(queue: QueueView): number {
     return Math.max(this.#progress.get(queue.queue) ?? 0, queue.minOffset)
-  }
-
-  /** Indexes a block of each queue with new messages, then deletes obsolete runs. False if nothing was indexed. */
-  async #pass(signal: AbortSignal): Promise<boolean> {
-    if (this.#options.applied() < this.#reach) return false
-    let did = false
-    let minOffsets = 0
-    let queues = 0
-    for (const queue of this.#options.view.queues()) {
-      if (signal.aborted || this.#damage !== undefined) return false
-      minOffsets += queue.minOffset
-      queues++
-      if (this.#nextOf(queue) >= queue.nextOffset) continue
-      if (await this.#tried(queue.queue, () => this.#addBlock(queue))) did = true
-      const isSliceOver = this.#options.clock.mono() - this.#sliceBegan >= SLICE_MS
-      if (isSliceOver) await this.#pause(this.#pauseAfter(0), signal)
-    }
-    await this.#trim(`${minOffsets} in ${queues}`)
-    return did
-  }
-
-  /** One queue that cannot be read does not hold up the others. */
-  async #tried(what: QueueNumber | 'runs', work: () => Promise<void>): Promise<boolean> {
-    try {
-      await work()
-      return true
-    } catch (error) {
-      if (error instanceof IndexDamaged) this.#damage = error
-      this.health.failed(error, { what })
-      return false
-    }
-  }
-
-  /** Indexes the next messages of a queue. Those that retention deleted meanwhile contribute no words. */
-  async #addBlock(queue: QueueView): Promise<void> {
-    const { reader } = this.#options
-    const { queue: number, topicId } = queue
-    const first = this.#nextOf(queue)
-    const last = Math.min(queue.nextOffset, first + BLOCK_MESSAGES_MAX)
-    let pointerOf = reader.cachedPointers()
-    for (let bytes = 0, at = first; at < last && bytes < BLOCK_BYTES_MAX; at++) {
-      const offset = at as QueueOffset
-      const pointer = pointerOf(number, offset)
-      let stored = pointer && reader.cachedNoCopy(pointer)
-      if (stored === undefined) {
-        stored = await reader.readNoCopy(number, offset, pointer)
-        pointerOf = reader.cachedPointers()
-      }
-      const words = stored === undefined ? [] : messageWords(stored, topicId)
-      if (!this.#words.hasRoom(words.length)) {
-        await this.#store()
-        pointerOf = reader.cachedPointers()
-      }
-      for (const hash of words) this.#words.add(hash, number, at)
-      this.#progress.set(number, at + 1)
-      this.#unstored.add(number)
-      bytes += stored?.byteLength ?? 0
-    }
-  }
-
-  /** Stores the buffered words as a run, with the corresponding progress. */
-  async #store(): Promise<void> {
-    if (this.#unstored.size === 0) return
-    const progress = new Map<QueueNumber, number>()
-    for (const queue of this.#unstored) {
-      const next = this.#progress.get(queue)
-      if (next !== undefined) progress.set(queue, next)
-    }
-    await this.#rows.append(this.#words, progress, this.#options.applied())
-    this.#words.clear()
-    this.#unstored.clear()
-  }
-
-  /** If `floors` changed, deletes runs with no retained message, and the progress of deleted queues. */
-  async #trim(floors: string): Promise<void> {
-    if (floors === this.#floors) return
-    const isDone = await this.#tried('runs', async () => {
-      for await (const [run, ends] of this.#rows.runs()) {
-        if (!this.#isNeeded(ends)) await this.#rows.deleteRun(run)
-      }
-      for (const queue of this.#progress.keys()) {
-        if (this.#options.view.queue(queue) !== undefined) continue
-        await this.#rows.deleteProgress(queue)
-        this.#progress.delete(queue)
-        this.#unstored.delete(queue)
-      }
-    })
-    if (isDone) this.#floors = floors
-  }
-
-  #isNeeded(ends: QueueEnds): boolean {
-    for (const [number, end] of ends) {
-      const queue = this.#options.view.queue(number)
-      if (queue !== undefined && end > queue.minOffset) return true
-    }
-    return false
   }
 }

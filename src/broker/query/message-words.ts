@@ -1,6 +1,6 @@
 /** Extracts the index words of a stored message: its id and each word of its keys, as RocketMQ does. Pure. */
 import { utf8, utf8Text } from '../../base/bytes.ts'
-import { crc32 } from '../../base/crc32.ts'
+import { crc32, crc32Between } from '../../base/crc32.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
@@ -8,6 +8,11 @@ import { readStoredHeader } from '../machine/queue/stored-message.ts'
 // Fields of `SystemProperties`.
 const KEYS = 2
 const MESSAGE_ID = 3
+
+// White space in ASCII is the space and the range from the tab to the carriage return.
+const SPACE = 0x20
+const TAB = 0x09
+const CARRIAGE_RETURN = 0x0d
 
 /** Words per message, including its id. Further keys are not indexed. */
 export const WORDS_MAX = 33
@@ -35,28 +40,36 @@ export function messageWords(stored: Uint8Array, topic: TopicId): readonly numbe
   if (header === undefined) return []
   const start = header.headerBytes + header.systemStart
   const reader = new WireReader(stored, start, start + header.systemLength)
-  let hashes: Set<number> | undefined
-  const keysMax = (header.isClassic === true ? CLASSIC_WORDS_MAX : WORDS_MAX) - 1
+  const hashes: number[] = []
   let id: number | undefined
   try {
     while (reader.next()) {
-      if (reader.wireType !== WIRE_BYTES || (reader.field !== MESSAGE_ID && reader.field !== KEYS)) continue
-      const value = stored.subarray(reader.valueStart, reader.valueEnd)
-      if (reader.field === MESSAGE_ID) id = crc32(value)
-      else addKeys(value, topic, (hashes ??= new Set()), keysMax)
+      if (reader.wireType !== WIRE_BYTES) continue
+      if (reader.field === MESSAGE_ID) id = crc32Between(stored, reader.valueStart, reader.valueEnd)
+      else if (reader.field === KEYS) addKeys(stored, reader.valueStart, reader.valueEnd, topic, hashes)
     }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
   }
-  if (hashes === undefined) return id === undefined ? [] : [id]
-  if (id !== undefined) hashes.add(id)
-  return [...hashes]
+  const keysMax = (header.isClassic === true ? CLASSIC_WORDS_MAX : WORDS_MAX) - 1
+  const words = hashes.length > 1 ? [...new Set(hashes)].slice(0, keysMax) : hashes
+  if (id !== undefined && !words.includes(id)) words.push(id)
+  return words
 }
 
-function addKeys(value: Uint8Array, topic: TopicId, into: Set<number>, keysMax: number): void {
-  for (const word of wordsOf(utf8Text(value))) {
-    if (into.size >= keysMax) return
-    into.add(topicHash(topic, wordHash(word)))
+/** Hashes the words of `bytes[start, end)`. Decoding costs more than all else for a message, so ASCII is split in place. */
+function addKeys(bytes: Uint8Array, start: number, end: number, topic: TopicId, into: number[]): void {
+  let wordStart = start
+  for (let at = start; at <= end; at++) {
+    const byte = at < end ? (bytes[at] as number) : SPACE
+    if (byte >= 0x80) {
+      for (const word of wordsOf(utf8Text(bytes.subarray(wordStart, end))))
+        into.push(topicHash(topic, wordHash(word)))
+      return
+    }
+    if (byte !== SPACE && (byte < TAB || byte > CARRIAGE_RETURN)) continue
+    if (at > wordStart) into.push(topicHash(topic, crc32Between(bytes, wordStart, at)))
+    wordStart = at + 1
   }
 }
 

@@ -29,13 +29,20 @@ export class WordRun {
     return this.#size + words <= this.#hashes.length
   }
 
-  /** The caller checks `hasRoom` first, and adds the words of a queue in offset order. */
-  add(hash: number, queue: QueueNumber, offset: number): void {
-    this.#hashes[this.#size] = hash
-    this.#queues[this.#size] = queue
-    this.#offsets[this.#size] = offset
+  /** Whether it covers no message. A message need not have words. */
+  get isEmpty(): boolean {
+    return this.#ends.size === 0
+  }
+
+  /** Adds the words of a message. The caller checks `hasRoom` first, and adds a queue's messages in offset order. */
+  add(hashes: readonly number[], queue: QueueNumber, offset: number): void {
+    for (const hash of hashes) {
+      this.#hashes[this.#size] = hash
+      this.#queues[this.#size] = queue
+      this.#offsets[this.#size] = offset
+      this.#size++
+    }
     this.#ends.set(queue, offset + 1)
-    this.#size++
   }
 
   /** The locations of the words with this hash, the newest first. */

@@ -1,14 +1,18 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../src/base/brand.ts'
 import type { KvWrite } from '../../../src/base/ports.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
+import type { Pointer, QueueNumber } from '../../../src/broker/machine/commands.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import { rowOf } from '../../../src/broker/query/index-rows.ts'
 import { IndexStore } from '../../../src/broker/query/index-store.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import { topicHash, wordHash } from '../../../src/broker/query/message-words.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
+import { LevelKv } from '../../../src/store/level-kv.ts'
 import { allRows } from '../../support/derived-data.ts'
 import { message, SimBroker } from '../../support/sim-broker.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -20,9 +24,29 @@ let kv: SimKv
 let stop: AbortController
 let running: Promise<void>
 let rebuildCount: number
+let reader: TestReader
+
+/** Stands for a log whose tail cache has evicted messages, and for a disk that fails. */
+class TestReader extends MessageReader {
+  isEvicted = false
+  unreadable: QueueNumber | undefined
+  /** The positions that were read from disk. */
+  readonly reads: number[] = []
+
+  override cachedNoCopy(pointer: Pointer): Uint8Array | undefined {
+    return this.isEvicted ? undefined : super.cachedNoCopy(pointer)
+  }
+
+  override async readNoCopy(queue: QueueNumber, offset: QueueOffset, known?: Pointer) {
+    if (queue === this.unreadable) throw new Error('disk')
+    this.reads.push(known?.position ?? -1)
+    return super.readNoCopy(queue, offset, known)
+  }
+}
 
 beforeEach(async () => {
   sim = await SimBroker.start()
+  reader = new TestReader(sim.broker.machine, sim.broker.log)
   kv = new SimKv()
   rebuildCount = 0
   stop = new AbortController()
@@ -37,8 +61,7 @@ afterEach(async () => {
 })
 
 async function open(runWords?: number): Promise<MessageIndex> {
-  const { machine, log } = sim.broker
-  const reader = new MessageReader(machine, log)
+  const { machine } = sim.broker
   const applied = (): typeof machine.appliedIndex => machine.appliedIndex
   return MessageIndex.open({
     kv,
@@ -205,12 +228,86 @@ describe('the message index', () => {
     expect(await index.find(null, wordHash('kept'))).toHaveLength(1)
   })
 
-  test('waits while the queues of this member are older than what is indexed', async () => {
-    await send('orders', 'id-1')
-    await (await IndexStore.open(kv)).append(new WordRun(1), new Map(), 1_024)
+  test('keeps the runs of queues that a replay has not created yet', async () => {
+    const run = new WordRun(1)
+    run.add([1], 99, 0)
+    await (await IndexStore.open(kv)).store.append(run, 1_024)
+    const before = await storedRows()
+    await started()
+    await sim.run(3_000)
+    expect(await storedRows()).toBe(before)
+  })
+
+  test('indexes a burst as it is applied, while no time passes for its background work', async () => {
     const index = await started()
-    await sim.run(1_000)
-    expect(index.behind).toBe(1)
+    await sim.run(100)
+    const messages = Array.from({ length: 1_000 }, (_, i) =>
+      storedFor({ messageId: `id-${i}`, keys: [`key-${i}`] }, {}, 'x'.repeat(300)),
+    )
+    const bytes = messages.reduce((sum, stored) => sum + stored.byteLength, 0)
+    await sim.finish(
+      sim.broker.operations.send({ ...message('orders', 'burst'), messages, count: 1_000, bytes }),
+    )
+    expect(sim.broker.machine.queue(queuesOf('orders')[0] ?? 0)?.nextOffset).toBe(500)
+    expect(index.behind).toBe(0)
+    await send('orders', 'last', ['key-last'])
+    await index.caughtUp(queuesOf('orders'), AbortSignal.abort())
+    for (const key of ['key-0', 'key-999', 'key-last']) {
+      expect(await index.find(idOf('orders'), wordHash(key))).toHaveLength(1)
+    }
+  })
+
+  test('reads evicted messages in log order, and skips none for a later one that is in memory', async () => {
+    const index = await started()
+    await sim.run(100)
+    for (let i = 0; i < 8; i++) await send('orders', `id-${i}`, ['all'])
+    reader.isEvicted = true
+    const waiting = index.caughtUp(queuesOf('orders'), new AbortController().signal)
+    await sim.finish(waiting)
+    const sorted = reader.reads.toSorted((a, b) => a - b)
+    expect(reader.reads).toEqual([0, 2, 4, 6, 1, 3, 5, 7].map((at) => sorted[at]))
+
+    reader.unreadable = queuesOf('other')[0]
+    await send('other', 'evicted', ['all'])
+    await sim.run(2_000)
+    reader.isEvicted = false
+    await send('other', 'cached', ['all'])
+    await caughtUp(index)
+    expect(await index.find(idOf('other'), wordHash('all'))).toMatchObject([{ offset: 1 }, { offset: 0 }])
+  })
+
+  test('indexes the other queues while one cannot be read, and reports that one', async () => {
+    await send('other', 'unreadable', ['all'])
+    for (let i = 0; i < 10; i++) await send('orders', `id-${i}`, ['all'])
+    reader.isEvicted = true
+    reader.unreadable = queuesOf('other')[0]
+    const index = await started()
+    await sim.run(8_000)
+    expect([index.behind, index.health.problem]).toEqual([1, expect.stringContaining('disk')])
+    reader.unreadable = undefined
+    await sim.run(4_000)
+    expect([index.behind, index.health.problem]).toEqual([0, undefined])
+  })
+
+  test('continues the index of version 0.2', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'dledger-index-'))
+    cpSync(new URL('../../formats/index-1', import.meta.url), folder, { recursive: true })
+    const released = await LevelKv.open(folder)
+    await kv.batch((await allRows(released)).map(([key, value]) => ({ key, value })))
+    await released.close()
+    rmSync(folder, { recursive: true })
+    for (let i = 0; i < 34; i++) await send('orders', `id-${i}`, ['all', `größe-${i}`])
+    const index = await open()
+    expect(index.behind).toBe(4)
+    running = index.run(stop.signal)
+    await caughtUp(index)
+    stop.abort()
+    await running
+    const again = await open()
+    expect(again.behind).toBe(0)
+    expect(await again.find(idOf('orders'), wordHash('all'))).toHaveLength(34)
+    expect(await again.find(idOf('orders'), wordHash('größe-3'))).toEqual([{ queue: 2, offset: 1 }])
+    expect(await again.find(null, wordHash('id-33'))).toEqual([{ queue: 2, offset: 16 }])
   })
 
   test('says that it is behind when the time of who waits is over', async () => {
@@ -279,14 +376,14 @@ describe('a damaged message index', () => {
     expect(rebuildCount).toBe(3)
   })
 
-  test.each(FAULTS)('does not open with %s among progress, runs and summary', async (_, fault) => {
+  test.each(FAULTS)('does not open with %s among runs and summary', async (_, fault) => {
     await indexed(50)
     stop.abort()
     await running
     kv.settle()
     const intact = kv
     const rows = (await allRows(intact)).filter(([key]) => key[0] !== 1)
-    expect(new Set(rows.map(([key]) => key[0]))).toEqual(new Set([2, 3, 4]))
+    expect(new Set(rows.map(([key]) => key[0]))).toEqual(new Set([3, 4]))
     for (const [key, value] of rows) {
       kv = intact.durable()
       await kv.batch(fault(key, value))
@@ -294,9 +391,9 @@ describe('a damaged message index', () => {
     }
   })
 
-  test('does not open with a stale progress row', async () => {
+  test('does not open with a stale summary', async () => {
     const index = await indexed(30)
-    const [key, value] = (await allRows(kv)).find(([one]) => one[0] === 2) ?? expect.unreachable()
+    const [key, value] = (await allRows(kv)).find(([one]) => one[0] === 4) ?? expect.unreachable()
     for (let i = 0; i < 30; i++) await send('other', `more-${i}`, ['all'])
     await caughtUp(index)
     await kv.batch([{ key, value }])

@@ -13,7 +13,7 @@ describe('a run of words', () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 50 }), fc.nat({ max: 2 ** 40 }), (words, first) => {
         const run = new WordRun(50)
-        words.forEach(({ hash, queue }, i) => run.add(hash, queue, first + i))
+        words.forEach(({ hash, queue }, i) => run.add([hash], queue, first + i))
         const writes = run.writes(7)
         const [descriptor, ...rows] = writes
         for (const hash of new Set(words.map((each) => each.hash))) {
@@ -34,9 +34,9 @@ describe('a run of words', () => {
 
   test('has room until it is full, and again when it was cleared', () => {
     const run = new WordRun(2)
-    run.add(1, 1, 0)
+    run.add([1], 1, 0)
     expect([run.hasRoom(1), run.hasRoom(2)]).toEqual([true, false])
-    run.add(1, 1, 1)
+    run.add([1], 1, 1)
     expect(run.hasRoom(1)).toBe(false)
     run.clear()
     expect([run.size, run.hasRoom(2), run.find(1)]).toEqual([0, true, []])

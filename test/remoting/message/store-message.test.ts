@@ -11,6 +11,7 @@ import {
   messageWords,
   topicHash,
   wordHash,
+  wordsOf,
 } from '../../../src/broker/query/message-words.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { IllegalMessage } from '../../../src/remoting/message/illegal-message.ts'
@@ -71,6 +72,16 @@ test('the index takes the keys of a batch of trace records, up to the limit', ()
   expect(new Set(wordsFor(900))).toEqual(new Set([wordHash('ID1'), ...hashes]))
   expect(wordsFor(keys.length)).toContain(wordHash('ID1'))
   expect(wordsFor(keys.length)).toHaveLength(CLASSIC_WORDS_MAX)
+})
+
+test('the index splits keys at the same white space as a query', () => {
+  const unit = fc.constantFrom('a', 'b', 'é', ' ', '\b', '\t', '\r', '\u000e', '\u00a0', '\u2003', '\ufeff')
+  fc.assert(
+    fc.property(fc.string({ unit, maxLength: 12 }), (text) => {
+      const hashes = wordsOf(`k${text}`).map((word) => topicHash(7, wordHash(word)))
+      expect(messageWords(storedOne({ KEYS: `k${text}` }), 7)).toEqual([...new Set(hashes), wordHash('ID1')])
+    }),
+  )
 })
 
 test('the identity follows the request key and the place in the batch, not UNIQ_KEY', () => {

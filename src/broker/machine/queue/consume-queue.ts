@@ -182,6 +182,7 @@ export class Queue extends Row implements QueueView {
     this.nextOffset = (offset + 1) as QueueOffset
     rows.touch(page)
     rows.touch(this)
+    rows.onAppend?.(this.queue, offset, { position: position as LogPosition, size, tagHash })
     return offset
   }
 
@@ -322,5 +323,6 @@ function readPointer(bytes: Uint8Array, at: number): Pointer {
 }
 
 function readEntry(bytes: Uint8Array, at: number, orderHash: number): QueueEntry {
-  return { sinceSeconds: uint32At(bytes, at + 16), orderHash, ...readPointer(bytes, at) }
+  const { position, size, tagHash } = readPointer(bytes, at)
+  return { sinceSeconds: uint32At(bytes, at + 16), orderHash, position, size, tagHash }
 }

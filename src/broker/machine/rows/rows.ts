@@ -5,6 +5,7 @@
  * Guarantees: there is at most one write per key between two `take` calls; a row that is created and deleted in between
  * is never written; the digest depends only on the state, not on when `settle` or `take` were called.
  */
+import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import { DEFERRED_DELETES_MAX, UNSETTLED_ROWS_MAX } from '../../../base/limits.ts'
@@ -42,6 +43,13 @@ export abstract class Row {
   handedOut(): void {}
 }
 
+/** Called inside `apply` for each pointer that enters a queue. It must not throw or read the machine. */
+export type AppendListener = (
+  queue: number,
+  offset: QueueOffset,
+  pointer: { readonly position: LogPosition; readonly size: number; readonly tagHash: number },
+) => void
+
 interface Pending {
   readonly row: Row | undefined
   write: KvWrite | undefined
@@ -50,6 +58,8 @@ interface Pending {
 /** Owns the list of changed rows and the digest. */
 export class RowTracker {
   readonly digest = new DigestSum()
+  /** Told of each pointer that is added to a page row. */
+  onAppend: AppendListener | undefined
   #changed: Row[] = []
   #pending: Pending[] = []
   #mayRepeatKeys = false
