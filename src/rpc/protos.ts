@@ -6,15 +6,10 @@
  * are empty; absent `optional` scalars and oneof members are omitted. A 64-bit value beyond 2^53 - 1 decodes to an
  * unsafe integer. A server scans each request before decoding it (`checks/`).
  */
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import {
-  loadSync,
-  type MessageTypeDefinition,
-  type MethodDefinition,
-  type Options,
-  type PackageDefinition,
-  type ServiceDefinition,
-} from '@grpc/proto-loader'
+import protobuf from 'protobufjs'
 import { broken } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Draft } from './draft.ts'
@@ -22,8 +17,7 @@ import type { Draft } from './draft.ts'
 /** The directory of the .proto files. The relative path is the same from `src/rpc` and from `dist/rpc`. */
 export const PROTO_FOLDER = fileURLToPath(new URL('../../proto', import.meta.url))
 
-const OPTIONS: Options = {
-  keepCase: false,
+const DECODING: protobuf.IConversionOptions = {
   longs: Number,
   enums: Number,
   defaults: true,
@@ -31,12 +25,12 @@ const OPTIONS: Options = {
   objects: true,
   oneofs: true,
   json: false,
-  includeDirs: [PROTO_FOLDER],
 }
 
-/** Which file defines a package or service. A name belongs to the longest prefix. */
+/** Which file defines a package or service. A name belongs to the first prefix that matches. */
 const FILES: Readonly<Record<string, readonly string[]>> = {
   'apache.rocketmq.v2.': ['apache/rocketmq/v2/service.proto', 'apache/rocketmq/v2/admin.proto'],
+  'dledger.v1.PeerHello': ['dledger/v1/peer.proto'],
   'dledger.v1.': [
     'dledger/v1/namesrv.proto',
     'dledger/v1/admin.proto',
@@ -58,7 +52,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
   'grpc.reflection.v1alpha.': ['grpc/reflection/v1alpha/reflection.proto'],
 }
 
-const packages = new Map<string, PackageDefinition>()
+const roots = new Map<string, protobuf.Root>()
 
 /** Encodes and decodes one message type. */
 export interface MessageCodec<Message extends object> {
@@ -99,94 +93,93 @@ export interface FieldShape {
   readonly message: (() => MessageShape) | undefined
 }
 
-/** The part of google.protobuf.DescriptorProto from which shapes are built. */
-interface Descriptor {
-  readonly name: string
-  readonly field: readonly { name: string; number: number; label: string; type: string; typeName: string }[]
-  readonly nestedType: readonly Descriptor[]
-  readonly options: { readonly mapEntry: boolean } | null
-}
-
 /** The shape of a message type by its full name. */
 export function shapeOf(typeName: string): MessageShape {
-  const prefix = prefixOf(typeName)
-  return shapeIn(prefix, descriptorOf(prefix, typeName))
+  return shapeOfType(typeOf(typeName))
 }
 
-function descriptorOf(prefix: string, typeName: string): Descriptor {
-  const definitions = packageOf(prefix)
-  const found = definitions[prefix + typeName] ?? definitions[typeName]
-  if (found === undefined || !('format' in found))
-    return broken('a message type is missing in the definition files', { typeName })
-  return found.type as Descriptor
+function shapeOfType({ name, fieldsArray }: protobuf.Type): MessageShape {
+  return {
+    name,
+    fields: fieldsArray.map((field) =>
+      field instanceof protobuf.MapField ? mapShape(field) : fieldShape(field),
+    ),
+  }
 }
 
-function shapeIn(prefix: string, descriptor: Descriptor): MessageShape {
-  const fields = descriptor.field.map(({ name, number, label, type, typeName }): FieldShape => {
-    const nested = descriptor.nestedType.find((one) => one.name === typeName)
-    return {
-      name,
-      number,
-      type: type.slice('TYPE_'.length).toLowerCase(),
-      isRepeated: label === 'LABEL_REPEATED',
-      isMap: nested?.options?.mapEntry === true,
-      message:
-        type === 'TYPE_MESSAGE' ? () => shapeIn(prefix, nested ?? descriptorOf(prefix, typeName)) : undefined,
-    }
-  })
-  return { name: descriptor.name, fields }
+function fieldShape({ name, id, type, repeated, resolvedType }: protobuf.FieldBase): FieldShape {
+  const message = resolvedType instanceof protobuf.Type ? () => shapeOfType(resolvedType) : undefined
+  const named = message === undefined ? 'enum' : 'message'
+  return {
+    name,
+    number: id,
+    type: resolvedType === null ? type : named,
+    isRepeated: repeated,
+    isMap: false,
+    message,
+  }
+}
+
+function mapShape(field: protobuf.MapField): FieldShape {
+  const value = { ...fieldShape(field), name: 'value', number: 2 }
+  const key = { ...value, name: 'key', number: 1, type: field.keyType, message: undefined }
+  const entry = { name: protobuf.util.ucFirst(field.name), fields: [key, value] }
+  return {
+    name: field.name,
+    number: field.id,
+    type: 'message',
+    isRepeated: true,
+    isMap: true,
+    message: () => entry,
+  }
 }
 
 /** The full names of all services that the definition files declare. */
 export function serviceNames(): readonly string[] {
-  return Object.keys(FILES).flatMap((prefix) =>
-    Object.entries(packageOf(prefix)).flatMap(([name, definition]) => ('format' in definition ? [] : [name])),
-  )
+  return Object.keys(FILES).flatMap((prefix) => servicesIn(rootOf(prefix)))
+}
+
+function servicesIn(object: protobuf.ReflectionObject): string[] {
+  if (object instanceof protobuf.Service) return [object.fullName.slice(1)]
+  return object instanceof protobuf.Namespace ? object.nestedArray.flatMap(servicesIn) : []
 }
 
 /** The codec of a message type by its full name, for example `apache.rocketmq.v2.SendMessageRequest`. */
 export function codecOf<Message extends object>(typeName: string): MessageCodec<Message> {
-  const found = packageOf(typeName)[typeName]
-  if (found === undefined || !('serialize' in found) || typeof found.serialize !== 'function') {
-    return broken('a message type is missing in the definition files', { typeName })
-  }
-  const { serialize, deserialize } = found as MessageTypeDefinition<object, Message>
-  return guarded(typeName, serialize, deserialize)
+  return codecOfType(typeOf(typeName), typeName)
 }
 
 /** The calls of a service by its full name, for example `dledger.v1.Admin`. */
 export function callsOf(serviceName: string): Readonly<Record<string, CallDefinition>> {
-  const found = packageOf(serviceName)[serviceName]
-  if (found === undefined || 'format' in found) {
+  const service = rootOf(serviceName).lookup(serviceName)
+  if (!(service instanceof protobuf.Service)) {
     return broken('a service is missing in the definition files', { serviceName })
   }
-  const calls = Object.entries(found as ServiceDefinition)
-  return Object.fromEntries(calls.map(([name, call]) => [name, definitionOf(call)]))
+  return Object.fromEntries(service.methodsArray.map((call) => [call.name, definitionOf(serviceName, call)]))
 }
 
-function definitionOf(call: MethodDefinition<object, object>): CallDefinition {
+function definitionOf(serviceName: string, call: protobuf.Method): CallDefinition {
+  const path = `/${serviceName}/${call.name}`
+  const request = call.resolvedRequestType ?? broken('a request type is resolved', { path })
+  const response = call.resolvedResponseType ?? broken('a response type is resolved', { path })
   return {
-    path: call.path,
-    requestStream: call.requestStream,
-    responseStream: call.responseStream,
-    request: guarded(`request of ${call.path}`, call.requestSerialize, call.requestDeserialize),
-    response: guarded(`response of ${call.path}`, call.responseSerialize, call.responseDeserialize),
-    requestShape: () => shapeIn(prefixOf(call.path.slice(1)), call.requestType.type as Descriptor),
-    responseShape: () => shapeIn(prefixOf(call.path.slice(1)), call.responseType.type as Descriptor),
+    path,
+    requestStream: call.requestStream === true,
+    responseStream: call.responseStream === true,
+    request: codecOfType(request, `request of ${path}`),
+    response: codecOfType(response, `response of ${path}`),
+    requestShape: () => shapeOfType(request),
+    responseShape: () => shapeOfType(response),
   }
 }
 
-function guarded<Message extends object>(
-  what: string,
-  serialize: (message: object) => Buffer,
-  deserialize: (bytes: Buffer) => Message,
-): MessageCodec<Message> {
+function codecOfType<Message extends object>(type: protobuf.Type, what: string): MessageCodec<Message> {
   return {
-    encode: serialize,
+    encode: (message) => type.encode(type.fromObject(message)).finish() as Buffer,
     decode(bytes) {
       try {
         // A plain Uint8Array can be decoded too, but its `bytes` fields are then copies.
-        return deserialize(bytes as Buffer)
+        return type.toObject(type.decode(bytes), DECODING) as Message
       } catch (cause) {
         throw new BrokerError('BAD_REQUEST', `the bytes are not a valid ${what}`, { cause })
       }
@@ -196,16 +189,28 @@ function guarded<Message extends object>(
 
 /**
  * The files that a service needs, each a serialized google.protobuf.FileDescriptorProto with the original field names.
- * The loader produces one for each package and omits their dependency lists.
+ * The loader produces one for each package and omits their dependency lists. It is loaded only here, because its
+ * descriptors take more memory than the types that they describe.
  */
 export function descriptorsOf(serviceName: string): readonly Uint8Array[] {
-  const definitions = loadSync([...(FILES[prefixOf(serviceName)] ?? [])], { ...OPTIONS, keepCase: true })
+  const { loadSync } = createRequire(import.meta.url)(
+    '@grpc/proto-loader',
+  ) as typeof import('@grpc/proto-loader')
+  const definitions = loadSync([...(FILES[prefixOf(serviceName)] ?? [])], {
+    includeDirs: [PROTO_FOLDER],
+    keepCase: true,
+  })
   for (const definition of Object.values(definitions)) {
-    if ('fileDescriptorProtos' in definition) {
-      return (definition as MessageTypeDefinition<object, object>).fileDescriptorProtos
-    }
+    const { fileDescriptorProtos } = definition
+    if (Array.isArray(fileDescriptorProtos)) return fileDescriptorProtos
   }
   return broken('the service has message definitions', { serviceName })
+}
+
+function typeOf(typeName: string): protobuf.Type {
+  const type = rootOf(typeName).lookup(typeName)
+  if (type instanceof protobuf.Type) return type
+  return broken('a message type is missing in the definition files', { typeName })
 }
 
 function prefixOf(name: string): string {
@@ -213,9 +218,13 @@ function prefixOf(name: string): string {
   return prefix ?? broken('the name is missing in the definition files', { name })
 }
 
-function packageOf(name: string): PackageDefinition {
+function rootOf(name: string): protobuf.Root {
   const prefix = prefixOf(name)
-  const loaded = packages.get(prefix) ?? loadSync([...(FILES[prefix] ?? [])], OPTIONS)
-  packages.set(prefix, loaded)
-  return loaded
+  const known = roots.get(prefix)
+  if (known !== undefined) return known
+  const root = new protobuf.Root()
+  root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
+  root.loadSync([...(FILES[prefix] ?? [])]).resolveAll()
+  roots.set(prefix, root)
+  return root
 }

@@ -3,12 +3,10 @@
  * data directory: protocol version, cluster, group and member ids. The body of a greeting and of its reply is the
  * process id (u16 length, text), then the protobuf message of proto/dledger/v1/peer.proto.
  */
-import { loadSync } from '@grpc/proto-loader'
-import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+import { Reader, Writer } from '../../base/bytes.ts'
 import { nodeId, type NodeId } from '../../base/brand.ts'
-import { broken } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
-import { PROTO_FOLDER } from '../../rpc/protos.ts'
+import { codecOf, type MessageCodec } from '../../rpc/protos.ts'
 import { PEER_CHANNELS, type PeerChannel, type PeerGreeting, type PeerIdentity } from './api.ts'
 import { FrameError } from './frame-codec.ts'
 
@@ -16,28 +14,6 @@ import { FrameError } from './frame-codec.ts'
 export const GREETING_BYTES_MAX = 4096
 /** The version of the whole peer protocol, checked in the greeting. */
 export const PEER_PROTOCOL_VERSION = 1
-
-const definitions = loadSync('dledger/v1/peer.proto', {
-  includeDirs: [PROTO_FOLDER],
-  keepCase: false,
-  longs: Number,
-  defaults: true,
-  arrays: true,
-})
-
-/** The codec of one protobuf message type. */
-interface MessageCodec {
-  serialize(value: object): Buffer
-  deserialize(bytes: Buffer): object
-}
-
-function codecOf(name: string): MessageCodec {
-  const found = definitions[name]
-  if (found === undefined || !('serialize' in found) || typeof found.serialize !== 'function') {
-    return broken('a message is missing in the definition file', { name })
-  }
-  return found as MessageCodec
-}
 
 const helloCodec = codecOf('dledger.v1.PeerHello')
 const replyCodec = codecOf('dledger.v1.PeerHelloReply')
@@ -144,24 +120,22 @@ function isChannel(text: string): text is PeerChannel {
   return PEER_CHANNELS.some((channel) => channel === text)
 }
 
-function encoded(codec: MessageCodec, value: PeerIdentity): Uint8Array {
-  return new Writer().text16(value.processId).raw(codec.serialize(value)).done()
+function encoded(codec: MessageCodec<object>, value: PeerIdentity): Uint8Array {
+  return new Writer().text16(value.processId).raw(codec.encode(value)).done()
 }
 
 function decoded(
-  codec: MessageCodec,
+  codec: MessageCodec<object>,
   body: Uint8Array,
 ): { processId: string; fields: Readonly<Record<string, unknown>> } {
   try {
     const reader = new Reader(body)
     const processId = reader.text16()
     const rest = reader.take(reader.left)
-    const fields = codec.deserialize(Buffer.from(rest.buffer, rest.byteOffset, rest.byteLength))
+    const fields = codec.decode(Buffer.from(rest.buffer, rest.byteOffset, rest.byteLength))
     return { processId, fields: { ...fields } }
   } catch (error) {
-    // The protobuf reader throws several error classes; each means a malformed greeting.
-    const what = error instanceof BytesError ? error.message : messageOf(error)
-    throw new FrameError(`malformed handshake: ${what}`)
+    throw new FrameError(`malformed handshake: ${messageOf(error)}`)
   }
 }
 
