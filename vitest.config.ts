@@ -76,6 +76,7 @@ const CONCURRENT = integration([
   'growth',
   'group-links',
   'grpc-js-transport',
+  'loaded-code',
   'member-addresses',
   'member-calls',
   'message-options',

@@ -1,9 +1,6 @@
 /** The commands of `dledger`. */
 import { Command } from 'commander'
 import { addBrokerCommand } from './server/broker-command.ts'
-import { addCertCommand } from './cert/cert-command.ts'
-import { addDevCommand } from './dev/dev-command.ts'
-import { addInitCommand } from './init/init-command.ts'
 import { addNamesrvCommand } from './server/namesrv-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { serverCommand } from './program-path.ts'
@@ -14,15 +11,14 @@ const EXAMPLES = `Examples:
   dledger namesrv -c ns.yaml   run a name server
 `
 
-export function serverProgram(): Command {
+/** `addTools` adds the commands that are listed before the servers. */
+export function serverProgram(addTools?: (program: Command) => void): Command {
   const program = new Command(serverCommand())
     .description('Runs message brokers and name servers.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
     .addHelpText('before', EXAMPLES)
 
-  addDevCommand(program)
-  addInitCommand(program)
-  addCertCommand(program)
+  addTools?.(program)
   addBrokerCommand(program)
   addNamesrvCommand(program)
   return program

@@ -3,6 +3,7 @@ import { type Command, Help, type Option } from 'commander'
 import { cliProgram } from '../../src/cli/cli-program.ts'
 import { allCommands } from '../../src/cli/run-program.ts'
 import { serverProgram } from '../../src/cli/server-program.ts'
+import { addToolCommands } from '../../src/cli/tool-commands.ts'
 import { table, withGenerated } from '../support/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/cli.md'
@@ -17,7 +18,7 @@ export function withCurrentTables(page: string): string {
   const cli = cliProgram()
   const common = commonOptions(cli)
   return withGenerated(page, {
-    dledger: commandTable(serverProgram(), new Set()),
+    dledger: commandTable(serverProgram(addToolCommands), new Set()),
     'common options': [...common].map((text) => `- ${text}`).join('\n'),
     'dledger-cli': commandTable(cli, common),
   })
