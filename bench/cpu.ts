@@ -11,7 +11,12 @@ export function cpuMicros(pid: number): number {
 
 /** Resident memory of the process and its children, in bytes. */
 export function residentBytes(pid: number): number {
-  return family(pid).reduce((sum, member) => sum + ownResidentBytes(member), 0)
+  return family(pid).reduce((sum, member) => sum + statusBytes(member, 'VmRSS'), 0)
+}
+
+/** A size from /proc/PID/status, such as `VmHWM`. */
+export function statusBytes(pid: number, field: string): number {
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB`, 'm').exec(read(`/proc/${pid}/status`))?.[1] ?? 0) * 1024
 }
 
 function ownCpuMicros(pid: number): number {
@@ -19,10 +24,6 @@ function ownCpuMicros(pid: number): number {
   // The name in parentheses may hold spaces. After it: state is field 3, utime 14, stime 15.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) * MICROS_PER_TICK
-}
-
-function ownResidentBytes(pid: number): number {
-  return Number(/^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`))?.[1] ?? 0) * 1024
 }
 
 function family(pid: number): number[] {

@@ -61,7 +61,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'memory-limit',
     'overloads of members with a memory limit (--megabytes 512 --cgroup DIR --seconds 10 --small-seconds 150 --only NAMES)',
   ],
-  ['idle', 'memory and CPU of idle nodes (--seconds 10)'],
+  ['idle', 'memory when idle, at the peak of a burst and after it (--seconds 10 --after 300 --baseline DIR)'],
   ['machine', 'commands that the state machine applies a second'],
 ]
 

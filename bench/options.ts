@@ -9,6 +9,8 @@ export interface BenchOptions {
   readonly seconds: number
   /** Seconds of load before measuring. */
   readonly warm: number
+  /** Seconds for which memory is watched after the load. */
+  readonly after: number
   /** How often each subject is measured, or how often the leader is killed. */
   readonly rounds: number
   /** Log that a member has to read or to get, in MiB. */
@@ -39,6 +41,7 @@ export async function withOptions(
       seconds: { type: 'string', default: String(defaults.seconds) },
       rounds: { type: 'string', default: String(defaults.rounds) },
       warm: { type: 'string', default: '2' },
+      after: { type: 'string', default: '300' },
       megabytes: { type: 'string', default: '1024' },
       folder: { type: 'string' },
       baseline: { type: 'string', default: '' },
@@ -52,6 +55,7 @@ export async function withOptions(
   await run({
     seconds: positive('seconds', values.seconds),
     warm: positive('warm', values.warm),
+    after: positive('after', values.after),
     rounds: positive('rounds', values.rounds),
     megabytes: positive('megabytes', values.megabytes),
     folder,

@@ -9,6 +9,8 @@ COPY --from=build /build/dledger.tgz /opt/dledger.tgz
 RUN npm install --global --ignore-scripts /opt/dledger.tgz && npm cache clean --force
 RUN useradd --uid 10001 --no-log-init --user-group --no-create-home --shell /usr/sbin/nologin dledger \
   && install -d -m 0700 -o dledger -g dledger /var/lib/dledger /etc/dledger-secrets
+# With these, glibc returns freed memory to the system.
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072
 USER 10001:10001
 VOLUME /var/lib/dledger
 # gRPC clients, classic clients, replication, metrics with probes, and the name server.

@@ -33,6 +33,11 @@ export class NameServerProcess {
     this.#options = options
   }
 
+  /** 0 before the first start. */
+  get pid(): number {
+    return this.#process?.pid ?? 0
+  }
+
   start(): void {
     const { config, program = PROGRAM, prefix } = this.#options
     this.#configure(config)

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { ALLOCATOR_ENVIRONMENT } from '../src/cli/server/allocator.ts'
 
 /** The `dledger` executable of this build. */
 export const PROGRAM: string = programOf(projectFolder())
@@ -38,7 +39,9 @@ export function startLogged(
 ): ChildProcess {
   const log = openSync(logFile, 'a')
   const [program = process.execPath, ...rest] = [...prefix, process.execPath, ...args]
-  const child = spawn(program, rest, { stdio: ['ignore', log, log], cwd: projectFolder() })
+  // This build runs as it is deployed. Another build may predate these settings.
+  const env = { ...(args.includes(PROGRAM) ? ALLOCATOR_ENVIRONMENT : {}), ...process.env }
+  const child = spawn(program, rest, { stdio: ['ignore', log, log], cwd: projectFolder(), env })
   closeSync(log)
   return track(child)
 }

@@ -1,5 +1,6 @@
 /** One member of a broker group: the list of its front ends, and the order in which it starts, drains and closes. */
 import { adminFrontEnd } from '../admin/grpc/front-end.ts'
+import { bufferPool } from '../base/memory/buffer-pool.ts'
 import type { OpenFrontEnd, StoppingMember } from '../core/front-end.ts'
 import { ledgerFrontEnd } from '../ledger-service/front-end.ts'
 import { proxyFrontEnd } from '../proxy/front-end.ts'
@@ -29,6 +30,8 @@ const CLOSE_GRACE_MS = 3_000
 export interface RunningMember {
   /** Replaces the name servers that the member registers with. */
   setNameServers(nameServers: readonly string[]): void
+  /** Drops the cached log records and the spare buffers. */
+  dropCaches(): void
   /** Gives clients time to move to other members before a planned `close`. `hurry` ends the wait. */
   drain(hurry: AbortSignal): Promise<void>
   /** Stops gracefully: transfers leadership, refuses new calls, finishes running ones, then flushes and closes. */
@@ -124,6 +127,11 @@ class Member implements RunningMember {
     parts.currentConfig = { ...parts.config, nameServers }
     parts.registrar.setAddresses(nameServers)
     parts.nameServers.retain(nameServers)
+  }
+
+  dropCaches(): void {
+    this.#parts.storage.log.dropCaches()
+    bufferPool.dropSpares()
   }
 
   async drain(hurry: AbortSignal): Promise<void> {

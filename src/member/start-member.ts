@@ -116,6 +116,10 @@ class ReopenableMember implements RunningMember {
     if (!this.#isClosed) this.#running?.setNameServers(nameServers)
   }
 
+  dropCaches(): void {
+    if (!this.#isClosed) this.#running?.dropCaches()
+  }
+
   async drain(hurry: AbortSignal): Promise<void> {
     await this.#running?.drain(hurry)
   }

@@ -2,6 +2,10 @@
 import { mutantsOf } from './mutant.ts'
 
 export const MEMBER_MUTANTS = [
+  ...mutantsOf('member/memory/idle-release.ts', null, [
+    ['collects garbage in a short pause of the load', 'this.#dueMono = now + QUIET_MS', ''],
+    ['blocks the thread to collect a large heap', 'if (process.sample().heapBytes <= HEAP_BYTES_MAX) ', ''],
+  ]),
   ...mutantsOf('config/broker-conf.ts', null, [
     ['drops the quotes from the path of a directory that holds data', 'kept.includes(key) ? value : ', ''],
   ]),

@@ -49,6 +49,12 @@ export class BufferPool {
     if (holders === 1) this.#keep(buffer)
   }
 
+  /** Leaves the free buffers to the garbage collector. */
+  dropSpares(): void {
+    this.#spares.clear()
+    this.#spareBytes = 0
+  }
+
   #spare(size: number): ArrayBufferLike {
     const memory = this.#spares.get(size)?.pop()
     if (memory === undefined) return Buffer.allocUnsafeSlow(size).buffer

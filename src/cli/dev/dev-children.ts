@@ -8,6 +8,7 @@ import { z } from 'zod'
 import type { ChildMessage } from '../../config/config.ts'
 import { withoutOverrides } from '../../config/environment.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
+import { ALLOCATOR_ENVIRONMENT } from '../server/allocator.ts'
 
 export const RESTART_MS = 3_000
 /** Stopping takes no longer than this; what is left then is killed. */
@@ -46,7 +47,7 @@ export class DevChildren {
   /** Starts a process and keeps it running until `stop`. */
   start(plan: ChildPlan): void {
     const log = openSync(plan.logFile, 'a')
-    const env = withoutOverrides(process.env)
+    const env = { ...ALLOCATOR_ENVIRONMENT, ...withoutOverrides(process.env) }
     const child = fork(PROGRAM_PATH, [...plan.args], {
       stdio: ['ignore', log, log, 'ipc'],
       execArgv: [],

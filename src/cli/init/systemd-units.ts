@@ -1,5 +1,6 @@
 /** The systemd units of a member and of a name server. */
 import { EXIT } from '../exit-codes.ts'
+import { ALLOCATOR_ENVIRONMENT } from '../server/allocator.ts'
 import { RESULT_VARIABLE } from '../server/result-file.ts'
 import { type Deployment, MEMBER_CONFIG_PATH, NAMESRV_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
 
@@ -113,6 +114,8 @@ function unitText({ description, command, unitLines, serviceLines, grants = [] }
     '# A member serves connected classic clients for remoting.drainMs (35 s) before it stops.',
     'TimeoutStopSec=60',
     'LimitNOFILE=65536',
+    '# With these, glibc returns freed memory to the system.',
+    ...Object.entries(ALLOCATOR_ENVIRONMENT).map(([name, value]) => `Environment=${name}=${value}`),
     'LogsDirectory=dledger',
     ...serviceLines,
     '',

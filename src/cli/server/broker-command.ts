@@ -148,6 +148,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     return {
       facts,
       drain: (hurry) => member.drain(hurry),
+      dropCaches: () => member.dropCaches(),
       close: () => tls.close().then(() => member.close()),
     }
   })

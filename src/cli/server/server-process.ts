@@ -1,14 +1,17 @@
 /**
  * What every server process does around its work: it tells its parent when it is ready, reloads on SIGHUP,
- * stops in order on SIGINT, SIGTERM or when its parent is gone, and never goes on after an error that
- * nobody expected.
+ * returns memory after a burst, stops in order on SIGINT, SIGTERM or when its parent is gone, and never goes on
+ * after an error that nobody expected.
  */
 import type { ChildMessage } from '../../config/config.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
+import { IdleRelease } from '../../member/memory/idle-release.ts'
+import { PROCESS_MEMORY } from '../../member/memory/process-memory.ts'
 import type { OpenLogger } from '../../observe/logger.ts'
 import { isJournalConnected } from '../../observe/systemd-journal.ts'
 import { hasCode } from '../../store/has-code.ts'
+import { RealClock } from '../../store/real-clock.ts'
 import { sentenceOf } from '../output/error-text.ts'
 import { EXIT, exitCodeOf } from '../exit-codes.ts'
 import { note } from '../output/terminal.ts'
@@ -28,6 +31,8 @@ export interface Running {
   readonly facts: Readonly<Record<string, unknown>>
   /** Runs before `close`, in a time that it bounds itself. `hurry` aborts at a second signal or when the parent is gone. */
   drain?(hurry: AbortSignal): Promise<void>
+  /** Called when the process has been quiet for a while. */
+  dropCaches?(): void
   close(): Promise<void>
 }
 
@@ -65,6 +70,12 @@ export async function runServer(
     giveUp(error, flush)
   })
   if (running === undefined) return
+  new IdleRelease({
+    process: PROCESS_MEMORY,
+    activeMs: () => performance.eventLoopUtilization().active,
+    dropCaches: () => running.dropCaches?.(),
+    clock: new RealClock(),
+  }).start()
   // RocketMQ logs the same phrase, and start scripts wait for it.
   logger.info(running.facts, 'boot success')
   tellParent({ type: 'ready', pid: process.pid })

@@ -76,6 +76,10 @@ export class LogReader {
     this.#inProgress.clear()
   }
 
+  dropCache(): void {
+    this.#cache.cut(0)
+  }
+
   /** Enables repair. */
   repairWith(repair: RepairRecords, headers: HeaderSource): void {
     this.#repair = repair

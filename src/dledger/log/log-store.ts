@@ -293,6 +293,13 @@ export class LogStore {
     this.#cache.shrink(this.#safeEnd())
   }
 
+  /** Drops the cached records that are durable. Later reads get them from the disk. */
+  dropCaches(): void {
+    // During a write, `#safeEnd` does not yet reflect a truncation that it has taken on.
+    if (this.#writing === undefined) this.#cache.drop(this.#safeEnd())
+    this.#reader.dropCache()
+  }
+
   /**
    * The concatenated raw records from `first` to `last` that fit `bytesMax`, at least one. Throws DATA_DAMAGED on
    * corruption, STORAGE_FAILED on an I/O error, and CANCELLED after a concurrent truncation.

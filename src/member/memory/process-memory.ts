@@ -1,5 +1,6 @@
 /** Measures the memory of this process, and runs its garbage collector. */
 import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
@@ -13,11 +14,13 @@ export interface MemorySample {
   readonly anonymousBytes: number
 }
 
-/** The port through which `MemoryGuard` sees the process. */
+/** The port through which `MemoryGuard` and `IdleRelease` see the process. */
 export interface ProcessMemory {
   sample(): MemorySample
   /** Runs a full collection. The next sample no longer counts the garbage. */
   collect(): void
+  /** In a later turn, runs collections that also compact the heap and return its free pages to the system. */
+  shrink(): void
 }
 
 let collectGarbage: (() => void) | undefined
@@ -41,6 +44,15 @@ export const PROCESS_MEMORY: ProcessMemory = {
     setFlagsFromString('--no-concurrent-array-buffer-sweeping')
     collectGarbage()
     setFlagsFromString('--concurrent-array-buffer-sweeping')
+  },
+  shrink() {
+    if (!process.features.inspector) return
+    // An ordinary collection keeps the young generation at its peak size. This session is in-process and opens no port.
+    const { Session } = createRequire(import.meta.url)('node:inspector') as typeof import('node:inspector')
+    const session = new Session()
+    session.connect()
+    // V8 holds a lock during the callback that disconnecting needs too.
+    session.post('HeapProfiler.collectGarbage', () => setImmediate(() => session.disconnect()))
   },
 }
 

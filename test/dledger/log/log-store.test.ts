@@ -102,6 +102,18 @@ describe('reads', () => {
     expect(log.cachedRecords(logIndex(1), logIndex(8))).toHaveLength(8)
   })
 
+  test('return the same records after the caches are dropped, which keep those that are not durable', async () => {
+    const { log } = await emptyLog()
+    await append(log, 1, bodies('durable', 2, 100))
+    prepare(log, 1, bodies('pending', 2, 100))
+    const content = await contentOf(log)
+    expect(log.cachedRecords(logIndex(2), logIndex(4))).toHaveLength(3)
+    log.dropCaches()
+    expect(log.cachedRecords(logIndex(2), logIndex(2))).toBeUndefined()
+    expect(log.cachedRecords(logIndex(3), logIndex(4))).toHaveLength(2)
+    expect(await contentOf(log)).toEqual(content)
+  })
+
   test('of old records come from the disk, of a range on both sides from both', async () => {
     const { log } = await emptyLog()
     const records: LogRecord[] = []

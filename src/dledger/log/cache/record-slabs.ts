@@ -22,9 +22,15 @@ export class RecordSlabs {
     return retained
   }
 
+  /** Gives up the slab that is being filled. Its records keep it for as long as they are held. */
+  retire(): void {
+    if (this.#filling !== undefined) bufferPool.release(this.#filling)
+    this.#filling = undefined
+  }
+
   #copy(bytes: Uint8Array, size: number): Uint8Array {
     if (this.#filling === undefined || this.#end + size > this.#slabBytes) {
-      if (this.#filling !== undefined) bufferPool.release(this.#filling)
+      this.retire()
       this.#filling = bufferPool.take(this.#slabBytes)
       bufferPool.hold(this.#filling)
       this.#end = 0

@@ -74,9 +74,9 @@ export class TailCache {
   }
 
   /** Evicts the oldest records until the limit is met, but only below `safeEnd`, the durable end. */
-  shrink(safeEnd: number): void {
+  shrink(safeEnd: number, bytesMax = this.#bytesMax): void {
     this.#move(safeEnd)
-    while (this.#bytes > this.#bytesMax) {
+    while (this.#bytes > bytesMax) {
       const oldest = this.#records[this.#front]
       if (oldest === undefined || oldest.position + oldest.size > safeEnd) break
       this.#records[this.#front] = undefined
@@ -85,6 +85,12 @@ export class TailCache {
       bufferPool.release(oldest.bytes)
     }
     if (this.#front > FRONT_MAX && this.#front * 2 > this.#records.length) this.#clearFront()
+  }
+
+  /** Evicts every record below `safeEnd`, and releases the slabs. */
+  drop(safeEnd: number): void {
+    this.shrink(safeEnd, 0)
+    this.#slabs.retire()
   }
 
   /** The bytes at `position`, if one cached record contains them all. Valid for as long as those of `get`. */

@@ -34,6 +34,19 @@ test('it never drops what the disk does not hold yet', () => {
   expect(cache.bytes).toBe(1700)
 })
 
+test('dropping it leaves no slab behind, and it fills again', () => {
+  const cache = filled(1)
+  cache.shrink(100)
+  const slab = cache.get(1)?.bytes.buffer
+  cache.drop(100)
+  expect([cache.count, cache.bytes]).toEqual([0, 0])
+  bufferPool.dropSpares()
+  cache.push(record(2))
+  cache.shrink(200)
+  expect(cache.get(2)?.bytes).toEqual(record(2).bytes)
+  expect(cache.get(2)?.bytes.buffer === slab).toBe(false)
+})
+
 test('it finds bytes inside one record only', () => {
   const cache = filled(20)
   cache.shrink(500)

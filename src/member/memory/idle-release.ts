@@ -1,0 +1,83 @@
+/**
+ * Returns the memory of a burst to the system once the load has ended. Caches and V8's heap keep their peak size until
+ * something else needs the space, and a process that allocates nothing never collects its garbage.
+ *
+ * Rule: the collection blocks the thread, so it runs only in a quiet process whose heap is small enough that the pause
+ * stays far below an election timeout. V8 shrinks a larger heap by itself, incrementally.
+ */
+import type { Clock } from '../../base/ports.ts'
+import type { ProcessMemory } from './process-memory.ts'
+
+const CHECK_MS = 5_000
+/** A process is quiet while its event loop is active for at most this share of each `CHECK_MS`. */
+const QUIET_SHARE = 0.05
+/** The first release follows this much quiet time. */
+export const QUIET_MS = 60_000
+/** The interval between releases. The second one frees what expired after the first, such as the deduplication window. */
+export const RELEASE_EVERY_MS = 150_000
+const RELEASES_AFTER_LOAD = 2
+/** Any further release needs this much growth since the previous one. */
+export const GROWTH_BYTES = 8 * 1024 * 1024
+export const HEAP_BYTES_MAX = 64 * 1024 * 1024
+
+export interface IdleReleaseOptions {
+  readonly process: Pick<ProcessMemory, 'sample' | 'shrink'>
+  /** The total time for which the event loop has been active. */
+  readonly activeMs: () => number
+  readonly dropCaches: () => void
+  readonly clock: Clock
+}
+
+/** Runs for as long as the process. */
+export class IdleRelease {
+  readonly #options: IdleReleaseOptions
+  #activeMs = 0
+  #dueMono = 0
+  #releasesOwed = 0
+  /** The least resident memory since the last release. */
+  #floorBytes = Number.POSITIVE_INFINITY
+
+  constructor(options: IdleReleaseOptions) {
+    this.#options = options
+  }
+
+  /** Call it when the server has started. It first frees what the start left behind. */
+  start(): void {
+    this.#activeMs = this.#options.activeMs()
+    this.#shrink()
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    this.#options.clock.timer(CHECK_MS, () => {
+      this.#check()
+      this.#schedule()
+    })
+  }
+
+  #check(): void {
+    const { process, activeMs, dropCaches, clock } = this.#options
+    const now = clock.mono()
+    const previousMs = this.#activeMs
+    this.#activeMs = activeMs()
+    if (this.#activeMs - previousMs > QUIET_SHARE * CHECK_MS) {
+      this.#releasesOwed = RELEASES_AFTER_LOAD
+      this.#dueMono = now + QUIET_MS
+      return
+    }
+    const { anonymousBytes } = process.sample()
+    this.#floorBytes = Math.min(this.#floorBytes, anonymousBytes)
+    if (now < this.#dueMono) return
+    if (this.#releasesOwed === 0 && anonymousBytes < this.#floorBytes + GROWTH_BYTES) return
+    this.#releasesOwed = Math.max(0, this.#releasesOwed - 1)
+    dropCaches()
+    this.#shrink()
+  }
+
+  #shrink(): void {
+    const { process, clock } = this.#options
+    if (process.sample().heapBytes <= HEAP_BYTES_MAX) process.shrink()
+    this.#dueMono = clock.mono() + RELEASE_EVERY_MS
+    this.#floorBytes = Number.POSITIVE_INFINITY
+  }
+}
