@@ -40,7 +40,7 @@ import { LeaderClock } from './clock/leader-clock.ts'
 import { RetainedBudget } from './retention/retained-budget.ts'
 import { LiteCleanup } from './lite/lite-cleanup.ts'
 import { LiteOperations } from './lite/lite-operations.ts'
-import { type BrokerMachine, isOfPart, sentCount } from './machine/index.ts'
+import { type BrokerMachine, isMessageTraffic, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import { OPERATIONS_LEVEL } from './machine/levels.ts'
 import type { LiteTaken } from './machine/view.ts'
@@ -202,6 +202,7 @@ export class Broker {
         (sentCount(command) > 0 ? this.brokerGroups.sendRefusal() : null) ??
         options.admit?.(command) ??
         null,
+      isLazy: isMessageTraffic,
       hasRoom: () => this.diskGuard.hasRoom,
       spares: (peer) => this.groupSpace.spares(peer),
       unfit: () => this.groupSpace.unfitToLead,

@@ -27,6 +27,8 @@ export interface DLedgerOptions<Reply> {
   readonly encodeBatch: (commands: readonly EncodedCommand[], position: number) => EncodedCommand
   /** Why a command may not be appended now; `null` if it may. By default all may. */
   readonly refusalOf?: (command: EncodedCommand) => BrokerError | null
+  /** Whether nobody waits for followers to apply the command (`Payload.isLazy`). Default: false. */
+  readonly isLazy?: (command: EncodedCommand) => boolean
   /** Whether this member has disk space for more entries. If not, incoming ones are dropped. Default: true. */
   readonly hasRoom?: () => boolean
   /** Whether to withhold entries from this peer for now. Default: false. */

@@ -33,6 +33,10 @@ import { WriteLane } from './replication/write-lane.ts'
 
 export type { RaftCore, RoleChange }
 
+/** A larger entry goes to all peers at once: its fixed cost is a small share, and a spare peer stays close. */
+const LAZY_ENTRY_BYTES_MAX = 32 * 1024
+const never = (): boolean => false
+
 export class DLedgerServer<Reply> {
   readonly requests = new RaftRequests((input) => this.#input(input))
   /** Every call into storage on behalf of a request goes through it. */
@@ -346,7 +350,8 @@ export class DLedgerServer<Reply> {
       const size = RECORD_HEADER_BYTES + body.size
       bytes += size
       commands += batch.commands.length
-      payloads.push({ size, batch, body })
+      const isLazy = size <= LAZY_ENTRY_BYTES_MAX && batch.commands.every(this.#options.isLazy ?? never)
+      payloads.push({ size, isLazy, batch, body })
     }
     if (bytes > 0) this.#pace.appended(bytes, commands)
     return payloads

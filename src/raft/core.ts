@@ -69,6 +69,8 @@ export interface Leading {
   readonly reads: Reads
   heartbeatElapsed: number
   heartbeatDue: boolean
+  /** The last entry that is not lazy. */
+  eagerIndex: LogIndex
   /** The last index one to two election timeouts ago. A peer that has reached it is caught up. */
   caughtUpIndex: LogIndex
   /** The last index less than an election timeout ago. */

@@ -110,6 +110,7 @@ export function advanceCommit(core: Core, leading: Leading): void {
   )
   if (index > core.commitIndex && core.log.termAt(logIndex(index)) === core.term) {
     core.commitTo(logIndex(index))
+    for (const progress of leading.progress.values()) progress.isSpare = progress.matchIndex < index
   }
 }
 
@@ -153,7 +154,9 @@ function isQuorumActive(core: Core, leading: Leading): boolean {
 
 /** Appends the next entry. `proposed`: its payload came in as a proposal. */
 export function appendNext(core: Core, payload: Payload, proposed: boolean): void {
+  assert(core.leading !== null, 'only a leader creates entries')
   core.append(logIndex(core.log.lastIndex + 1), core.term, payload, proposed)
+  if (payload.isLazy !== true) core.leading.eagerIndex = core.log.lastIndex
 }
 
 function freshLeading(core: Core): Leading {
@@ -167,6 +170,7 @@ function freshLeading(core: Core): Leading {
     reads: { waiting: [], confirming: null },
     heartbeatElapsed: 0,
     heartbeatDue: false,
+    eagerIndex: lastIndex,
     caughtUpIndex: lastIndex,
     recentIndex: lastIndex,
   }

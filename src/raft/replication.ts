@@ -5,6 +5,10 @@
  *
  * That heartbeat may be queued after megabytes of entries. A second heartbeat therefore bypasses the queue and refers
  * only to acknowledged entries. It maintains the peer's election timer and the leader's quorum under any load.
+ *
+ * Lazy entries cost fewer messages. Their commit index waits for the next append or heartbeat, and a peer that the
+ * latest commit did not need receives them once per tick. If a peer of the quorum stalls, that append commits them and
+ * the two peers change places. Safety depends on neither rule, because any message may be delayed.
  */
 import { logIndex, type LogIndex } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -18,8 +22,8 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
   for (const progress of leading.progress.values()) {
     offerSnapshot(core, progress)
     if (leading.heartbeatDue && progress.inflightCount > 0) sendBeat(core, leading, progress)
-    sendEntries(core, leading, progress)
-    if (leading.heartbeatDue || (!isProposalDue && isCommitUnsent(core, progress))) {
+    if (!mayWaitForTick(leading, progress)) sendEntries(core, leading, progress)
+    if (leading.heartbeatDue || (!isProposalDue && isCommitUnsent(core, leading, progress))) {
       sendAppend(core, leading, progress, logIndex(progress.nextIndex - 1))
     }
   }
@@ -35,14 +39,26 @@ export function probableMatchIndex(log: Log, refusal: AppendReply): LogIndex {
   return log.lastAtMost(refusal.hintIndex < before ? refusal.hintIndex : before, refusal.hintTerm)
 }
 
+/** Whether the peer's next entries wait for the next tick. A heartbeat ends the wait, because a read may need them. */
+function mayWaitForTick(
+  { rounds, eagerIndex, heartbeatDue, transfer }: Leading,
+  progress: Progress,
+): boolean {
+  if (!progress.isSpare || progress.sentTick !== rounds.ticks || heartbeatDue || transfer !== null)
+    return false
+  return (
+    progress.state === 'replicate' && progress.nextIndex > eagerIndex && progress.commitSent >= eagerIndex
+  )
+}
+
 /**
- * Whether the peer has the whole log but does not know that it is committed. Reporting this promptly allows followers
- * to apply and serve recent writes. Under load it is false, and the next append carries the commit index.
+ * Whether the peer has the whole log but does not know that an eager entry is committed. Reporting this promptly allows
+ * followers to apply and serve recent writes. Under load it is false, and the next append carries the commit index.
  */
-function isCommitUnsent(core: Core, progress: Progress): boolean {
+function isCommitUnsent(core: Core, leading: Leading, progress: Progress): boolean {
   const { lastIndex } = core.log
   const allDone = core.commitIndex === lastIndex && progress.matchIndex === lastIndex
-  return allDone && progress.commitSent < core.commitIndex
+  return allDone && progress.commitSent < leading.eagerIndex
 }
 
 function sendEntries(core: Core, leading: Leading, progress: Progress): void {
@@ -52,6 +68,7 @@ function sendEntries(core: Core, leading: Leading, progress: Progress): void {
     if (!progress.maySend(batch.bytes)) return
     sendAppend(core, leading, progress, batch.last)
     progress.sent(batch.last, batch.bytes)
+    progress.sentTick = leading.rounds.ticks
     progress.ackLatency.sent(batch.last, leading.rounds.ticks)
   }
 }

@@ -30,6 +30,8 @@ export interface Payload {
   readonly size: number
   /** Set only in a configuration entry, which has no other content. */
   readonly configuration?: Configuration
+  /** On the leader: nobody waits for followers to apply the entry, so they may learn of it late (replication.ts). */
+  readonly isLazy?: boolean
 }
 
 export interface Entry {

@@ -26,6 +26,14 @@ export const RAFT_MUTANTS = [
   ...mutantsOf('raft/replication.ts', 'log', [
     ['lets heartbeats wait behind appends', 'leading.heartbeatDue && progress.inflightCount > 0', 'false'],
   ]),
+  ...mutantsOf('raft/replication.ts', null, [
+    ['never sends lazy entries to a spare peer', ' || progress.sentTick !== rounds.ticks', ''],
+    [
+      'holds the commit of an eager entry back from a spare peer',
+      ' && progress.commitSent >= eagerIndex',
+      '',
+    ],
+  ]),
   ...mutantsOf('raft/follower.ts', 'log', [
     ['acknowledges before its disk', 'return durable < verified ? durable : verified', 'return verified', 24],
     [

@@ -14,6 +14,11 @@ import type { Action, Outcome, Workload } from './workload.ts'
 /** The overhead per entry, as in the real log. */
 const RECORD_HEADER_BYTES = 64
 
+/** Most commands are lazy, as a broker's are. The size decides, so that no random number is drawn. */
+export function isLazy(size: number): boolean {
+  return size % 8 !== 0
+}
+
 interface Caller<Reply> {
   readonly term: Term
   readonly done: (outcome: Outcome<Reply>) => void
@@ -121,7 +126,12 @@ export class Member<Reply, Machine extends StateMachine<Reply>> {
   }
 
   propose(action: Action<Reply>): void {
-    const payload: DataPayload = { size: RECORD_HEADER_BYTES + action.data.byteLength, data: action.data }
+    const { data } = action
+    const payload: DataPayload = {
+      size: RECORD_HEADER_BYTES + data.byteLength,
+      isLazy: isLazy(data.byteLength),
+      data,
+    }
     this.#actions.set(payload, action)
     this.#inbox.push({ type: 'propose', payloads: [payload] })
   }

@@ -32,6 +32,7 @@ import type { AppendMachine, AppendReply } from './append-machine.ts'
 import { DurableLog } from './durable-log.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import type { Watched } from './invariant-checker.ts'
+import { isLazy } from './member.ts'
 import type { MemberClock } from './member-clock.ts'
 import type { Serve, MemberEnvironment } from './member-environment.ts'
 import { examineRows, machineIn, watched, watchedMachine } from './node-parts.ts'
@@ -359,6 +360,7 @@ export class NodeMember implements Watched {
     incarnation.machine = machine
     incarnation.server = new DLedgerServer<AppendReply>({
       id: this.id,
+      isLazy: ({ size }) => isLazy(size),
       raft: watched(raft, (inputs, ready) => steps.push({ inputs, ready })),
       log,
       meta,

@@ -13,6 +13,7 @@ export {
   encodeEntry,
   isOfPart,
 } from './codec/entry-codec.ts'
+export { isMessageTraffic } from './codec/message-traffic.ts'
 export { sentCount } from './dedupe/sent-count.ts'
 export { forwardedType } from './forward/forwards.ts'
 export { freesSpace } from './retention/frees-space.ts'
