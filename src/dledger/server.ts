@@ -193,7 +193,8 @@ export class DLedgerServer<Reply> {
     const refusal = this.#options.refusalOf?.(command) ?? null
     if (refusal !== null) return Promise.reject(refusal)
     const applied = this.#proposals.add(command)
-    this.#wake()
+    if (command.isDeferred === true) this.#pace.defer()
+    else this.#wake()
     return applied
   }
 
@@ -290,7 +291,7 @@ export class DLedgerServer<Reply> {
     const payloads = this.#gather()
     if (payloads.length > 0) inputs.push({ type: 'propose', payloads })
     if (inputs.length === 0) return
-    const ready = this.#raft.step(inputs, this.#proposals.waitingCount > 0)
+    const ready = this.#raft.step(inputs, this.#isProposalDue)
     if (ready.write !== null && ready.write.restore !== null) {
       void this.#takeState(ready.write)
       return
@@ -336,7 +337,7 @@ export class DLedgerServer<Reply> {
    * Turns queued commands into payloads, but only when the disk is idle and the pacer allows it, so that they batch.
    */
   #gather(): BatchPayload<Reply>[] {
-    if (this.#role.role !== 'leader' || this.#proposals.waitingCount === 0) return []
+    if (this.#role.role !== 'leader' || !this.#isProposalDue) return []
     if (this.requests.isHandingOver) return []
     const room = this.#writeLane.idle ? this.#pace.room(this.#proposals.waitingBytes) : 0
     if (room > 0) this.#options.events.gathering?.()
@@ -357,6 +358,10 @@ export class DLedgerServer<Reply> {
     return payloads
   }
 
+  get #isProposalDue(): boolean {
+    return this.#pace.isDue(this.#proposals.waitingCount)
+  }
+
   #persist(write: Write): void {
     this.#writeLane.enqueue({ id: write.id, hardState: write.hardState, change: this.#changes.of(write) })
   }
@@ -368,6 +373,7 @@ export class DLedgerServer<Reply> {
     this.metrics.roleChanged(change)
     if (wasLeader && (change.role !== 'leader' || !sameTerm)) {
       this.#serveFrom = null
+      this.#pace.stop()
       this.#proposals.leadershipLost()
       this.#setLeading(false)
     }
@@ -387,7 +393,7 @@ export class DLedgerServer<Reply> {
     if (this.#serveFrom !== null && !this.#leading && applied >= this.#serveFrom) this.#setLeading(true)
     this.#appliedWaiters.advanced(applied)
     this.#options.events.applied()
-    if (this.#proposals.waitingCount > 0) this.#wake()
+    if (this.#isProposalDue) this.#wake()
   }
 
   #setLeading(leading: boolean): void {

@@ -34,6 +34,7 @@ export const CLASSIC_MUTANTS = [
       'fence?.safeOffset ?? this.#safeOffset(group, queue)',
       'this.#end(queue)',
     ],
+    ['lets a pull move a deferred commit back', 'offset <= running.offset', 'offset === running.offset'],
     [
       'stores a commit from before a restore',
       'fence !== undefined && offset > fence.highestOffset',

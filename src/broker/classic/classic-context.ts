@@ -47,8 +47,10 @@ export interface ClassicContext {
 export async function proposeClassic(
   { log }: ClassicContext,
   command: Exclude<ClassicCommand, Requeue>,
+  isDeferred = false,
 ): Promise<void> {
-  expectReply((await log.propose(encodeCommand(command))).reply, 'done')
+  const encoded = encodeCommand(command)
+  expectReply((await log.propose(isDeferred ? { ...encoded, isDeferred } : encoded)).reply, 'done')
 }
 
 /** As `proposeClassic`. Returns the log position of the message. */

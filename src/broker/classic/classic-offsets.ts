@@ -1,9 +1,11 @@
 /** Pulls and offsets of classic consumers, on the leader. */
+import { rethrowInvariant } from '../../base/assert.ts'
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { PulledMessage, QueueName } from '../consume/offset-operations.ts'
 import { isStaleCommit } from '../machine/classic/positions.ts'
 import type { QueueNumber } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
 import { arrivalTime } from '../queue/arrival-time.ts'
 import { readBarrier } from '../replicated-log.ts'
@@ -26,8 +28,8 @@ export class ClassicOffsets {
   readonly #context: ClassicContext
   readonly #modes: ConsumeModes
   readonly #fences: OffsetFences
-  /** How many commits are in the log and not applied, by group id and queue number. */
-  readonly #committing = new Map<string, number>()
+  /** The latest commit that is proposed and not applied, by group id and queue number. */
+  readonly #committing = new Map<string, { readonly offset: number }>()
 
   constructor(context: ClassicContext, modes: ConsumeModes) {
     this.#context = context
@@ -109,6 +111,9 @@ export class ClassicOffsets {
     const queue = await this.#queue(queueName)
     const group = view.group(name)
     if (group === undefined) return undefined
+    // Any command takes a deferred commit along.
+    if (this.#committing.has(`${group.id}/${queue}`))
+      await log.propose(encodeCommand({ type: 'advance' })).catch(rethrowInvariant)
     if (group.classic?.hasClusteringMembers === true && !protocols.hasGrpcConsumers(group)) {
       await protocols.admitClassic(group).catch(ignoreRefusal)
     }
@@ -122,7 +127,14 @@ export class ClassicOffsets {
     return offset
   }
 
-  async commit({ requestKey, group: name, offset, ...queueName }: CommitRequest): Promise<void> {
+  /** The commit of a pull is deferred, so that it shares the entry of the next send. A group's first commit is not. */
+  async commit({
+    requestKey,
+    group: name,
+    offset,
+    isOfPull = false,
+    ...queueName
+  }: CommitRequest): Promise<void> {
     if (!Number.isSafeInteger(offset) || offset < 0) {
       throw new BrokerError('ILLEGAL_OFFSET', `an offset must be a non-negative integer, not ${offset}`)
     }
@@ -134,22 +146,17 @@ export class ClassicOffsets {
       throw new BrokerError('ILLEGAL_OFFSET', text)
     }
     const key = `${group.id}/${queue}`
-    const running = this.#committing.get(key) ?? 0
-    if (running === 0 && this.#changesNothing(group, queue, offset)) return
-    this.#committing.set(key, running + 1)
+    const running = this.#committing.get(key)
+    if (running === undefined && this.#changesNothing(group, queue, offset)) return
+    if (running !== undefined && isOfPull && offset <= running.offset) return
+    const place = { groupId: group.id, queue, offset: queueOffset(offset) }
+    const isDeferred = isOfPull && this.#context.view.pullOffset(group.id, queue) !== undefined
+    this.#committing.set(key, place)
     try {
-      await proposeClassic(this.#context, {
-        type: 'commitOffset',
-        request: requestKey,
-        groupId: group.id,
-        queue,
-        offset: queueOffset(offset),
-        event: 'commit',
-      })
+      const command = { type: 'commitOffset', request: requestKey, ...place, event: 'commit' } as const
+      await proposeClassic(this.#context, command, isDeferred)
     } finally {
-      const left = (this.#committing.get(key) ?? 1) - 1
-      if (left === 0) this.#committing.delete(key)
-      else this.#committing.set(key, left)
+      if (this.#committing.get(key) === place) this.#committing.delete(key)
     }
   }
 

@@ -90,6 +90,8 @@ export interface CommitRequest extends QueueName {
   readonly requestKey: Uint8Array
   readonly group: string
   readonly offset: number
+  /** A pull carried the commit. No client waits for it, and it only moves the offset forward. */
+  readonly isOfPull?: boolean
 }
 
 /** The queues of a topic that were reset, and from which no consumer of the group has pulled since. */

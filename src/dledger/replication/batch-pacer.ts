@@ -2,7 +2,7 @@
  * Decides when the leader may create the next entry. An entry costs each member about the same whatever its size, so a
  * busy leader briefly delays small batches. With several concurrent clients this frees CPU time on all members and
  * lowers latency. A lone command is never delayed, unless appends are throttled for a lagging member
- * (catch-up-throttle.ts).
+ * (catch-up-throttle.ts), or it is deferred: such a command keeps its place in the queue but starts no entry.
  */
 import { ENTRY_BYTES_TARGET, UNCOMMITTED_BYTES_MAX, WRITE_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -20,6 +20,8 @@ const ENOUGH_BYTES = ENTRY_BYTES_TARGET / 4
 const BURST_MS = 20
 /** Under a rate limit, at most this long a backlog is queued: longer waits would time out with an unknown outcome. */
 const BACKLOG_MS = 1_000
+/** The longest time for which a deferred command waits for another command. */
+export const DEFERRAL_MS_MAX = 1_000
 
 export class BatchPacer {
   readonly #clock: Clock
@@ -32,6 +34,9 @@ export class BatchPacer {
   #lastMono = Number.NEGATIVE_INFINITY
   #intervalMs = 0
   #cancelTimer: (() => void) | null = null
+  /** The deferred commands that were queued since the last entry. */
+  #deferred = 0
+  #cancelDeferral: (() => void) | null = null
 
   /** `wake` is called when a delay has expired. */
   constructor(clock: Clock, wake: () => void, throttle: Pick<CatchUpThrottle, 'limitAt'>) {
@@ -43,6 +48,21 @@ export class BatchPacer {
   /** Whether a command of `bytes` may be queued after `before` pending bytes. */
   mayQueue(bytes: number, before: number): boolean {
     return before + bytes <= UNCOMMITTED_BYTES_MAX && before <= this.#limit * BACKLOG_MS
+  }
+
+  /** Records that a deferred command was queued. */
+  defer(): void {
+    this.#deferred++
+    this.#cancelDeferral ??= this.#clock.timer(DEFERRAL_MS_MAX, () => {
+      this.#cancelDeferral = null
+      this.#deferred = 0
+      this.#wake()
+    })
+  }
+
+  /** Whether any of the queued commands needs an entry now. */
+  isDue(waitingCount: number): boolean {
+    return waitingCount > this.#deferred
   }
 
   /**
@@ -67,12 +87,18 @@ export class BatchPacer {
 
   /** Records the log bytes and the commands that were just appended. */
   appended(bytes: number, commands: number): void {
-    this.#intervalMs = commands > 1 ? Math.min(INTERVAL_MS_MAX, INTERVAL_MS_PER_COMMAND * commands) : 0
+    const awaited = commands - this.#deferred
+    this.#deferred = 0
+    this.#intervalMs = awaited > 1 ? Math.min(INTERVAL_MS_MAX, INTERVAL_MS_PER_COMMAND * awaited) : 0
     this.#freeAt = this.#lastMono + bytes / this.#limit
   }
 
+  /** Cancels all delays, because the queue was emptied. */
   stop(): void {
     this.#cancelTimer?.()
     this.#cancelTimer = null
+    this.#cancelDeferral?.()
+    this.#cancelDeferral = null
+    this.#deferred = 0
   }
 }

@@ -11,6 +11,8 @@ import { NumberMap } from '../../base/memory/number-map.ts'
 export interface EncodedCommand {
   readonly size: number
   readonly chunks: readonly Uint8Array[]
+  /** Nobody waits for the command, so it may wait for the entry of a later one (batch-pacer.ts). */
+  readonly isDeferred?: boolean
 }
 
 /** The result of a proposal. */

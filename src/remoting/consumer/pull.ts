@@ -183,7 +183,7 @@ class Pulls {
     const queue = queueViewOf(broker, name)?.queue
     if (id === undefined || queue === undefined) return
     if (offset <= (broker.machine.pullOffset(id, queue)?.offset ?? -1)) return
-    broker.classic.commitOffset({ ...name, requestKey, group, offset }).catch(asBrokerError)
+    broker.classic.commitOffset({ ...name, requestKey, group, offset, isOfPull: true }).catch(asBrokerError)
   }
 }
 

@@ -41,6 +41,16 @@ test.each([
   },
 )
 
+test('a deferred command starts no entry, and does not delay the entry after the one that it shares', () => {
+  const { pace } = paced()
+  pace.defer()
+  expect([pace.isDue(1), pace.isDue(2)]).toEqual([false, true])
+  pace.room(200)
+  pace.appended(200, 2)
+  expect(pace.isDue(1)).toBe(true)
+  expect(pace.room(100)).toBeGreaterThan(100)
+})
+
 test('much goes at any time', () => {
   const { pace } = paced()
   pace.room(100)

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { broken } from '../../../src/base/assert.ts'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
+import { DEFERRAL_MS_MAX } from '../../../src/dledger/replication/batch-pacer.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
 import { commandOf } from '../../../src/remoting/codec/command.ts'
@@ -119,6 +120,39 @@ test('the commit of a pull only moves forward, and an explicit one may move back
   expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('2')
   await group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
   expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('1')
+})
+
+test('the commit of a pull shares the entry of the next send, or gets its own within a second', async () => {
+  const group = await withMessages()
+  const { sim } = group
+  const { machine } = sim.broker
+  const stored = (): number | undefined =>
+    machine.pullOffset(
+      machine.group('g')?.id ?? broken('no group'),
+      machine.topic('t')?.queues[0] ?? broken('no queue'),
+    )?.offset
+  await group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 0 } })
+  await group.ask(pull({ sysFlag: 1, commitOffset: 1 }))
+  await sim.run(50)
+  const before = machine.appliedIndex
+  expect(stored()).toBe(0)
+  await sim.send('t', ['m3'])
+  expect([stored(), machine.appliedIndex - before]).toEqual([1, 1])
+  await group.ask(pull({ sysFlag: 1, commitOffset: 2 }))
+  await sim.run(DEFERRAL_MS_MAX + 50)
+  expect(stored()).toBe(2)
+})
+
+test('a deferred commit is seen by a query, and keeps its order among commits', async () => {
+  const group = await withMessages()
+  const update = { code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 0 } }
+  await group.ask(update)
+  for (const commitOffset of [2, 1]) await group.ask(pull({ sysFlag: 1, commitOffset }))
+  expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('2')
+  await group.ask(pull({ sysFlag: 1, commitOffset: 3 }))
+  await group.ask(update)
+  await group.sim.run(DEFERRAL_MS_MAX + 50)
+  expect((await group.ask(GET_OFFSET)).fields['offset']).toBe('0')
 })
 
 test('a defect in the commit of a pull, which nothing awaits, is reported and ends no process', async () => {
