@@ -234,14 +234,11 @@ export class MessageIndex {
     }
     const served = new Set<QueueNumber>()
     for (const { queue, offset, pointer, words } of await backfillRound(queues, { reader, nextOf, failed })) {
-      while (
-        words !== undefined &&
-        offset === nextOf(queue) &&
-        !this.#add(queue.queue, offset, pointer, words)
-      ) {
+      served.add(queue.queue)
+      if (words === undefined) continue
+      while (offset === nextOf(queue) && !this.#add(queue.queue, offset, pointer, words)) {
         if (!(await this.#storeClosed()) || this.#damage !== undefined) return false
       }
-      served.add(queue.queue)
     }
     for (const queue of served) {
       if ((this.#retryMono.get(queue) ?? 0) <= startedMono) this.#retryMono.delete(queue)
