@@ -29,7 +29,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
   ],
   [
     'regression',
-    'one group against an earlier build (--baseline DIR [--commit REF] --rows send,sync,batch,flow,paced --profile DIR --seconds 3 --rounds 7)',
+    'one group against an earlier build (--baseline DIR [--commit REF] --rows send,sync,batch,classic,flow,paced --profile DIR --seconds 3 --rounds 7)',
   ],
   ['groups', 'CPU of a send through another broker group against a follower (--seconds 3 --rounds 7)'],
   [

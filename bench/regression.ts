@@ -6,14 +6,16 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Group } from '../harness/group.ts'
+import { serverPorts } from '../harness/ports.ts'
 import { programOf, projectFolder } from '../harness/processes.ts'
+import { benchProgram } from './children.ts'
 import { profileMembers, profilerArguments } from './cpu-profile.ts'
 import { type BenchOptions, withOptions } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
 import { median, printTable, short, sum } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { runFlow } from './run-flow.ts'
-import { type LoadPlan, runLoad } from './run-load.ts'
+import { type LoadPlan, type Measured, runGenerator, runLoad } from './run-load.ts'
 
 const MEMBERS = 3
 const TOPIC = 'bench'
@@ -47,12 +49,15 @@ type Generator = (
 interface Load {
   readonly title: string
   readonly generate: Generator
+  /** The client port also serves the Remoting protocol. */
+  readonly isClassic?: boolean
 }
 
 const LOADS: Readonly<Record<string, Load>> = {
   send: { title: 'single sends, 256 in flight', generate: sends({ batch: 1 }) },
   sync: { title: 'single sends, 1 in flight', generate: sends({ connections: 1, inflight: 1 }) },
   batch: { title: 'batches of 16', generate: sends({ batch: 16 }) },
+  classic: { title: 'classic single sends, 256 in flight', generate: classicSends, isClassic: true },
   flow: { title: 'send, receive and acknowledge', generate: flow(0) },
   paced: {
     title: `send, receive and acknowledge at ${PACED_PER_SECOND}/s`,
@@ -73,8 +78,8 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
   for (const load of loads) {
     const folder = join(options.folder, load.name)
     const groups = [
-      await start(baseline, join(folder, 'baseline'), options),
-      await start(projectFolder(), join(folder, 'current'), options),
+      await start(baseline, join(folder, 'baseline'), load, options),
+      await start(projectFolder(), join(folder, 'current'), load, options),
     ] as const
     const [before = [], now = []] = await interleave(groups, options.rounds, (group) =>
       measure(group, load.generate, options),
@@ -90,9 +95,23 @@ await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
   }
 })
 
-async function start(root: string, folder: string, { profile }: BenchOptions): Promise<Group> {
+async function start(
+  root: string,
+  folder: string,
+  { isClassic }: Load,
+  { profile }: BenchOptions,
+): Promise<Group> {
   const nodeOptions = (id: number): string[] => (profile === '' ? [] : profilerArguments(folder, id))
-  const group = await Group.start({ count: MEMBERS, folder, program: programOf(root), nodeOptions })
+  const ports = await serverPorts(MEMBERS)
+  const clientAddress = (id: number): string => `127.0.0.1:${ports[id - 1]}`
+  const group = await Group.start({
+    count: MEMBERS,
+    folder,
+    program: programOf(root),
+    nodeOptions,
+    clientAddress,
+    memberConfig: (id) => (isClassic === true ? { remoting: { listen: clientAddress(id) } } : {}),
+  })
   await group.createTopic(TOPIC)
   return group
 }
@@ -119,9 +138,19 @@ async function measure(
 function sends(shape: Partial<LoadPlan>): Generator {
   return async (address, pids, { seconds, warm }, begin) => {
     const plan = { addresses: [address], topic: TOPIC, seconds, warmSeconds: warm, ...shape }
-    const { load, cpuMicrosPerMessage: cpuMicros } = await runLoad(plan, pids, begin)
-    return { perSecond: load.messagesPerSecond, cpuMicros, p50Ms: load.latencyMs.p50, failed: load.failed }
+    return sampleOf(await runLoad(plan, pids, begin))
   }
+}
+
+async function classicSends(
+  ...[address, pids, { seconds, warm }, begin]: Parameters<Generator>
+): Promise<Sample> {
+  const args = [benchProgram('classic-load'), address, TOPIC, String(warm), String(seconds)]
+  return sampleOf(await runGenerator(args, 1, pids, begin))
+}
+
+function sampleOf({ load, cpuMicrosPerMessage: cpuMicros }: Measured): Sample {
+  return { perSecond: load.messagesPerSecond, cpuMicros, p50Ms: load.latencyMs.p50, failed: load.failed }
 }
 
 /** The latency is end to end. A rate of 0 is full speed. */
