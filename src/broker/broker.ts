@@ -7,6 +7,7 @@ import { CONFIG_DEFAULTS } from '../config/config.ts'
 import type { BrokerError } from '../base/errors.ts'
 import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
+import { clockWithDeferredTimers } from '../base/deferred-timers.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
 import { paddedToBlock } from '../dledger/log/block-padding.ts'
 import { DLedgerServer, type RaftCore, type RoleChange } from '../dledger/server.ts'
@@ -179,7 +180,8 @@ export class Broker {
     this.users = new UserWatch(machine.users)
     this.brokerGroups = new DirectoryWatch(machine.brokerGroups, options.clusterId)
     this.#clock = clock
-    this.clientClock = clockInTurns(clock, new Turns(() => clock.mono(), options.schedule ?? setImmediate))
+    const turns = new Turns(() => clock.mono(), options.schedule ?? setImmediate)
+    this.clientClock = clockWithDeferredTimers(clockInTurns(clock, turns))
     this.#events = events
     const traffic = new Traffic({
       view: machine,

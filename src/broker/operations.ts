@@ -79,7 +79,19 @@ export class Operations implements LeaderOperations {
     this.#requireUnfenced(topic, request)
     if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#options.delays.admit(request)
     if (topic.messageType === MESSAGE_TYPE_LITE) return this.#storeLite(topic, request)
-    return this.#options.room.admit(request, () => this.#store(topic, request))
+    const { count, messages: stored, bytes, messageTypes } = request
+    const { log, room, receivers } = this.#options
+    const isNormal = messageTypes.size === 1 && messageTypes.has(MESSAGE_TYPE_NORMAL)
+    if (isNormal) receivers.pendingSends.add(topic.id, request)
+    try {
+      const { reply } = await room.admit(request, () =>
+        log.propose(encodeSend(topic.id, count, stored, bytes)),
+      )
+      const { messages } = expectReply(reply, 'sent')
+      return messageTypes.has(MESSAGE_TYPE_TRANSACTION) ? withIds(topic, messages) : messages
+    } finally {
+      if (isNormal) receivers.pendingSends.remove(topic.id, request)
+    }
   }
 
   /**
@@ -108,20 +120,6 @@ export class Operations implements LeaderOperations {
       const { reply } = await this.#options.log.propose(encodeSend(topic.id, count, stored, bytes))
       return reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'sent').messages
     })
-  }
-
-  async #store(topic: TopicView, request: SendRequest): Promise<readonly SendResult[]> {
-    const { count, messages: stored, bytes, messageTypes } = request
-    const { pendingSends } = this.#options.receivers
-    const isNormal = messageTypes.size === 1 && messageTypes.has(MESSAGE_TYPE_NORMAL)
-    if (isNormal) pendingSends.add(topic.id, request)
-    try {
-      const { reply } = await this.#options.log.propose(encodeSend(topic.id, count, stored, bytes))
-      const { messages } = expectReply(reply, 'sent')
-      return messageTypes.has(MESSAGE_TYPE_TRANSACTION) ? withIds(topic, messages) : messages
-    } finally {
-      if (isNormal) pendingSends.remove(topic.id, request)
-    }
   }
 
   async endTransaction({ topic: name, id, resolution }: EndTransactionRequest): Promise<void> {

@@ -19,11 +19,20 @@ export class FailStopBoundary {
 
   /** Wraps a function of the log, synchronous or not. It adds no step between a promise and its caller. */
   guard<Args extends readonly unknown[], Result>(run: (...args: Args) => Result): (...args: Args) => Result {
+    return this.guardThrows((...args) => {
+      const result = run(...args)
+      if (result instanceof Promise) result.catch(this.#observe)
+      return result
+    })
+  }
+
+  /** As `guard`, for a function whose promise is only ever rejected with `BrokerError`. It creates no promise. */
+  guardThrows<Args extends readonly unknown[], Result>(
+    run: (...args: Args) => Result,
+  ): (...args: Args) => Result {
     return (...args) => {
       try {
-        const result = run(...args)
-        if (result instanceof Promise) result.catch(this.#observe)
-        return result
+        return run(...args)
       } catch (error) {
         this.#observe(error)
         throw error

@@ -36,9 +36,12 @@ import { routeHere } from './query-route.ts'
 import { receiveMethod } from './receive/receive.ts'
 import { RequestKeys } from '../routing/request-keys.ts'
 import { type ClusterAccess, GroupRouters } from '../routing/groups/group-routers.ts'
+import { routeSend } from '../routing/groups/send-routing.ts'
 import { type RoutedCall, Router } from '../routing/router.ts'
+import { SendMerger } from './send/send-merger.ts'
 import { messageGroupsOf } from './send/send-order.ts'
 import { writeOf } from './send/send-quotas.ts'
+import { sendTargetOf } from './send/send-target.ts'
 import { Heartbeats } from './session/heartbeats.ts'
 import { notTaken, OK, statusOf } from './status.ts'
 import { statusReply } from './status-reply.ts'
@@ -78,6 +81,13 @@ export interface ProxyOptions {
 /** Answers from local state, or returns `undefined` if only the leader can answer. Throws `Refusal`. */
 type AnswerHere = (context: LeaderContext, request: Uint8Array) => Uint8Array | undefined
 
+interface UnaryOptions {
+  /** Tried before the leader is asked. */
+  readonly answerHere?: AnswerHere
+  /** The response when no leader is reachable in time. Default: a refusal. */
+  readonly unreached?: Uint8Array
+}
+
 /** One for each member. Its creator closes it after closing the server that calls its methods. */
 export class Proxy {
   /** For the server of `src/rpc`. */
@@ -93,6 +103,7 @@ export class Proxy {
   readonly #handedOver: DeliveryReports
   readonly #requestKeys = new RequestKeys()
   readonly #sends = new SendBatcher()
+  readonly #mergers = new WeakMap<Router, SendMerger>()
   readonly #calls: Admission
   readonly #receives: Admission
   readonly #parked: ParkedPolls
@@ -222,15 +233,15 @@ export class Proxy {
       unary('RecallMessage', this.#atLeader('recallMessage')),
       unary('EndTransaction', this.#atLeader('endTransaction')),
       unary('QueryRoute', this.#queryRoute()),
-      unary('QueryAssignment', this.#hereOrAtLeader('queryAssignment', assignmentHere)),
+      unary('QueryAssignment', this.#atLeader('queryAssignment', { answerHere: assignmentHere })),
       unary('ForwardMessageToDeadLetterQueue', this.#atLeader('forwardDead')),
       unary('UpdateOffset', this.#atLeader('updateOffset')),
       unary('GetOffset', this.#atLeader('getOffset')),
       unary('QueryOffset', this.#atLeader('queryOffset')),
       unary('SyncLiteSubscription', this.#atLeader('syncLite')),
       // An error here helps no client, and some clients abandon a member that returns one.
-      unary('Heartbeat', this.#atLeader('heartbeat', OK_REPLY)),
-      unary('NotifyClientTermination', this.#atLeader('notifyTermination', OK_REPLY)),
+      unary('Heartbeat', this.#atLeader('heartbeat', { unreached: OK_REPLY })),
+      unary('NotifyClientTermination', this.#atLeader('notifyTermination', { unreached: OK_REPLY })),
       stream('ReceiveMessage', this.#receive()),
       stream('PullMessage', this.#pull()),
       { type: 'bidi', path: `${PREFIX}/Telemetry`, handle: this.#telemetry.handle },
@@ -264,13 +275,18 @@ export class Proxy {
     })
   }
 
-  /** Returns the leader's response, or `unreached`, if given, when no leader is reachable in time. */
-  #atLeader(method: LeaderMethod, unreached?: Uint8Array): UnaryMethod {
-    const quotas = method === 'sendMessage' ? this.#options.quotas : undefined
+  /** Serves a unary call through the leader. It is one async function, because each further one costs every send. */
+  #atLeader(method: LeaderMethod, { answerHere, unreached }: UnaryOptions = {}): UnaryMethod {
+    const { clock } = this.#options.context
+    const isSend = method === 'sendMessage'
+    const quotas = isSend ? this.#options.quotas : undefined
     return async (context, request) => {
+      let deadline: Deadline | undefined
       try {
         const caller = this.#access.identify(context)
         if (method === 'heartbeat') this.#recordHeartbeat(caller)
+        const localReply = answerHere && this.#replyHere(answerHere, caller, request)
+        if (localReply !== undefined) return localReply
         if (quotas?.isAnySet === true) {
           const exceeded = quotas.tryAdmit(writeOf(request, caller.principal?.name, context.connection))
           if (exceeded !== undefined) {
@@ -278,16 +294,27 @@ export class Proxy {
             return this.#refusal(method, request, exceeded)
           }
         }
-        return await this.#ask(context, caller, method, request)
+        const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
+        deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
+        const groups = isSend ? messageGroupsOf(request, caller.clientId) : []
+        if (groups.length > 0) return await this.#inOrder(groups, head, request, deadline)
+        // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.
+        const isRecycled = isSend && this.joined === undefined
+        if (isRecycled) bufferPool.hold(request)
+        const reply = firstOf(await this.#ask(head, request, deadline))
+        if (isRecycled) bufferPool.release(request)
+        return reply
       } catch (error) {
         if (unreached !== undefined && isRetryable(error)) return unreached
         return this.#refusal(method, request, error)
+      } finally {
+        deadline?.close()
       }
     }
   }
 
   #queryRoute(): UnaryMethod {
-    const alone = this.#hereOrAtLeader('queryRoute', routeHere)
+    const alone = this.#atLeader('queryRoute', { answerHere: routeHere })
     return (context, request) => {
       const groups = this.joined
       return groups === undefined ? alone(context, request) : this.#clusterRoute(groups, context, request)
@@ -314,62 +341,31 @@ export class Proxy {
     }
   }
 
-  /** Answers from local state if possible, and otherwise asks the leader. */
-  #hereOrAtLeader(method: LeaderMethod, answer: AnswerHere): UnaryMethod {
-    return async (context, request) => {
-      try {
-        const caller = this.#access.identify(context)
-        const reply = this.joined ? undefined : answer(this.#options.context, request)
-        if (reply === undefined) return await this.#ask(context, caller, method, request)
-        this.#heartbeats.seen(caller)
-        return reply
-      } catch (error) {
-        return this.#refusal(method, request, error)
-      }
-    }
+  #replyHere(answer: AnswerHere, caller: Caller, request: Uint8Array): Uint8Array | undefined {
+    const reply = this.joined ? undefined : answer(this.#options.context, request)
+    if (reply !== undefined) this.#heartbeats.seen(caller)
+    return reply
   }
 
-  async #ask(
-    context: CallContext,
-    caller: Caller,
-    method: LeaderMethod,
-    request: Uint8Array,
-  ): Promise<Uint8Array> {
-    const { clock } = this.#options.context
-    const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
-    const deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
-    try {
-      const route = (asked: Uint8Array): Promise<readonly Uint8Array[]> =>
-        this.#route({
-          head,
-          request: asked,
-          deadline,
-          admission: this.#calls,
-          reserveMs: 0,
-          repeatable: true,
-          abortable: false,
-        })
-      const groups = method === 'sendMessage' ? messageGroupsOf(request, caller.clientId) : []
-      if (groups.length > 0) {
-        return await this.#inOrder(groups, request, deadline, async (all) => firstOf(await route(all)))
-      }
-      // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.
-      const isRecycled = method === 'sendMessage' && this.joined === undefined
-      if (isRecycled) bufferPool.hold(request)
-      const reply = firstOf(await route(request))
-      if (isRecycled) bufferPool.release(request)
-      return reply
-    } finally {
-      deadline.close()
-    }
+  #ask(head: CallHead, request: Uint8Array, deadline: Deadline): Promise<readonly Uint8Array[]> {
+    const admission = this.#calls
+    return this.#route({
+      head,
+      request,
+      deadline,
+      admission,
+      reserveMs: 0,
+      repeatable: true,
+      abortable: false,
+    })
   }
 
   /** Sends after the earlier sends of the same message groups. Waiting sends count against the admission limits. */
   async #inOrder(
     groups: readonly string[],
+    head: CallHead,
     request: Uint8Array,
     deadline: Deadline,
-    send: (request: Uint8Array) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
     const bytes = request.byteLength
     let isWaiting = true
@@ -379,9 +375,9 @@ export class Proxy {
     }
     this.#calls.enter(bytes)
     try {
-      const start = (all: Uint8Array): Promise<Uint8Array> => {
+      const start = async (all: Uint8Array): Promise<Uint8Array> => {
         leave()
-        return send(all)
+        return firstOf(await this.#ask(head, all, deadline))
       }
       return await this.#sends.run(groups, request, deadline, start, this.joined === undefined)
     } finally {
@@ -397,9 +393,21 @@ export class Proxy {
   #route(call: RoutedCall): Promise<readonly Uint8Array[]> {
     const { joined } = this
     const cluster = this.#consumers
+    if (call.head.method === 'sendMessage') {
+      if (joined === undefined) return this.#mergerOf(this.#router).call(call)
+      return routeSend(joined, sendTargetOf(call.request), call, (group) =>
+        this.#mergerOf(joined.routerOf(group)),
+      )
+    }
     if (joined === undefined || cluster === undefined) return this.#router.call(call)
     if (call.head.method === 'queryAssignment') return clusterAssignment(cluster, this.#options.context, call)
     return routeConsumerCall(cluster, call) ?? routeProducerCall(joined, call)
+  }
+
+  #mergerOf(router: Router): SendMerger {
+    let merger = this.#mergers.get(router)
+    if (merger === undefined) this.#mergers.set(router, (merger = new SendMerger(router)))
+    return merger
   }
 
   /** Rejects if the group has left the cluster. */

@@ -23,18 +23,18 @@ export class Admission {
     return this.#bytes
   }
 
-  /** Admits a request. Throws BUSY, outcome `none`, if it would exceed a limit. */
-  enter(bytes: number): void {
-    if (this.#count >= this.#countMax || this.#bytes + bytes > this.#bytesMax) {
+  /** Admits `count` requests of `bytes` in all. Throws BUSY, outcome `none`, if they would exceed a limit. */
+  enter(bytes: number, count = 1): void {
+    if (this.#count + count > this.#countMax || this.#bytes + bytes > this.#bytesMax) {
       throw new BrokerError('BUSY', 'flow limit: too many requests are waiting, try again later')
     }
-    this.#count += 1
+    this.#count += count
     this.#bytes += bytes
   }
 
-  /** Releases an admitted request. */
-  leave(bytes: number): void {
-    this.#count -= 1
+  /** Releases admitted requests. */
+  leave(bytes: number, count = 1): void {
+    this.#count -= count
     this.#bytes -= bytes
     assert(this.#count >= 0 && this.#bytes >= 0, 'only admitted requests are released')
     if (this.#count === 0 && this.#waiters.length > 0) for (const wake of this.#waiters.splice(0)) wake()

@@ -21,8 +21,8 @@ export class DeadlineExceeded extends BrokerError {
 
 /** The creator must close it. */
 export class Deadline {
+  readonly dueMono: number
   readonly #clock: Clock
-  readonly #dueMono: number
   readonly #client: Signal | undefined
   readonly #cancelTimer: () => void
   #aborter: Aborter | undefined
@@ -32,7 +32,7 @@ export class Deadline {
   /** `client` aborts when the client disconnects. Without it, a disconnect does not end the call. */
   constructor(clock: Clock, dueMono: number, client?: Signal) {
     this.#clock = clock
-    this.#dueMono = dueMono
+    this.dueMono = dueMono
     this.#client = client
     this.#cancelTimer = clock.timer(Math.max(0, dueMono - clock.mono()), () =>
       this.#end(new DeadlineExceeded()),
@@ -48,7 +48,7 @@ export class Deadline {
 
   /** Never negative. */
   remainingMs(): number {
-    return Math.max(0, this.#dueMono - this.#clock.mono())
+    return Math.max(0, this.dueMono - this.#clock.mono())
   }
 
   /** Aborts when `over` is set. Created lazily, because most calls do not need it. */

@@ -18,6 +18,10 @@ export interface Attempts<Reply> {
   readonly prefix: string
   /** Whether an attempt may have taken effect. Only the loop sets it. */
   isUnknown: boolean
+  /** Called before the first attempt. It may throw to refuse the call. */
+  begin?(): void
+  /** Called when the call has its result, unless `begin` refused it. */
+  end?(): void
   /** If the deadline interrupts the attempt, the promise rejects with `deadline.over`. */
   start(place: 'here' | 'elsewhere'): Promise<Reply>
   /** Called once for each failed attempt. Returns whether another one may succeed. */
@@ -56,31 +60,36 @@ export async function retryAtLeader<Reply>(
   attempts: Attempts<Reply>,
 ): Promise<Reply> {
   const { deadline } = call
-  for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-    if (deadline.over !== undefined) throw overdue(leadership, attempts, deadline.over)
-    const place = leadership.leaderPlace()
-    if (place === 'never') {
-      // Fails fast, because the client is better off trying another member than waiting here.
-      throw failure(
-        attempts,
-        'NO_LEADER',
-        leadership.outage ?? 'the group rejects this node, try another one',
-      )
-    }
-    if (place !== 'nobody') {
-      try {
-        const reply = await attempts.start(place)
-        attempts.isUnknown = false
-        return reply
-      } catch (error) {
-        judge(leadership, call, attempts, error)
+  attempts.begin?.()
+  try {
+    for (let pauseMs = PAUSE_MS_FIRST; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      if (deadline.over !== undefined) throw overdue(leadership, attempts, deadline.over)
+      const place = leadership.leaderPlace()
+      if (place === 'never') {
+        // Fails fast, because the client is better off trying another member than waiting here.
+        throw failure(
+          attempts,
+          'NO_LEADER',
+          leadership.outage ?? 'the group rejects this node, try another one',
+        )
       }
+      if (place !== 'nobody') {
+        try {
+          const reply = await attempts.start(place)
+          attempts.isUnknown = false
+          return reply
+        } catch (error) {
+          judge(leadership, call, attempts, error)
+        }
+      }
+      if (call.givesUp?.(attempts.isUnknown) === true) {
+        throw failure(attempts, 'NO_LEADER', 'the broker group has no leader')
+      }
+      const waitMs = place === 'nobody' ? Number.POSITIVE_INFINITY : pauseMs
+      await pause(leadership, clock, deadline, call.givesUp ? Math.min(waitMs, GIVE_UP_CHECK_MS) : waitMs)
     }
-    if (call.givesUp?.(attempts.isUnknown) === true) {
-      throw failure(attempts, 'NO_LEADER', 'the broker group has no leader')
-    }
-    const waitMs = place === 'nobody' ? Number.POSITIVE_INFINITY : pauseMs
-    await pause(leadership, clock, deadline, call.givesUp ? Math.min(waitMs, GIVE_UP_CHECK_MS) : waitMs)
+  } finally {
+    attempts.end?.()
   }
 }
 

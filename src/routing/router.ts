@@ -70,17 +70,9 @@ export class Router<
    * so far at the deadline, and any error of the leader part that is unrelated to leadership.
    * Rule: once an attempt may have succeeded, a transient refusal is never reported as a definite failure.
    */
-  async call(call: RoutedCall<Head, Request, Reply>): Promise<Reply> {
-    const bytes = call.request.byteLength
-    call.admission.enter(bytes)
+  call(call: RoutedCall<Head, Request, Reply>): Promise<Reply> {
     const { cluster, clock } = this.#options
-    const attempts = new RoutedAttempts(this.#options, call)
-    try {
-      return await retryAtLeader(cluster, clock, call, attempts)
-    } finally {
-      if (attempts.isUnknown) void attempts.leaveUnheard()
-      else call.admission.leave(bytes)
-    }
+    return retryAtLeader(cluster, clock, call, new RoutedAttempts(this.#options, call))
   }
 }
 
@@ -98,6 +90,15 @@ class RoutedAttempts<Head extends RoutedHead, Request extends Sized, Reply> impl
 
   get prefix(): string {
     return `${this.#call.head.method}: `
+  }
+
+  begin(): void {
+    this.#call.admission.enter(this.#call.request.byteLength)
+  }
+
+  end(): void {
+    if (this.isUnknown) void this.#leaveUnheard()
+    else this.#call.admission.leave(this.#call.request.byteLength)
   }
 
   start(place: 'here' | 'elsewhere'): Promise<Reply> {
@@ -120,7 +121,7 @@ class RoutedAttempts<Head extends RoutedHead, Request extends Sized, Reply> impl
   }
 
   /** An abandoned attempt holds its memory until it finishes. */
-  async leaveUnheard(): Promise<void> {
+  async #leaveUnheard(): Promise<void> {
     const { admission, request, onReplyLost } = this.#call
     try {
       const reply = await this.#running

@@ -195,6 +195,8 @@ export const BROKER_MUTANTS = [
       'if (one.request === undefined ||',
       'if (one.request === undefined) continue\n      if (false ||',
     ],
+  ]),
+  ...mutantsOf('proxy/send/send-together.ts', null, [
     [
       'does not send again what got no answer',
       'one.answer = answers?.[i + 1]',

@@ -19,6 +19,17 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
     ['stores a retried staged batch twice', 'if (slot >= 0) return', 'if (slot < -1) return'],
   ]),
+  ...mutantsOf('base/deferred-timers.ts', null, [
+    ['runs a deferred timer that was cancelled after it started', 'timer.cancel?.()', 'void timer'],
+  ]),
+  ...mutantsOf('proxy/send/send-merger.ts', null, [
+    ['merges the sends of two clients', '    head.clientId === first.head.clientId &&\n', ''],
+    [
+      'merges a request that is more than one message',
+      '    if (reader.valueEnd !== request.length) return undefined\n',
+      '',
+    ],
+  ]),
   ...mutantsOf('routing/retry.ts', null, [
     ['repeats a request that met a defect', " || error.code === 'INTERNAL') return false", ') return false'],
     ['repeats a call that must not be repeated', '    if (!call.repeatable) throw error\n', ''],
@@ -51,7 +62,11 @@ export const FRONT_END_MUTANTS = [
     ['goes on after a violated invariant in a state transfer', 'this.#boundary.guard(answer)', 'answer'],
   ]),
   ...mutantsOf('routing/admission.ts', null, [
-    ['admits one request beyond the limit', 'this.#count >= this.#countMax', 'this.#count > this.#countMax'],
+    [
+      'admits one request beyond the limit',
+      'this.#count + count > this.#countMax',
+      'this.#count > this.#countMax',
+    ],
   ]),
   ...mutantsOf('routing/groups/send-routing.ts', null, [
     ['tries another broker group after an unknown outcome', " && error.outcome === 'none'\n", '\n'],
@@ -72,7 +87,7 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('dledger/fail-stop-boundary.ts', null, [
     [
       'lets a request catch a violated invariant of a log read',
-      '        if (result instanceof Promise) result.catch(this.#observe)\n',
+      '      if (result instanceof Promise) result.catch(this.#observe)\n',
       '',
     ],
   ]),

@@ -137,6 +137,5 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
 
 /** The level that a group must reach before the encoded command may enter its log. */
 export function levelOf({ chunks: [head] }: { readonly chunks: readonly Uint8Array[] }): number {
-  const [kind = 0, version = 1] = head ?? []
-  return LEVELS[kind]?.[version - 1] ?? FIRST_LEVEL
+  return LEVELS[head?.[0] ?? 0]?.[(head?.[1] ?? 1) - 1] ?? FIRST_LEVEL
 }

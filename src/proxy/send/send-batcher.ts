@@ -3,30 +3,11 @@
  * to one message per round trip. The send at the head of the queue carries those directly after it: their concatenated
  * requests form one valid request, which is stored atomically.
  */
-import { Code } from '../../rpc/generated/apache-enums.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { WIRE_BYTES, WireReader } from '../../base/encoding/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
-import { Refusal } from '../refusal.ts'
 import { SendOrder } from './send-order.ts'
-import { isRetryable } from '../../routing/retry.ts'
-
-/** Field numbers: `SendMessageRequest.messages`, and the status and entries of the response. */
-const MESSAGES = 1
-const STATUS = 1
-const ENTRIES = 2
-const STATUS_CODE = 1
-
-/** A send that waits for its turn. */
-interface Waiting {
-  /** `undefined` if the send spans several message groups. A batch then ends before it. */
-  readonly request: Uint8Array | undefined
-  /** It was included in a batch, so it may have been stored. */
-  taken: boolean
-  /** Its share of the batch's response. */
-  answer: Uint8Array | undefined
-}
+import { countOf, errorFor, sendTogether, type Waiting } from './send-together.ts'
 
 /** One for each member. */
 export class SendBatcher {
@@ -69,9 +50,7 @@ export class SendBatcher {
         return (await sendTogether(own, request, others, send)) ?? (await send(request))
       })
     } catch (error) {
-      if (!own.taken || !(error instanceof BrokerError) || error.outcome === 'unknown') throw error
-      const message = `sendMessage: it was sent together with others and not confirmed, and now: ${error.message}`
-      throw new BrokerError(error.code, message, { outcome: 'unknown', cause: error })
+      throw errorFor(own, error)
     } finally {
       this.#leave(groups, own)
     }
@@ -104,68 +83,4 @@ export class SendBatcher {
       if (waiting?.delete(own) === true && waiting.size === 0) this.#waiting.delete(group)
     }
   }
-}
-
-/** Returns the response to `request`, or `undefined` if it must be sent alone. The others get theirs in `answer`. */
-async function sendTogether(
-  own: Waiting,
-  request: Uint8Array,
-  others: readonly Waiting[],
-  send: (request: Uint8Array) => Promise<Uint8Array>,
-): Promise<Uint8Array | undefined> {
-  if (others.length === 0) return undefined
-  const requests = [request, ...others.map((one) => one.request ?? new Uint8Array())]
-  const takenBefore = others.map((one) => one.taken)
-  for (const one of others) one.taken = true
-  const restore = (): void => {
-    for (const [i, one] of others.entries()) one.taken = takenBefore[i] ?? false
-  }
-  const answer = await send(Buffer.concat(requests)).catch((error: unknown) => {
-    const isUndone = error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
-    if (isUndone) restore()
-    if (!isUndone || isRetryable(error)) throw error
-  })
-  const answers = answer && cutAnswer(answer, requests.map(countOf))
-  if (answer !== undefined && answers === undefined && isUnknown(answer)) {
-    // One request hit a defect, possibly after the batch was stored. Sent separately, only that one fails.
-    own.taken = true
-  } else if (answers === undefined) {
-    // Refused, because one request is invalid or the batch is too large. This attempt stored nothing.
-    restore()
-  }
-  for (const [i, one] of others.entries()) one.answer = answers?.[i + 1]
-  return answers?.[0]
-}
-
-function isUnknown(answer: Uint8Array): boolean {
-  const response = new WireReader(answer)
-  while (response.next()) {
-    if (response.field !== STATUS) continue
-    const status = new WireReader(answer.subarray(response.valueStart, response.valueEnd))
-    return status.next() && status.field === STATUS_CODE && status.low === Code.PROXY_TIMEOUT
-  }
-  return false
-}
-
-/** Splits a `SendMessageResponse` into one per request; `undefined` unless it has one entry per message. */
-function cutAnswer(answer: Uint8Array, counts: readonly number[]): Uint8Array[] | undefined {
-  const reader = new WireReader(answer)
-  let status: Uint8Array = new Uint8Array()
-  const entries: Uint8Array[] = []
-  while (reader.next()) {
-    const field = answer.subarray(reader.fieldStart, reader.valueEnd)
-    if (reader.field === STATUS) status = field
-    else if (reader.field === ENTRIES) entries.push(field)
-  }
-  if (entries.length !== counts.reduce((sum, count) => sum + count, 0)) return undefined
-  let start = 0
-  return counts.map((count) => Buffer.concat([status, ...entries.slice(start, (start += count))]))
-}
-
-/** Counts the messages of a request that has already been parsed once. */
-function countOf(request: Uint8Array): number {
-  const reader = new WireReader(request)
-  let count = 0
-  while (reader.next()) if (reader.field === MESSAGES && reader.wireType === WIRE_BYTES) count++
-  return count
 }

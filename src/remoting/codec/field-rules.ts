@@ -41,6 +41,7 @@ const RULES: ReadonlyMap<string, { readonly what: string; readonly rule: Rule }>
         INT32,
         ['queueId', 'e', 'maxMsgNums', 'maxNum', 'delayLevel', 'perm', 'readQueueNums', 'writeQueueNums'],
       ],
+      [TEXT, ['d', 'f', 'g', 'h', 'j', 'k', 'l', 'm', 'n']],
       [HEADER_SIZED, ['properties', 'i', 'topicList', 'topicPerms', 'groupPerms']],
     ] as const
   ).flatMap(([rule, names]) =>

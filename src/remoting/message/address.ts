@@ -5,6 +5,12 @@ export const IPV4_ADDRESS_BYTES = 8
 export const IPV6_ADDRESS_BYTES = 20
 
 const IPV4_MAPPED = /^::ffff:(?=\d+\.)/i
+const HEX_DIGITS = '0123456789ABCDEF'
+
+// Reused for each message id: writing is synchronous and the result is copied out.
+const tokenBytes = new Uint8Array(8)
+const token = new DataView(tokenBytes.buffer)
+const idDigits = Buffer.alloc(2 * (IPV6_ADDRESS_BYTES + tokenBytes.length))
 
 /** The bytes of an IP address and a port. A host name becomes 0.0.0.0, because the format has no room for one. */
 export function addressBytes(host: string, port: number): Uint8Array {
@@ -18,10 +24,18 @@ export function addressBytes(host: string, port: number): Uint8Array {
 
 /** RocketMQ's `offsetMsgId`: the store address and the commit log offset in hexadecimal. */
 export function offsetMessageId(storeAddress: Uint8Array, commitLogOffset: bigint): string {
-  const id = Buffer.allocUnsafe(storeAddress.length + 8)
-  id.set(storeAddress)
-  id.writeBigInt64BE(commitLogOffset, storeAddress.length)
-  return id.toString('hex').toUpperCase()
+  token.setBigInt64(0, commitLogOffset)
+  const length = putHex(tokenBytes, putHex(storeAddress, 0))
+  return idDigits.toString('latin1', 0, length)
+}
+
+function putHex(bytes: Uint8Array, start: number): number {
+  let at = start
+  for (const byte of bytes) {
+    idDigits[at++] = HEX_DIGITS.charCodeAt(byte >>> 4)
+    idDigits[at++] = HEX_DIGITS.charCodeAt(byte & 0xf)
+  }
+  return at
 }
 
 /** `ip:port` as the Java client parses it: an IPv6 address has no brackets. */

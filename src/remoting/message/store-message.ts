@@ -8,9 +8,9 @@ import { FNV_START, fnv, mix } from '../../base/encoding/hash64.ts'
 import { MESSAGE_BODY_BYTES_MAX, MESSAGE_ID_BYTES_MAX } from '../../base/limits.ts'
 import { isUtf8, WIRE_BYTES } from '../../base/encoding/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
+import type { ClassicSendRequest } from '../../broker/classic/classic-operations.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
 import { tagHash } from '../../broker/filter/tag-filter.ts'
-import type { SendRequest } from '../../broker/leader-port.ts'
 import {
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_FIFO,
@@ -64,7 +64,7 @@ export interface ClassicSend extends TypeRules {
 }
 
 /** The messages of one request, ready to be stored together. */
-export interface StoredSend extends SendRequest {
+export interface StoredSend extends ClassicSendRequest {
   /** `UNIQ_KEY` of each message, in UTF-8. */
   readonly messageIds: readonly Uint8Array[]
 }
@@ -138,7 +138,8 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
     messageIds.push(messageId)
     bytes += head.length + item.body.length
   }
-  return { topic: send.topic, count: items.length, messageTypes, messages, bytes, messageIds }
+  const { topic, queueId } = send
+  return { topic, queueId, count: items.length, messageTypes, messages, bytes, messageIds }
 }
 
 function checkedProperties({ body, properties: bytes }: BatchItem, limits: typeof SEND_LIMITS): PropertyScan {

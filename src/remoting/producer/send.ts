@@ -107,7 +107,7 @@ class Sends {
       if (isStaged(send)) return await this.#sendStaged(call, send)
       const stored = storeMessages(send)
       if (header.batch) requirePlainBatch(stored)
-      const results = await this.#options.broker.classic.send({ ...stored, queueId: header.queueId })
+      const results = await this.#options.broker.classic.send(stored)
       return this.#reply(topic, send, stored, results)
     } catch (error) {
       const isIllegalTopic = error instanceof BrokerError && error.code === 'ILLEGAL_TOPIC'

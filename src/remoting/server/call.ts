@@ -4,7 +4,7 @@ import type { Principal } from '../../auth/principal.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
-import type { Call, ListenerName, PeerAddress } from '../api.ts'
+import type { Call, Command, ListenerName, PeerAddress } from '../api.ts'
 import type { Caller } from './access.ts'
 
 /** The time for a request whose handler states none. Java clients wait 3 s for most responses. */
@@ -19,6 +19,7 @@ export interface CallFacts {
   readonly caller: Caller | undefined
   readonly isConfined: boolean
   readonly dueMono: number
+  readonly checked?: Command | undefined
 }
 
 export class RunningCall implements Call, CallFacts {
@@ -28,6 +29,8 @@ export class RunningCall implements Call, CallFacts {
   readonly caller: Caller | undefined
   readonly isConfined: boolean
   readonly dueMono: number
+  /** The request as the client sent it, if this member has checked its fields. */
+  readonly checked: Command | undefined
   readonly #clock: Clock
   readonly #parent: Signal | undefined
   #aborter: Aborter | undefined
@@ -41,6 +44,7 @@ export class RunningCall implements Call, CallFacts {
     this.caller = facts.caller
     this.isConfined = facts.isConfined
     this.dueMono = facts.dueMono
+    this.checked = facts.checked
     this.#clock = clock
     this.#parent = parent
   }

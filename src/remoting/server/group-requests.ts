@@ -302,7 +302,7 @@ export class GroupRequests implements Members {
   async #handle(call: RunningCall, command: Command): Promise<Result> {
     try {
       // A member of an older version forwards requests unchecked.
-      checkFields(command)
+      if (command !== call.checked) checkFields(command)
       return await (this.#options.handlers.leader.get(command.code)?.handle(call, command) ??
         unsupported(command.code))
     } catch (error) {

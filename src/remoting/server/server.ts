@@ -249,6 +249,7 @@ export class RemotingServer implements ConnectionHost {
         caller,
         isConfined: caller?.isConfined ?? false,
         dueMono,
+        checked: command,
       }
       call = new ClientCall(facts, this.clock, connection, this.#options.group, this.#waiting)
       const reply = await (handler.at === 'entry' ? handler.handle(call, command) : call.toLeader(command))
@@ -324,10 +325,8 @@ class ClientCall extends RunningCall implements EntryCall {
   }
 
   toLeader(request: Request): Promise<Reply> {
-    return (
-      this.#group?.route(this, commandOf(request), this.connection) ??
-      Promise.reject(unsupported(request.code))
-    )
+    const command = request === this.checked ? this.checked : commandOf(request)
+    return this.#group?.route(this, command, this.connection) ?? Promise.reject(unsupported(request.code))
   }
 
   protected override follow(cancel: () => void): () => void {

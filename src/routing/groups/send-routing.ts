@@ -5,7 +5,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
 import { isTransientRefusal, isRetryable } from '../retry.ts'
-import type { RoutedCall } from '../router.ts'
+import type { RoutedCall, Router } from '../router.ts'
 import type { GroupCallHead } from './api.ts'
 import type { GroupRouters } from './group-routers.ts'
 import { candidatesOf, type SendTarget, takeCandidate } from './send-choice.ts'
@@ -17,6 +17,8 @@ const PAUSE_MS_MAX = 400
 const ATTEMPT_MS_MIN = 200
 
 type Send = RoutedCall<GroupCallHead>
+/** What takes a send to a group's leader. */
+type RouterOf = (group: string) => Pick<Router<GroupCallHead>, 'call'>
 
 /**
  * Returns the response of the group that accepted the send. Throws TOPIC_NOT_FOUND, WRONG_BROKER_GROUP if the send
@@ -26,11 +28,12 @@ export async function routeSend(
   groups: GroupRouters,
   target: SendTarget,
   call: Send,
+  routerOf: RouterOf,
 ): Promise<readonly Uint8Array[]> {
   let route = groups.routes.cached(target.topic) ?? (await lookUp(groups, target.topic, call, 0))
   for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(2 * pauseMs, PAUSE_MS_FIRST), PAUSE_MS_MAX)) {
     try {
-      return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call)
+      return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call, routerOf)
     } catch (error) {
       const isFenced = isRefusal(error) && error.code === 'WRONG_BROKER_GROUP'
       if (!isFenced || call.deadline.remainingMs() < pauseMs + ATTEMPT_MS_MIN) throw error
@@ -45,6 +48,7 @@ async function sendToAny(
   target: SendTarget,
   candidates: string[],
   call: Send,
+  routerOf: RouterOf,
 ): Promise<readonly Uint8Array[]> {
   const { head, request, deadline, admission, reserveMs, repeatable, abortable } = call
   while (candidates.length > 1) {
@@ -55,12 +59,12 @@ async function sendToAny(
       !groups.links.isAvailable(group) || (!mayHaveWorked && deadline.remainingMs() <= leaveAtMs)
     try {
       const attempt = { head, request, deadline, admission, reserveMs, repeatable, abortable, givesUp }
-      return await groups.routerOf(group).call(attempt)
+      return await routerOf(group).call(attempt)
     } catch (error) {
       if (!isRefusal(error) || deadline.over !== undefined) throw error
     }
   }
-  return groups.routerOf(takeCandidate(target, candidates)).call(call)
+  return routerOf(takeCandidate(target, candidates)).call(call)
 }
 
 /** Whether nothing was stored, for a reason that concerns the group and not the request. */

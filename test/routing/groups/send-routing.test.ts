@@ -25,9 +25,9 @@ function setUp(holders: readonly string[], answer = async (name: string) => [Buf
     const deadline = new Deadline(clock, clock.mono() + 2_500)
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
     const call = { head: headFor('sendMessage'), request: new Uint8Array(10), deadline, ...how }
-    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call).finally(() =>
-      deadline.close(),
-    )
+    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call, (group) =>
+      groups.routerOf(group),
+    ).finally(() => deadline.close())
     return Buffer.concat(reply).toString()
   }
   return { world, groups, admission, send }

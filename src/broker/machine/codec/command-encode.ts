@@ -72,7 +72,7 @@ import {
   writeUpdateTopic,
 } from '../catalog/catalog-codec.ts'
 import type { Millis } from '../../../base/brand.ts'
-import { viewOf, Writer } from '../../../base/bytes.ts'
+import { putUint32, viewOf, Writer } from '../../../base/bytes.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import type {
   Claim,
@@ -230,12 +230,11 @@ export function encodeSend(
   bytes: number,
 ): EncodedCommand {
   const head = smallBytes(COMMAND_HEADER_BYTES + 8)
-  const view = viewOf(head)
-  view.setUint8(0, COMMAND_KINDS.send)
-  view.setUint8(1, COMMAND_VERSION)
-  view.setUint32(4, 8 + bytes)
-  view.setUint32(8, topicId)
-  view.setUint32(12, count)
+  head[0] = COMMAND_KINDS.send
+  head[1] = COMMAND_VERSION
+  putUint32(head, 4, 8 + bytes)
+  putUint32(head, 8, topicId)
+  putUint32(head, 12, count)
   return { size: head.byteLength + bytes, chunks: [head, ...messages] }
 }
 
@@ -246,13 +245,12 @@ export function encodeSendToQueue(
   send: { readonly count: number; readonly messages: readonly Uint8Array[]; readonly bytes: number },
 ): EncodedCommand {
   const head = smallBytes(COMMAND_HEADER_BYTES + 12)
-  const view = viewOf(head)
-  view.setUint8(0, COMMAND_KINDS.sendToQueue)
-  view.setUint8(1, COMMAND_VERSION)
-  view.setUint32(4, 12 + send.bytes)
-  view.setUint32(8, topicId)
-  view.setUint32(12, send.count)
-  view.setUint32(16, queueId)
+  head[0] = COMMAND_KINDS.sendToQueue
+  head[1] = COMMAND_VERSION
+  putUint32(head, 4, 12 + send.bytes)
+  putUint32(head, 8, topicId)
+  putUint32(head, 12, send.count)
+  putUint32(head, 16, queueId)
   return { size: head.byteLength + send.bytes, chunks: [head, ...send.messages] }
 }
 
