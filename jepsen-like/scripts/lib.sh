@@ -120,7 +120,7 @@ status() {
 
 # A line `ID HOST` for each member that the group names, and `leader HOST`.
 told() {
-  [ -e "$work/.told" ] || { status --json || true; } | node "$here/members.cjs" $(member_hosts) >"$work/.told"
+  [ -e "$work/.told" ] || { status --json || true; } | node "$here/members.cjs" "$(endpoints)" >"$work/.told"
   cat "$work/.told"
 }
 

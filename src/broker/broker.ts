@@ -88,6 +88,8 @@ export interface BrokerOptions {
   /** The last index of the backup from which the group was restored. */
   readonly foundedAt?: number | undefined
   readonly diskReserveBytes: number
+  /** The number of members on the file system. Default: 1. */
+  readonly diskSharedBy?: number | undefined
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
   readonly peerSpaces: PeerSpaces
@@ -232,7 +234,13 @@ export class Broker {
     const reader = new MessageReader(machine, log, this.unreadable)
     this.reader = reader
     const now = (): Millis => this.now()
-    this.diskGuard = new DiskGuard(options.disk, options.diskReserveBytes, clock, logger)
+    this.diskGuard = new DiskGuard(
+      options.disk,
+      options.diskReserveBytes,
+      clock,
+      logger,
+      options.diskSharedBy,
+    )
     this.groupSpace = new GroupDiskSpace({
       ownId: options.id,
       own: this.diskGuard,

@@ -17,7 +17,7 @@ export function configWarnings({ members, raft, remoting }: BrokerConfig): strin
   )
   const ids = members.map(({ id }) => String(id))
   const strangers = Object.keys(raft.priorities)
-    .filter((id) => !ids.includes(id))
+    .filter((id) => !ids.includes(id) && !members.some(({ peer }) => peer === id))
     .map(
       (id) =>
         `key "raft.priorities" names member ${id}, which is not in "members" (${ids.join(', ')}); it has no effect unless that member was added later`,

@@ -117,6 +117,11 @@ const log = section({
   diskReserveBytes: size(0)
     .default(DEFAULTS.log.diskReserveBytes)
     .describe('Sends are refused while less disk space is free.'),
+  diskSharedBy: integer(1, 256).optional().meta({
+    description:
+      'The number of members on the file system of `data`. Each counts an equal share of its size and of its free space as its own.',
+    defaultText: '1',
+  }),
   scrubPeriodMs: milliseconds(0, 366 * 24 * HOUR_MS)
     .default(DEFAULTS.log.scrubPeriodMs)
     .describe('The longest duration of a scrub pass, which verifies the whole log. 0 disables the scrub.'),
@@ -143,9 +148,9 @@ const transactions = section({
 })
 
 const priorities = structured(
-  'map of member id to 0 to 1000',
-  z.record(z.string().regex(/^[1-9]\d{0,4}$/), integer(0, 1_000), {
-    error: 'priorities by the ids of members',
+  'map of member id or peer address to 0 to 1000',
+  z.record(z.string().regex(/^(?:\S+:)?[1-9]\d{0,4}$/), integer(0, 1_000), {
+    error: 'priorities by the ids or peer addresses of members',
   }),
 )
 
@@ -160,7 +165,9 @@ const raft = section({
     .describe('The longest election timeout. It must exceed `raft.electionTicksMin`.'),
   priorities: priorities
     .default(DEFAULTS.raft.priorities)
-    .describe('Leader preference; the highest is preferred. Use the same values on all members.'),
+    .describe(
+      'Leader preference; the highest is preferred. The priority of an address passes to a replacement there. Use the same values on all members.',
+    ),
 })
   .refine((times) => times.electionTicksMin > times.heartbeatTicks, {
     path: ['electionTicksMin'],

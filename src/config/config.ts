@@ -91,6 +91,8 @@ export interface LogConfig {
   readonly segmentBytes: number
   /** Sends are refused while less than this is free on the disk. */
   readonly diskReserveBytes: number
+  /** The number of members on this file system, each of which counts an equal share of it as its disk. Default: 1. */
+  readonly diskSharedBy?: number | undefined
   /** The whole log is read and checked in about this time, again and again. 0: never. */
   readonly scrubPeriodMs: number
   /** A member that is too far behind fetches the state of the group at this rate at most. */
@@ -136,8 +138,8 @@ export interface RaftConfig {
   readonly electionTicksMin: number
   readonly electionTicksMax: number
   /**
-   * How much each member is wanted as leader, by its id; 0 for those that are not named. A wish and no veto (DLedger:
-   * preferredLeaderId). The same on all members.
+   * The leader preference of each member, by its id or its peer address; 0 for those that are not named. It keeps no
+   * member from leading (DLedger: preferredLeaderId). The same on all members.
    */
   readonly priorities: Readonly<Record<string, number>>
 }

@@ -35,6 +35,7 @@ import type { PeerLink } from '../routing/peer-link.ts'
 import { type AccessSetup, MemberAccess } from './access.ts'
 import { MemberBrokerGroups } from './broker-groups.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
+import { LeaderPriorities } from './leader-priorities.ts'
 import { FrontEnds } from './front-ends.ts'
 import { MemberMemory } from './memory/member-memory.ts'
 import { PROCESS_MEMORY } from './memory/process-memory.ts'
@@ -131,8 +132,10 @@ export async function assemble(
     logger: logger.child({ part: 'memory' }),
   })
 
-  const raft = openRaft(config, storage)
+  const priorities = new LeaderPriorities(config.raft.priorities)
+  const raft = openRaft(config, storage, priorities.byId)
   link.membersChanged(membersIn(raft))
+  priorities.follow(members.inLog)
   // The broker reports to the parts that are built on it. It reports nothing before it starts.
   const brokerEvents: BrokerEvents = {
     roleChanged: (change) => {
@@ -151,6 +154,7 @@ export async function assemble(
     },
     membersChanged: (logged) => {
       link.membersChanged(logged)
+      priorities.follow(members.inLog)
       links.ownGroupChanged()
       registrar.poke()
     },

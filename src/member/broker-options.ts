@@ -52,6 +52,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     foundedAt: storage.identity.identity.foundedAt,
     configured: config,
     diskReserveBytes: config.log.diskReserveBytes,
+    diskSharedBy: config.log.diskSharedBy,
     peerClocks: { peers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
     peerLevels: { peers, levelOf: (peer) => link.levelOf(peer) },
     peerSpaces: { peers, ask: (peer) => link.calls.toMember(SPACE_CALL, peer, undefined) },
@@ -69,14 +70,16 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
 }
 
 /** Creates the Raft core from the state recovered from storage. */
-export function openRaft({ id, raft: times }: BrokerConfig, storage: MemberStorage): Raft {
+export function openRaft(
+  { id, raft: times }: BrokerConfig,
+  storage: MemberStorage,
+  priorities: ReadonlyMap<NodeId, number>,
+): Raft {
   const { log, meta, machine, identity, configurations } = storage
   return new Raft({
     id: nodeId(id),
     voters: identity.identity.members,
-    priorities: new Map(
-      Object.entries(times.priorities).map(([of, request]) => [nodeId(Number(of)), request]),
-    ),
+    priorities,
     seed: randomInt(2 ** 47),
     electionTicksMin: times.electionTicksMin,
     electionTicksMax: times.electionTicksMax,

@@ -352,7 +352,7 @@ export interface RaftOptions {
   readonly voters: readonly NodeId[]
   /**
    * Leadership priorities, 0 by default. Any voter may campaign, but a leader transfers leadership to a caught-up voter
-   * with a higher priority (DLedger: preferredLeaderId).
+   * with a higher priority (DLedger: preferredLeaderId). The owner may change the map between steps.
    */
   readonly priorities?: ReadonlyMap<NodeId, number>
   /** Seed of the election timeouts. */

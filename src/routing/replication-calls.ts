@@ -79,19 +79,24 @@ export const CLOCK_CALL: Call<void, Millis> = {
   isServedInRecovery: true,
 }
 
-/** Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves. */
+/**
+ * Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves, and u8 1 only while the
+ * member is stopping. Older versions ignore that byte.
+ */
 export const SPACE_CALL: Call<void, DiskSpace> = {
   ...TO_PEER,
   name: 'space',
   address: { envelope: 'peer', id: 29 },
   request: EMPTY,
   reply: {
-    encode: ({ freeBytes, reserveBytes }) => [
+    encode: ({ freeBytes, reserveBytes, isStopping }) => [
       new Writer(16).uint64(Math.min(freeBytes, Number.MAX_SAFE_INTEGER)).uint64(reserveBytes).done(),
+      ...(isStopping === true ? [Uint8Array.of(1)] : []),
     ],
     decode: (bytes) => {
       const reader = new Reader(bytes)
-      return { freeBytes: reader.uint64(), reserveBytes: reader.uint64() }
+      const space = { freeBytes: reader.uint64(), reserveBytes: reader.uint64() }
+      return reader.left > 0 && reader.uint8() === 1 ? { ...space, isStopping: true } : space
     },
   },
   timeoutMs: 1_000,

@@ -46,6 +46,18 @@ test('an isolated leader hears nobody, and nobody hears it', async () => {
   expect([unheardOn(1), unheardOn(3)]).toEqual([['10.0.0.2'], ['10.0.0.2']])
 })
 
+test('the leader is that of the listed group, although others run on the same hosts', async () => {
+  const groupAt = (port: number, leaderId: number) => ({
+    leaderId,
+    members: [1, 2, 3].map((id) => ({ id, endpoint: `10.0.0.${id}:${port}` })),
+  })
+  const cli = join(folder, 'cli.cjs')
+  writeFileSync(cli, `console.log('${JSON.stringify({ groups: [groupAt(8071, 1), groupAt(8081, 2)] })}')`)
+  vi.stubEnv('DLEDGER_CLI', cli)
+  await runScript(nodesFile, 'one-way', 'leader')
+  expect([1, 2, 3].map(unheardOn)).toEqual([['10.0.0.2'], [], ['10.0.0.2']])
+})
+
 test('a member is found by the id that the group tells, where its configuration names the host by a word', async () => {
   writeFileSync(nodesFile, `127.0.0.1:8081 cat >${folder}/host-1 #\n10.0.0.2:8081 cat >${folder}/host-2 #\n`)
   told(2, { 5: 'localhost:8081', 2: '10.0.0.2:8081' })

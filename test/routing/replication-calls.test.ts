@@ -35,3 +35,11 @@ test.each([
   const bytes = Buffer.concat(SPACE_CALL.reply.encode({ freeBytes, reserveBytes: 512 }))
   expect(SPACE_CALL.reply.decode(bytes)).toEqual({ freeBytes: reported, reserveBytes: 512 })
 })
+
+test('only a stopping member adds a byte to its report of disk space', () => {
+  const space = { freeBytes: 7, reserveBytes: 512 }
+  const encoded = (isStopping: boolean): Buffer =>
+    Buffer.concat(SPACE_CALL.reply.encode({ ...space, isStopping }))
+  expect(encoded(true).subarray(0, -1)).toEqual(encoded(false))
+  expect(SPACE_CALL.reply.decode(encoded(true))).toEqual({ ...space, isStopping: true })
+})

@@ -2,6 +2,8 @@
  * Refuses sends before the disk is full. Reads, acknowledgements, elections and retention continue within the reserve,
  * and sends resume when retention has freed space. A follower accepts no more entries when the reserve is nearly used
  * up, because a failed write would stop it.
+ *
+ * Members on one file system each count an equal share of its size and free space, so their reserves and quotas add up.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
@@ -15,6 +17,7 @@ export class DiskGuard {
   readonly health: JobHealth
   readonly #disk: Disk
   readonly #reserveBytes: number
+  readonly #sharedBy: number
   readonly #logger: Logger
   readonly #clock: Clock
   #freeBytes = Number.POSITIVE_INFINITY
@@ -22,7 +25,8 @@ export class DiskGuard {
   #isStopped = false
   #cancelTimer: () => void = () => undefined
 
-  constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger) {
+  constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger, sharedBy = 1) {
+    this.#sharedBy = sharedBy
     this.#disk = disk
     this.#reserveBytes = reserveBytes
     this.#clock = clock
@@ -84,8 +88,8 @@ export class DiskGuard {
     const wasLow = this.low
     try {
       const { freeBytes, totalBytes } = await this.#disk.space()
-      this.#freeBytes = freeBytes
-      this.#totalBytes = totalBytes
+      this.#freeBytes = Math.floor(freeBytes / this.#sharedBy)
+      this.#totalBytes = Math.floor(totalBytes / this.#sharedBy)
       this.health.clear()
     } catch (error) {
       this.health.failed(error)

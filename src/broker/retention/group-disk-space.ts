@@ -26,6 +26,8 @@ export interface DiskSpace {
   readonly freeBytes: number
   /** Sends are refused while less is free. */
   readonly reserveBytes: number
+  /** The member would refuse a handover, which blocks proposals until it times out. */
+  readonly isStopping?: boolean
 }
 
 /** What the fullest disk can take before its member accepts no more entries. Can be negative. */
@@ -92,8 +94,9 @@ export class GroupDiskSpace {
   }
 
   /**
-   * The leader if it lacks its reserve, and the other members unless they are known to have space. A follower leaves the
-   * choice to its leader, unless that may run an earlier version, which would return every handover by priority alone.
+   * The leader if it lacks its reserve, and the other members unless they are known to have space and to stay up. A
+   * follower leaves the choice to its leader, unless that may run an earlier version, which would return every handover by
+   * priority alone.
    */
   get unfitToLead(): ReadonlySet<NodeId> {
     const { ownId, own, spaces, isUpgraded } = this.#options
@@ -168,7 +171,8 @@ export class GroupDiskSpace {
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []
     this.#spared = new Set(spared.filter((id) => id !== ownId))
-    const isUnfit = (id: NodeId): boolean => !hasShare(known.get(id), id === ownId ? 1 : SUCCESSOR_SHARE)
+    const isUnfit = (id: NodeId): boolean =>
+      known.get(id)?.isStopping === true || !hasShare(known.get(id), id === ownId ? 1 : SUCCESSOR_SHARE)
     this.#unfitToLead = new Set([ownId, ...spaces.peers()].filter(isUnfit))
   }
 }

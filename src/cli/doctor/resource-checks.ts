@@ -41,7 +41,8 @@ export async function checkDisk(config: BrokerConfig, probes: Probes): Promise<F
       ),
     )
   }
-  return [...findings, checkSpace(dataFolder, space.value.freeBytes, config.log)]
+  const shareBytes = Math.floor(space.value.freeBytes / (config.log.diskSharedBy ?? 1))
+  return [...findings, checkSpace(dataFolder, shareBytes, config.log)]
 }
 
 /** Compares free space with the reserve, below which a member refuses sends. */

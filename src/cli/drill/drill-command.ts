@@ -1,5 +1,6 @@
 /** `drill`: partitions a broker group on its own hosts while `verify` checks its traffic, and prints a verdict. */
 import { type Command, InvalidArgumentError } from 'commander'
+import { newestState } from '../../admin/status/cluster-findings.ts'
 import type { GroupVerdict } from '../../admin/status/status-facts.ts'
 import { gather } from '../../admin/status/status-gather.ts'
 import { judgeGroup } from '../../admin/status/status-verdict.ts'
@@ -144,7 +145,9 @@ async function runDrill(
   const steps: StepResult[] = []
   const addresses = group.members.map(({ endpoint }) => endpoint)
   const plan = { name: newRunName(), rate, durationMs: DURATION_MS_MAX, drainMsMax: DRAIN_MS_DEFAULT }
-  const verified = await runVerify(addresses, plan, async (traffic) => {
+  // In a cluster, sends to the other groups would hide that this one accepts none.
+  const brokerGroups = newestState(group)?.brokerGroups.length ? [group.group] : []
+  const verified = await runVerify(addresses, { ...plan, brokerGroups }, async (traffic) => {
     const target: DrillTarget = {
       clock: new RealClock(),
       status,

@@ -28,7 +28,7 @@ With --wait: 0 when the verdict is reached, otherwise the code of the last verdi
 interface StatusOptions extends CommonOptions {
   readonly brokerGroup?: string
   readonly watch?: number | true
-  readonly wait?: 'healthy' | 'degraded'
+  readonly wait?: 'healthy' | 'degraded' | 'joined'
 }
 
 /** Adds the command. */
@@ -37,8 +37,11 @@ export function addStatusCommand(program: Command): void {
     .description('show cluster health, with the cause and remedy of each problem')
     .option('-w, --watch [SECONDS]', 'refresh at this interval (default: 1)', watchSeconds)
     .addOption(
-      new Option('--wait <VERDICT>', 'wait until every group has this verdict or a better one')
-        .choices(['healthy', 'degraded'])
+      new Option(
+        '--wait <VERDICT>',
+        'wait until every group has this verdict or a better one; joined: healthy and in one cluster',
+      )
+        .choices(['healthy', 'degraded', 'joined'])
         .conflicts('watch'),
     )
     .addHelpText('before', EXAMPLES)

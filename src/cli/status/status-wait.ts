@@ -1,14 +1,19 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
+import { recordersOf } from '../../admin/status/cluster-findings.ts'
 import { type GroupVerdict, type Verdict, VERDICTS } from '../../admin/status/status-facts.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const POLL_MS = 250
 
+/** `joined`: healthy, and all groups are in one cluster. */
+export type Goal = Verdict | 'joined'
+
 /**
  * Why a wait for `goal` continues; `undefined` when every group has that verdict or a better one. A wait for `healthy`
  * also covers the setup of a new or upgraded group, which refuses some commands until then.
  */
-export function obstacleTo(goal: Verdict, groups: readonly GroupVerdict[]): string | undefined {
+export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string | undefined {
+  if (goal === 'joined') return obstacleTo('healthy', groups) ?? pendingJoin(groups)
   if (groups.length === 0) return 'no broker group was found'
   const worse = groups.find(({ verdict }) => VERDICTS.indexOf(verdict) > VERDICTS.indexOf(goal))
   if (worse !== undefined) {
@@ -21,7 +26,7 @@ export function obstacleTo(goal: Verdict, groups: readonly GroupVerdict[]): stri
 /** Returns the first result of `check` that reaches `goal`, or the first that completes after `timeoutMs`. */
 export function waitForVerdict(
   check: () => Promise<readonly GroupVerdict[]>,
-  goal: Verdict,
+  goal: Goal,
   timeoutMs: number,
   clock: Pick<Clock, 'mono' | 'timer'>,
 ): Promise<readonly GroupVerdict[]> {
@@ -42,6 +47,11 @@ export async function pollUntil<Result>(
     if (isDone(result) || remainingMs <= 0) return result
     await new Promise<void>((resolve) => clock.timer(Math.min(POLL_MS, remainingMs), resolve))
   }
+}
+
+function pendingJoin(groups: readonly GroupVerdict[]): string | undefined {
+  const outsider = groups.find((group) => recordersOf(group, groups).length < groups.length)
+  return outsider && `${outsider.group} has not joined the other groups yet`
 }
 
 /** Only what the leader does by itself counts, so a group of mixed versions has nothing pending. */

@@ -4,11 +4,18 @@ import { ATTEMPTS_MAX } from '../../base/limits.ts'
 import { MessageType } from '../../rpc/generated/apache-enums.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 
-/** Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. */
-export async function createResources(admin: AdminClient, name: string): Promise<void> {
+/**
+ * Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. Without
+ * `brokerGroups`, the topic is on all groups of a cluster.
+ */
+export async function createResources(
+  admin: AdminClient,
+  name: string,
+  brokerGroups: readonly string[],
+): Promise<void> {
   await tolerate(
     'TOPIC_EXISTS',
-    admin.call('CreateTopic', { name, messageType: MessageType.FIFO, queueCount: 1 }),
+    admin.call('CreateTopic', { name, messageType: MessageType.FIFO, queueCount: 1, brokerGroups }),
   )
   // With the most attempts, a long outage moves no message to the dead-letter queue.
   await tolerate(

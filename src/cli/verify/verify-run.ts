@@ -35,13 +35,13 @@ export type VerifyResult = (VerifyReport | Pick<VerifyReport, 'verdict' | 'drain
 /** Creates the topic and consumer group, has `drive` run the traffic, checks it, and deletes both. */
 export async function runVerify(
   addresses: readonly string[],
-  plan: TrafficPlan,
+  plan: TrafficPlan & { readonly brokerGroups?: readonly string[] },
   drive: (traffic: Traffic) => Promise<Observations>,
 ): Promise<VerifyResult> {
-  const { name } = plan
+  const { name, brokerGroups = [] } = plan
   const admin = new AdminClient(addresses)
   try {
-    const refusal = await setUp(admin, name)
+    const refusal = await setUp(admin, name, brokerGroups)
     if (refusal !== undefined) {
       note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
       // Without a login or a handshake, the first call has created nothing.
@@ -81,9 +81,13 @@ export function watchSignals(message: string): { readonly stop: AbortSignal; rea
 }
 
 /** Returns why the setup failed, if it did. */
-async function setUp(admin: AdminClient, name: string): Promise<BrokerError | undefined> {
+async function setUp(
+  admin: AdminClient,
+  name: string,
+  brokerGroups: readonly string[],
+): Promise<BrokerError | undefined> {
   try {
-    await createResources(admin, name)
+    await createResources(admin, name, brokerGroups)
     return undefined
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error

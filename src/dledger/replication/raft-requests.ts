@@ -18,6 +18,7 @@ export class RaftRequests {
   /** Resolves the membership change in progress. */
   #resolveChange: ((outcome: ChangeOutcome) => void) | null = null
   #isHandingOver = false
+  #isStopping = false
   #isClosed = false
 
   /** `input` queues an input for the core's next step. */
@@ -56,7 +57,12 @@ export class RaftRequests {
 
   /** The process is shutting down, so this member must not campaign again. */
   stopping(): void {
+    this.#isStopping = true
     this.#input({ type: 'stopping' })
+  }
+
+  get isStopping(): boolean {
+    return this.#isStopping
   }
 
   /**

@@ -26,6 +26,14 @@ test('sends are refused while less than the reserve is free, and taken again whe
   expect(clock.timers).toBe(0)
 })
 
+test('members on one file system each count their share of it', async () => {
+  const disk = new SimDisk()
+  disk.capacityBytes = 12 << 20
+  const guard = new DiskGuard(disk, 4 << 20, new ManualClock(), new QuietLogger(), 4)
+  expect(await guard.currentSpace()).toMatchObject({ freeBytes: 3 << 20, totalBytes: 3 << 20 })
+  expect(() => guard.requireSpace()).toThrow('has 3 MiB left and keeps 4 MiB')
+})
+
 test('a member that is asked for its space before it has started answers with a measurement', async () => {
   const disk = new SimDisk()
   disk.capacityBytes = 1 << 20

@@ -23,10 +23,12 @@ let own: DiskGuard
 let space: GroupDiskSpace
 /** MiB that are free on the others' disks; `null` does not answer, `old` does not know the question. */
 let free: Map<NodeId, number | 'old' | null>
+let stopping: NodeId | undefined
 
 beforeEach(async () => {
   clock = new ManualClock()
   disk = new SimDisk()
+  stopping = undefined
   free = new Map([
     [TWO, 500],
     [THREE, 500],
@@ -42,7 +44,11 @@ beforeEach(async () => {
         const answer = free.get(peer) ?? null
         if (answer === null) return Promise.reject(new BrokerError('CLOSED', 'not connected'))
         if (answer === 'old') return Promise.reject(new BrokerError('NOT_IMPLEMENTED', 'what is that?'))
-        return Promise.resolve({ freeBytes: answer * MIB, reserveBytes: RESERVE_BYTES })
+        return Promise.resolve({
+          freeBytes: answer * MIB,
+          reserveBytes: RESERVE_BYTES,
+          isStopping: peer === stopping,
+        })
       },
     },
     voters: () => [ONE, TWO, THREE],
@@ -70,6 +76,13 @@ test('a member is fit to take over only if it is known to have more than its res
   expect([...space.unfitToLead]).toEqual([ONE])
   space.stop()
   expect([...space.unfitToLead]).toEqual([TWO, THREE])
+})
+
+test('a stopping member is unfit to lead, so that its priority causes no handover that it would refuse', async () => {
+  stopping = TWO
+  await become(500, 500)
+  expect([...space.unfitToLead]).toEqual([TWO])
+  expect(space.spares(TWO)).toBe(false)
 })
 
 test('sends are refused while two of three have less than their reserve, and taken again when one has room', async () => {

@@ -57,3 +57,15 @@ test.each([
   expect(obstacleTo('healthy', groups)).toEqual(expected && expect.stringContaining(expected))
   expect(obstacleTo('degraded', groups)).toBeUndefined()
 })
+
+test('the wait for joined groups lasts until each records all of them', () => {
+  const groupOf = (group: string, recorded: string[]): GroupVerdict => {
+    const brokerGroups = recorded.map((name) => ({ name, clusterId: name, state: 'active', members: [] }))
+    const members = [1, 2, 3].map((id) => up(id, { group, clusterId: group, brokerGroups }))
+    return judgeGroup({ group, members })
+  }
+  const obstacle = (a: string[], b: string[]) => obstacleTo('joined', [groupOf('a', a), groupOf('b', b)])
+  expect(obstacle([], [])).toBe('a has not joined the other groups yet')
+  expect(obstacle(['a', 'b'], [])).toBe('a has not joined the other groups yet')
+  expect(obstacle(['a', 'b'], ['a', 'b'])).toBeUndefined()
+})
