@@ -75,6 +75,7 @@ const CONCURRENT = integration([
   'front-end-tls',
   'growth',
   'group-links',
+  'init-groups',
   'grpc-js-transport',
   'loaded-code',
   'member-addresses',

@@ -32,6 +32,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'one group against an earlier build (--baseline DIR [--commit REF] --rows send,sync,batch,classic,flow,paced --profile DIR --seconds 3 --rounds 7)',
   ],
   ['groups', 'CPU of a send through another broker group against a follower (--seconds 3 --rounds 7)'],
+  ['group-count', 'CPU of a send with the load on 1, 2 and 4 groups (--seconds 3 --rounds 5)'],
   [
     'classic',
     'a Java send load against Apache RocketMQ (--jars DIR --send async|sync --apache dledger,sync-flush|none --profile FILE)',

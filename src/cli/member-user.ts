@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, normalize } from 'node:path'
 import { giveFilesTo, type IsOwnEntry, processUser, unusableFiles, type User } from '../store/file-owners.ts'
-import { BROKER_UNIT } from './init/deployment.ts'
+import { BROKER_UNIT, INSTANCE } from './init/deployment.ts'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 
@@ -58,8 +58,14 @@ export function ownershipFault(
 }
 
 function unitUser(directory: string): User | undefined {
-  const lines = linesOf(`/etc/systemd/system/${BROKER_UNIT}.service`)
-  if (!lines.includes(`ReadWritePaths=${directory}`)) return undefined
+  const unitOf = (name: string, path: string): string[] => {
+    const lines = linesOf(`/etc/systemd/system/${name}.service`)
+    return lines.includes(`ReadWritePaths=${path}`) ? lines : []
+  }
+  const lines = [
+    ...unitOf(BROKER_UNIT, directory),
+    ...unitOf(`${BROKER_UNIT}@`, `${dirname(directory)}/${INSTANCE}`),
+  ]
   return accounts().find(({ name }) => lines.includes(`User=${name}`))
 }
 

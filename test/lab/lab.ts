@@ -9,15 +9,15 @@ import { basename, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
 import { isAlive, tailOf } from '../../harness/processes.ts'
-import { CHECKOUT, publicDirectory } from '../integration/installed-package.ts'
+import { CHECKOUT, installPackage, publicDirectory } from '../integration/installed-package.ts'
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
 export const SERVERS = ['vm1', 'vm2', 'vm3'] as const
-export const HOSTS = [...SERVERS, 'workstation'] as const
+const HOSTS = [...SERVERS, 'workstation'] as const
 export type Host = (typeof HOSTS)[number]
 
 /** Read-only on every host: `Lab.share`, and the checkout. */
-export const SHARE_PATH = '/opt/share'
+const SHARE_PATH = '/opt/share'
 export const CHECKOUT_PATH = '/opt/checkout'
 
 const PACKAGES = 'systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps'
@@ -54,6 +54,15 @@ export class Lab {
     this.#process = child
     await Promise.race([jobOf(child).done, once(child.stdout, 'data')])
     await Promise.all(HOSTS.map((host) => this.boot(host)))
+  }
+
+  /** The hosts have no registry, so they get a copy of an installation, with Node. */
+  async install(): Promise<void> {
+    const installed = await installPackage()
+    const archive = ['--owner=0', '--group=0', '-cf', join(this.share, 'dledger.tar'), 'bin', 'lib']
+    await execute('tar', ['-C', join(installed.bin, '..'), ...archive]).finally(() => installed.remove())
+    for (const host of HOSTS)
+      await this.run(host, `sudo tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`)
   }
 
   /** Kills every process of the lab and deletes its files. */

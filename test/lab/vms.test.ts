@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { CHECKOUT, installPackage } from '../integration/installed-package.ts'
+import { CHECKOUT } from '../integration/installed-package.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
-import { addressOf, CHECKOUT_PATH, HOSTS, Lab, SERVERS, SHARE_PATH } from './lab.ts'
+import { addressOf, CHECKOUT_PATH, Lab, SERVERS } from './lab.ts'
 
 const GUIDE = 'docs/operating/vm-guide.md'
 const DRILLS = 'docs/operating/drills.md'
@@ -29,18 +29,9 @@ async function faultRules(): Promise<string[]> {
   return rules.flatMap((text) => text.match(/^7[789]:.*/gm) ?? [])
 }
 
-/** The hosts have no registry, so they get a copy of an installation, with Node. */
-async function install(): Promise<void> {
-  const installed = await installPackage()
-  const archive = ['--owner=0', '--group=0', '-cf', join(lab.share, 'dledger.tar'), 'bin', 'lib']
-  await execute('tar', ['-C', join(installed.bin, '..'), ...archive]).finally(() => installed.remove())
-  for (const host of HOSTS)
-    await lab.run(host, `sudo tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`)
-}
-
 beforeAll(async () => {
   await lab.open()
-  await install()
+  await lab.install()
   const printed = await lab.run(
     'workstation',
     blocksUnder(GUIDE, '2. Generate the files and start the group').join(''),

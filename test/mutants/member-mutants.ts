@@ -12,6 +12,12 @@ export const MEMBER_MUTANTS = [
   ...mutantsOf('broker/machine/cluster/apply-cluster.ts', null, [
     ['stores a group name with @ that older members refuse', 'state.level < ECOSYSTEM_LEVEL &&', 'false &&'],
   ]),
+  ...mutantsOf('member/leader-priorities.ts', null, [
+    ['gives a replacement no leader priority', ' ?? this.#configured.get(peer)', ''],
+  ]),
+  ...mutantsOf('broker/retention/disk-guard.ts', null, [
+    ['counts all free space of a shared disk as its own', 'freeBytes / this.#sharedBy', 'freeBytes'],
+  ]),
   ...mutantsOf('cli/cluster/rolling-restart.ts', null, [
     ['hands the leadership to a learner before a restart', " && ['voter', ''].includes(role)", ''],
     [

@@ -2,10 +2,12 @@
 import {
   BROKER_UNIT,
   type Deployment,
-  endpointOf,
+  endpointsOf,
+  isShared,
   SECRET_FILES,
   SECRETS_DIRECTORY,
   SERVICE_USER,
+  TARGET_UNIT,
 } from './deployment.ts'
 import { SANDBOX } from './systemd-units.ts'
 
@@ -25,24 +27,21 @@ WantedBy=timers.target
 `
 
 /** Its settings are variables, which `systemctl edit` can override one by one. */
-export function backupUnit({ hosts, ports, security }: Deployment): string {
-  const access = [
-    `Environment=DLEDGER_PROFILE=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}`,
-    `Environment=DLEDGER_CA=${SECRETS_DIRECTORY}/${SECRET_FILES.ca}`,
-  ]
+export function backupUnit(deployment: Deployment): string {
+  const endpoints = deployment.groups.flatMap((group) => endpointsOf(deployment, group))
   return [
     '[Unit]',
     'Description=dledger incremental backup of the cluster',
     'Wants=network-online.target',
-    `After=network-online.target nss-lookup.target ${BROKER_UNIT}.service`,
+    `After=network-online.target nss-lookup.target ${isShared(deployment) ? TARGET_UNIT : `${BROKER_UNIT}.service`}`,
     `RequiresMountsFor=${BACKUP_DIRECTORY}`,
     '',
     '[Service]',
     'Type=oneshot',
     `User=${SERVICE_USER}`,
     `Group=${SERVICE_USER}`,
-    `Environment=DLEDGER_ENDPOINTS=${hosts.map((host) => endpointOf(host, ports.client)).join(',')}`,
-    ...(security === 'open' ? [] : access),
+    `Environment=DLEDGER_ENDPOINTS=${endpoints.join(',')}`,
+    ...accessLines(deployment),
     'Environment=KEEP=7d',
     `ExecStart=dledger-cli snapshot backup ${BACKUP_DIRECTORY} --keep \${KEEP}`,
     `StateDirectory=${STATE_DIRECTORY}`,
@@ -52,4 +51,13 @@ export function backupUnit({ hosts, ports, security }: Deployment): string {
     SANDBOX,
     '',
   ].join('\n')
+}
+
+/** The lines with which a unit runs `dledger-cli` as the first user. */
+export function accessLines({ security }: Deployment): string[] {
+  if (security === 'open') return []
+  return [
+    `Environment=DLEDGER_PROFILE=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}`,
+    `Environment=DLEDGER_CA=${SECRETS_DIRECTORY}/${SECRET_FILES.ca}`,
+  ]
 }

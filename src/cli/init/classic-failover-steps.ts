@@ -1,18 +1,28 @@
 /** What the site must provide for `--classic-name` or `--classic-address`. No line is indented, because none is a command. */
 import { isIP } from 'node:net'
 import { failoverHost, nameServerOf, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { type Deployment, MEMBER_CONFIG_PATH } from './deployment.ts'
+import { type Deployment, isShared, memberConfigPathOf } from './deployment.ts'
 
-export function classicFailoverSteps({ failover, hosts, listen }: Deployment): string[] {
+export function classicFailoverSteps(deployment: Deployment): string[] {
+  const { groups, hosts, listen } = deployment
+  const [{ failover }] = groups
   if (failover === undefined) return []
   const host = failoverHost(failover)
+  const all = groups.flatMap((group) => (group.failover ? failoverHost(group.failover) : []))
+  const config = memberConfigPathOf(deployment, '*')
   if (failover.name === undefined) {
     const announcer = isIP(host) === 6 ? 'ndptool (libndp-tools)' : 'arping (iputils-arping)'
     return [
-      `The members move ${host} between their hosts. Reserve it in their network, and install ip (iproute2) and ${announcer} on each. Where addresses move only through the API of a cloud, set remoting.failover.hook in ${MEMBER_CONFIG_PATH}.`,
+      `The members move ${all.join(', ')} between their hosts. Reserve ${isShared(deployment) ? 'them' : 'it'} in their network, and install ip (iproute2) and ${announcer} on each. Where addresses move only through the API of a cloud, set remoting.failover.hook in ${config}.`,
     ]
   }
-  const natNote = ` Behind NAT, set remoting.failover.dnsListen in ${MEMBER_CONFIG_PATH} to the host's private address.`
+  const natNote = ` Behind NAT, set remoting.failover.dnsListen in ${config} to the host's private address.`
+  if (isShared(deployment)) {
+    return [
+      `The members answer DNS queries for these names, each group on its own UDP and TCP port. A delegation cannot name a port, so have the site's resolvers forward each name to that port of all hosts.${listen === undefined ? '' : natNote}`,
+      groups.map((group) => `${group.failover?.name}: port ${group.ports.dns}`).join('\n'),
+    ]
+  }
   return [
     `The members answer DNS queries for ${host}. Let the site's resolvers reach their UDP and TCP port ${REMOTING_DEFAULTS.dnsPort}, and add these records to the parent zone, or forward that name to the hosts.${listen === undefined ? '' : natNote}`,
     hosts.flatMap((member, at) => delegation(host, member, at + 1)).join('\n'),

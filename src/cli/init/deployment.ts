@@ -1,36 +1,44 @@
 /** What `dledger init` deploys, and the paths and names that its files agree on. */
 import type { FailoverConfig } from '../../config/config.ts'
 
-/** One broker group, validated. Member ids are the positions in `hosts`, from 1. */
+/** One or several broker groups on the same hosts, validated. Member ids are the positions in `hosts`, from 1. */
 export interface Deployment {
   /** Host names and IP addresses; IPv6 addresses have no brackets. */
   readonly hosts: readonly string[]
   readonly cluster: string
-  readonly group: string
-  /** Appears only in the printed steps. Rule: no generated file can found the group. */
-  readonly clusterId: string
-  readonly ports: Ports
+  readonly groups: readonly [Group, ...Group[]]
   /** The bind address of every listener. `undefined`: the host's own name. */
   readonly listen: string | undefined
+  /** With several groups, the parent of the members' directories. */
   readonly dataDirectory: string
-  /** Existing name servers as `host:port`. `undefined`: each host runs one. */
+  /** Existing name servers as `host:port`. `undefined`: each host runs one, on `namesrvPort`. */
   readonly nameServers: readonly string[] | undefined
-  /** The client addresses of a group in the cluster that this one is to join. */
+  readonly namesrvPort: number
+  /** The client addresses of a group in the cluster that these groups are to join. */
   readonly joins?: readonly string[] | undefined
-  /** How broker id 0 outlives a member, for classic clients. */
-  readonly failover?: Pick<FailoverConfig, 'name' | 'address'> | undefined
   /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
   readonly security: 'open' | 'renewing' | 'offlineCa'
 }
 
-/** The TCP ports, which are the same on every host. */
+/** A broker group, which has one member on each host. */
+export interface Group {
+  readonly name: string
+  /** Appears only in the printed steps. Rule: no generated file can found the group. */
+  readonly clusterId: string
+  readonly ports: Ports
+  /** How broker id 0 outlives a member, for classic clients. Rule: all groups use the same kind. */
+  readonly failover?: Pick<FailoverConfig, 'name' | 'address'> | undefined
+}
+
+/** The ports of a group, which are the same on every host. */
 export interface Ports {
   readonly client: number
   readonly peer: number
   readonly metrics: number
-  readonly namesrv: number
   /** Equal to `client` if that port serves both protocols. */
   readonly remoting: number
+  /** For the name of a group that shares its hosts, and so cannot have port 53. */
+  readonly dns?: number | undefined
 }
 
 /** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */
@@ -54,6 +62,7 @@ export interface HostFile {
 
 /** The system user, and its group, that runs the servers. */
 export const SERVICE_USER = 'dledger'
+/** Of a member that has its host to itself. */
 export const MEMBER_CONFIG_PATH = '/etc/dledger/member.yaml'
 export const NAMESRV_CONFIG_PATH = '/etc/dledger/namesrv.yaml'
 export const SECRETS_DIRECTORY = '/etc/dledger/secrets'
@@ -66,7 +75,39 @@ export const SECRET_FILES = {
 export const BROKER_UNIT = 'dledger-broker'
 export const NAMESRV_UNIT = 'dledger-namesrv'
 export const BACKUP_UNIT = 'dledger-backup'
+export const JOIN_UNIT = 'dledger-join'
+export const TARGET_UNIT = 'dledger.target'
 export const INSTALL_SCRIPT = 'install.sh'
+/** Stands for the group in a template unit. */
+export const INSTANCE = '%i'
+
+/** Whether several groups share the hosts. The files and the unit of a member then carry the name of its group. */
+export function isShared({ groups }: Deployment): boolean {
+  return groups.length > 1
+}
+
+/** The base name of a member's configuration, certificate and key. */
+export function memberStemOf(deployment: Deployment, group: string): string {
+  return isShared(deployment) ? `member-${group}` : 'member'
+}
+
+export function memberConfigPathOf(deployment: Deployment, group: string): string {
+  return `/etc/dledger/${memberStemOf(deployment, group)}.yaml`
+}
+
+export function dataDirectoryOf(deployment: Deployment, group: string): string {
+  return isShared(deployment) ? `${deployment.dataDirectory}/${group}` : deployment.dataDirectory
+}
+
+/** An empty `group` gives the name of the template. */
+export function brokerUnitOf(deployment: Deployment, group: string): string {
+  return isShared(deployment) ? `${BROKER_UNIT}@${group}` : BROKER_UNIT
+}
+
+/** The client addresses of a group. */
+export function endpointsOf({ hosts }: Deployment, { ports }: Group): string[] {
+  return hosts.map((host) => endpointOf(host, ports.client))
+}
 
 /** `host:port`, with brackets around an IPv6 address. */
 export function endpointOf(host: string, port: number): string {

@@ -1,24 +1,30 @@
 /** The files of one host. The output directory and the install script both follow this list. */
 import { Document, isMap, isSeq } from 'yaml'
+import { isWildcard } from '../../config/config.ts'
 import { BACKUP_TIMER, backupUnit } from './backup-units.ts'
 import {
   BACKUP_UNIT,
-  BROKER_UNIT,
+  brokerUnitOf,
+  dataDirectoryOf,
   type Deployment,
   endpointOf,
   type GeneratedFile,
+  type Group,
   type HostFile,
-  MEMBER_CONFIG_PATH,
+  isShared,
+  JOIN_UNIT,
+  memberConfigPathOf,
+  memberStemOf,
   NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
   SECRET_FILES,
   SECRETS_DIRECTORY,
+  TARGET_UNIT,
 } from './deployment.ts'
+import { joinUnit, targetUnit } from './group-units.ts'
+import { preferredHosts } from './groups.ts'
 import type { Secrets } from './secrets.ts'
 import { brokerUnit, namesrvUnit } from './systemd-units.ts'
-
-const MEMBER_COMMENT = ` List all settings: dledger broker -c ${MEMBER_CONFIG_PATH} --print-config
- Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
 
 /** The configurations, systemd units and secrets of `host`, which is one of `deployment.hosts`. */
 export async function hostFiles(
@@ -27,17 +33,28 @@ export async function hostFiles(
   secrets: Secrets | undefined,
 ): Promise<HostFile[]> {
   const broker: HostFile[] = [
-    { path: MEMBER_CONFIG_PATH, text: memberConfig(deployment, host), access: 'private' },
-    { path: unitPath(BROKER_UNIT), text: brokerUnit(deployment), access: 'public' },
-    { path: unitPath(BACKUP_UNIT), text: backupUnit(deployment), access: 'public' },
-    { path: unitPath(BACKUP_UNIT, 'timer'), text: BACKUP_TIMER, access: 'public' },
+    ...deployment.groups.map(
+      (group): HostFile => ({
+        path: memberConfigPathOf(deployment, group.name),
+        text: memberConfig(deployment, group, host),
+        access: 'private',
+      }),
+    ),
+    unitFile(`${brokerUnitOf(deployment, '')}.service`, brokerUnit(deployment)),
+    ...(isShared(deployment) ? [unitFile(TARGET_UNIT, targetUnit(deployment))] : []),
+    // The operator decides when the groups enter a running cluster.
+    ...(isShared(deployment) && deployment.joins === undefined
+      ? [unitFile(`${JOIN_UNIT}.service`, joinUnit(deployment, host))]
+      : []),
+    unitFile(`${BACKUP_UNIT}.service`, backupUnit(deployment)),
+    unitFile(`${BACKUP_UNIT}.timer`, BACKUP_TIMER),
     ...installed(await secrets?.memberFiles([host])),
   ]
   if (deployment.nameServers !== undefined) return broker
   return [
     ...broker,
     { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(deployment, host), access: 'private' },
-    { path: unitPath(NAMESRV_UNIT), text: namesrvUnit(), access: 'public' },
+    unitFile(`${NAMESRV_UNIT}.service`, namesrvUnit(deployment)),
     ...installed(await secrets?.nameServerFiles(host)),
   ]
 }
@@ -50,7 +67,7 @@ function secretPath(name: string): string {
   return `${SECRETS_DIRECTORY}/${name}`
 }
 
-function tlsPaths({ security }: Deployment, server: 'member' | 'namesrv'): Record<string, string> {
+function tlsPaths({ security }: Deployment, server: string): Record<string, string> {
   return {
     cert: secretPath(`${server}.crt`),
     key: secretPath(`${server}.key`),
@@ -59,62 +76,78 @@ function tlsPaths({ security }: Deployment, server: 'member' | 'namesrv'): Recor
   }
 }
 
-function memberSecurity(deployment: Deployment): Record<string, unknown> {
+function memberSecurity(deployment: Deployment, { name }: Group): Record<string, unknown> {
   if (deployment.security === 'open') return {}
   return {
-    tls: { mode: 'required', ...tlsPaths(deployment, 'member') },
+    tls: { mode: 'required', ...tlsPaths(deployment, memberStemOf(deployment, name)) },
     peerTls: { mode: 'required' },
     auth: { mode: 'enforce', firstUserFile: secretPath(SECRET_FILES.firstUser) },
     namespaces: { isolate: true },
   }
 }
 
-function memberConfig(deployment: Deployment, host: string): string {
-  const { hosts, ports, listen, failover } = deployment
+/** The keys of a member that shares its host. Priorities name addresses, so that they outlast a replacement. */
+function sharingKeys({ hosts, groups }: Deployment, group: Group): Record<string, unknown> {
+  const preferred = preferredHosts(hosts, groups.indexOf(group))
+  const priorities = preferred.map((host, at) => [endpointOf(host, group.ports.peer), preferred.length - at])
+  return {
+    log: { diskSharedBy: groups.length },
+    ...(hosts.length > 1 && { raft: { priorities: Object.fromEntries(priorities) } }),
+  }
+}
+
+function memberConfig(deployment: Deployment, group: Group, host: string): string {
+  const { hosts, listen } = deployment
+  const { name, ports, failover } = group
   // Only a wildcard listener gets the connections to an address that arrives later.
   const wildcard = [failover?.address, host].some((one) => one?.includes(':')) ? '::' : '0.0.0.0'
   const remotingListen = endpointOf(
     failover?.address === undefined ? (listen ?? host) : wildcard,
     ports.remoting,
   )
-  const isShared = ports.remoting === ports.client
+  const isOnePort = ports.remoting === ports.client
+  // As by default, DNS is not served on a wildcard address.
+  const dnsHost = listen === undefined || isWildcard(endpointOf(listen, ports.remoting)) ? host : listen
+  const dns = ports.dns === undefined ? {} : { dnsListen: endpointOf(dnsHost, ports.dns) }
   const addresses = (at: string): { client: string; peer: string } => ({
     client: endpointOf(at, ports.client),
     peer: endpointOf(at, ports.peer),
   })
   const document = new Document({
     cluster: deployment.cluster,
-    group: deployment.group,
+    group: name,
     id: hosts.indexOf(host) + 1,
-    data: deployment.dataDirectory,
+    data: dataDirectoryOf(deployment, name),
     members: hosts.map((one, at) => ({ id: at + 1, ...addresses(one) })),
     listen: {
       ...(listen === undefined ? {} : addresses(listen)),
-      ...(isShared && failover?.address !== undefined ? { client: remotingListen } : {}),
+      ...(isOnePort && failover?.address !== undefined ? { client: remotingListen } : {}),
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
-    nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, ports.namesrv)),
+    nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, deployment.namesrvPort)),
     remoting: {
       listen: remotingListen,
-      ...(isShared ? { vip: false } : {}),
-      ...(failover && { failover }),
+      ...(isOnePort ? { vip: false } : {}),
+      ...(failover && { failover: { ...failover, ...dns } }),
     },
-    ...memberSecurity(deployment),
+    ...(isShared(deployment) && sharingKeys(deployment, group)),
+    ...memberSecurity(deployment, group),
   })
-  document.commentBefore = MEMBER_COMMENT
+  document.commentBefore = ` List all settings: dledger broker -c ${memberConfigPathOf(deployment, name)} --print-config
+ Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
   const members = document.get('members')
   for (const member of isSeq(members) ? members.items.filter(isMap) : []) member.flow = true
   return document.toString({ lineWidth: 0 })
 }
 
 function namesrvConfig(deployment: Deployment, host: string): string {
-  const { listen, ports, security } = deployment
+  const { listen, namesrvPort, security } = deployment
   return new Document({
-    listen: endpointOf(listen ?? host, ports.namesrv),
+    listen: endpointOf(listen ?? host, namesrvPort),
     ...(security === 'open' ? {} : { tls: tlsPaths(deployment, 'namesrv'), peerTls: { mode: 'required' } }),
   }).toString()
 }
 
-function unitPath(unit: string, type: 'service' | 'timer' = 'service'): string {
-  return `/etc/systemd/system/${unit}.${type}`
+function unitFile(name: string, text: string): HostFile {
+  return { path: `/etc/systemd/system/${name}`, text, access: 'public' }
 }

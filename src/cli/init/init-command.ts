@@ -1,16 +1,18 @@
-/** `init --hosts LIST --out DIR`: generates the files that deploy one broker group, and prints the remaining steps. */
+/** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the remaining steps. */
 import { randomBytes } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { CONFIG_DEFAULTS, failoverHost, REMOTING_DEFAULTS } from '../../config/config.ts'
+import { broken } from '../../base/assert.ts'
+import { CONFIG_DEFAULTS, failoverHost, REMOTING_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand, serverCommand } from '../program-path.ts'
-import { type Deployment, endpointOf, SECRET_FILES } from './deployment.ts'
+import { type Deployment, endpointOf, type Group, isShared, SECRET_FILES } from './deployment.ts'
 import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
+import { checkedName, checkPorts, groupNames, GROUPS_MAX, PORT_STEP, portsAt } from './groups.ts'
 import {
-  classicAddressOption,
-  classicNameOption,
+  classicAddressesOption,
+  classicNamesOption,
   dataDirectoryOption,
   hostOption,
   hostsOption,
@@ -23,6 +25,8 @@ import { remainingSteps } from './remaining-steps.ts'
 import { Secrets } from './secrets.ts'
 
 const METRICS_PORT = 5557
+/** The DNS port of the first of several groups. */
+const SHARED_DNS_PORT = 8053
 /** The units grant no capability to bind a lower port. */
 const PORT_MIN = 1024
 /** Leaves room in a cluster id for the random part, and for the suffix that `member recover` adds. */
@@ -33,6 +37,7 @@ interface InitOptions {
   readonly out: string
   readonly cluster: string
   readonly group: string
+  readonly groups: number
   readonly clusterId?: string
   readonly data: string
   readonly listen?: string
@@ -42,8 +47,8 @@ interface InitOptions {
   readonly metricsPort: number
   readonly namesrvPort: number
   readonly remotingPort?: number
-  readonly classicName?: string
-  readonly classicAddress?: string
+  readonly classicName?: readonly string[]
+  readonly classicAddress?: readonly string[]
   readonly tlsNames?: readonly string[]
   readonly caDir?: string
   readonly join?: string
@@ -57,11 +62,25 @@ export function addInitCommand(program: Command): void {
   const port = whole(PORT_MIN, 65_535)
   program
     .command('init')
-    .description('generate the configurations, certificates, first user and systemd units of a broker group')
+    .description('generate the configurations, certificates, first user and systemd units of broker groups')
     .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
     .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
     .option('--cluster <NAME>', 'name of the installation', nameOption, CONFIG_DEFAULTS.cluster)
-    .option('--group <NAME>', 'name of the broker group', nameOption, CONFIG_DEFAULTS.group)
+    .option(
+      '--group <NAME>',
+      'name of the broker group, or of the first of --groups',
+      nameOption,
+      CONFIG_DEFAULTS.group,
+    )
+    .addOption(
+      new Option(
+        '--groups <N>',
+        `joined broker groups on the same hosts, to use more cores; each has ports ${PORT_STEP} above the one before`,
+      )
+        .argParser(whole(1, GROUPS_MAX))
+        .default(1)
+        .conflicts('secretsOnly'),
+    )
     .option(
       '--cluster-id <ID>',
       'an id that was never used (default: the group name and a random suffix)',
@@ -81,18 +100,18 @@ export function addInitCommand(program: Command): void {
     )
     .addOption(
       new Option(
-        '--classic-name <NAME>',
-        'fail classic clients over with this DNS name, which the members answer',
+        '--classic-name <NAME,...>',
+        'fail classic clients over with this DNS name, which the members answer; one for each group',
       )
-        .argParser(classicNameOption)
+        .argParser(classicNamesOption)
         .conflicts('secretsOnly'),
     )
     .addOption(
       new Option(
-        '--classic-address <IP/PREFIX>',
-        'fail classic clients over with this floating address, such as 10.0.0.100/24',
+        '--classic-address <IP/PREFIX,...>',
+        'fail classic clients over with this floating address, such as 10.0.0.100/24; one for each group',
       )
-        .argParser(classicAddressOption)
+        .argParser(classicAddressesOption)
         .conflicts(['classicName', 'secretsOnly']),
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
@@ -138,6 +157,7 @@ export function addInitCommand(program: Command): void {
 function examples(): string {
   return `Examples:
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf
+  ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --groups 3
   ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --join conf
 `
 }
@@ -147,15 +167,15 @@ async function init(given: InitOptions): Promise<void> {
   const options = existing === undefined ? given : inherit(given, existing)
   if (options.out === '') throw new UsageError('--out is empty: give a directory')
   if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
-  checkPorts(options)
-  const deployment = { ...deploymentOf(options), joins: existing?.endpoints }
-  const classicHost = deployment.failover && failoverHost(deployment.failover)
-  if (classicHost !== undefined) checkClassicHost(classicHost, options, existing)
+  const deployment = { ...deploymentOf(options), joins: existing?.groups[0].endpoints }
+  checkPorts(deployment.groups, options.nameServers === undefined ? options.namesrvPort : undefined)
+  checkClassicHosts(deployment, options)
+  if (existing !== undefined) checkApart(deployment, existing, options)
   const secrets = options.insecure
     ? undefined
     : await Secrets.create(deployment, {
         caDirectory: options.caDir,
-        tlsNames: [...new Set([options.tlsNames ?? [], classicHost ?? []].flat())],
+        tlsNames: options.tlsNames ?? [],
         administrator: existing?.administrator,
       })
   if (secrets !== undefined && options.secretsOnly) {
@@ -180,16 +200,7 @@ async function init(given: InitOptions): Promise<void> {
 
 /** The options of a further group of a cluster. */
 function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
-  const { hosts, port, peerPort, join = '' } = options
-  if (options.group === existing.group) {
-    throw new UsageError(
-      `${join} is the output for group ${existing.group}: give the new group another name with --group`,
-    )
-  }
-  const addresses = hosts.flatMap((host) => [endpointOf(host, port), endpointOf(host, peerPort)])
-  const taken = addresses.find((address) => existing.addresses.includes(address))
-  if (taken !== undefined)
-    throw new UsageError(`${taken} belongs to group ${existing.group}: give other hosts`)
+  const { join = '' } = options
   const isOpen = existing.administrator === undefined
   if (isOpen && (options.tlsNames ?? options.offlineCa) !== undefined) {
     throw new UsageError(`the cluster in ${join} has no TLS, so --tls-names and --offline-ca do not apply`)
@@ -203,37 +214,50 @@ function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
   }
 }
 
-function checkClassicHost(host: string, options: InitOptions, existing: ExistingCluster | undefined): void {
-  const { hosts, classicAddress, listen = '::' } = options
-  const flag = classicAddress === undefined ? '--classic-name' : '--classic-address'
+/** Throws `UsageError` if a new group would take something from an existing one. */
+function checkApart(deployment: Deployment, existing: ExistingCluster, options: InitOptions): void {
+  const { hosts, groups } = deployment
+  const addresses = hosts.flatMap((host) =>
+    groups.flatMap(({ ports }) => [endpointOf(host, ports.client), endpointOf(host, ports.peer)]),
+  )
+  // Groups that share hosts divide all their memory and disk space.
+  const needsWholeHosts = isShared(deployment) || existing.groups.length > 1
+  for (const other of existing.groups) {
+    if (groups.some(({ name }) => name === other.name)) {
+      throw new UsageError(
+        `${options.join} is the output for group ${other.name}: give the new group another name with --group`,
+      )
+    }
+    const taken = other.addresses.find((address) =>
+      needsWholeHosts ? hosts.includes(splitEndpoint(address)?.host ?? '') : addresses.includes(address),
+    )
+    if (taken !== undefined) throw new UsageError(`${taken} belongs to group ${other.name}: give other hosts`)
+    if (groups.some(({ failover }) => failover && failoverHost(failover) === other.failoverHost)) {
+      throw new UsageError(
+        `${other.failoverHost} belongs to group ${other.name}: each group needs its own ${classicFlagOf(options)}`,
+      )
+    }
+  }
+}
+
+function checkClassicHosts({ hosts, groups, listen = '::' }: Deployment, options: InitOptions): void {
+  const given = options.classicName ?? options.classicAddress
+  if (given === undefined) return
+  const flag = classicFlagOf(options)
   if (hosts.length === 1)
     throw new UsageError(`${flag} needs 3 or 5 hosts: one host has nothing to fail over to`)
-  if (hosts.includes(host))
+  const classicHosts = new Set(groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : [])))
+  if (given.length !== groups.length || classicHosts.size !== groups.length)
+    throw new UsageError(`each group needs its own ${flag}: give ${groups.length}, separated by commas`)
+  const host = hosts.find((one) => classicHosts.has(one))
+  if (host !== undefined)
     throw new UsageError(`${flag} is ${host}, one of --hosts: give one that nothing else uses`)
-  if (host === existing?.failoverHost)
-    throw new UsageError(`${host} belongs to group ${existing.group}: each group needs its own ${flag}`)
-  if (classicAddress !== undefined && listen !== '::' && listen !== '0.0.0.0')
+  if (options.classicAddress !== undefined && listen !== '::' && listen !== '0.0.0.0')
     throw new UsageError(`${flag} needs a listener on all interfaces: omit --listen ${listen}`)
 }
 
-function checkPorts(options: InitOptions): void {
-  const flags = new Map<number, string>()
-  const ports: [flag: string, port: number][] = [
-    ['--port', options.port],
-    ['--peer-port', options.peerPort],
-    ['--metrics-port', options.metricsPort],
-  ]
-  if (options.nameServers === undefined) ports.push(['--namesrv-port', options.namesrvPort])
-  const remoting = remotingPortOf(options)
-  if (remoting !== options.port) {
-    ports.push(['--remoting-port', remoting], ['its VIP port', remoting - REMOTING_DEFAULTS.vipPortOffset])
-  }
-  for (const [flag, port] of ports) {
-    const other = flags.get(port)
-    if (other !== undefined)
-      throw new UsageError(`${other} and ${flag} are both ${port}: give different ports`)
-    flags.set(port, flag)
-  }
+function classicFlagOf({ classicAddress }: InitOptions): string {
+  return classicAddress === undefined ? '--classic-name' : '--classic-address'
 }
 
 /** A group with another client port may share its hosts with one that has the default ports, so it takes no further port. */
@@ -244,24 +268,44 @@ function remotingPortOf({ remotingPort, port, peerPort, metricsPort, namesrvPort
 }
 
 function deploymentOf(options: InitOptions): Deployment {
-  const { hosts, cluster, group, listen, nameServers, classicName: name, classicAddress: address } = options
-  const prefix = group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)
+  const { hosts, cluster, listen, nameServers, namesrvPort } = options
+  const ports = {
+    client: options.port,
+    peer: options.peerPort,
+    metrics: options.metricsPort,
+    remoting: remotingPortOf(options),
+    dns: options.groups === 1 || options.classicName === undefined ? undefined : SHARED_DNS_PORT,
+  }
+  const [first = broken('a deployment has a group'), ...others] = groupNames(
+    options.group,
+    options.groups,
+  ).map(
+    (name, at): Group => ({
+      name,
+      clusterId: clusterIdOf(name, options),
+      ports: portsAt(ports, at),
+      failover: failoverAt(options, at),
+    }),
+  )
   return {
     hosts,
     cluster,
-    group,
-    clusterId: options.clusterId ?? `${prefix}-${randomBytes(4).toString('hex')}`,
-    ports: {
-      client: options.port,
-      peer: options.peerPort,
-      metrics: options.metricsPort,
-      namesrv: options.namesrvPort,
-      remoting: remotingPortOf(options),
-    },
+    groups: [first, ...others],
     listen,
     dataDirectory: options.data,
     nameServers,
-    failover: name !== undefined ? { name } : address !== undefined ? { address } : undefined,
+    namesrvPort,
     security: options.insecure ? 'open' : options.offlineCa ? 'offlineCa' : 'renewing',
   }
+}
+
+function clusterIdOf(group: string, { clusterId, groups }: InitOptions): string {
+  if (clusterId === undefined)
+    return `${group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)}-${randomBytes(4).toString('hex')}`
+  return groups === 1 ? clusterId : checkedName('--cluster-id', `${clusterId}-${group}`)
+}
+
+function failoverAt({ classicName, classicAddress }: InitOptions, index: number): Group['failover'] {
+  const [name, address] = [classicName?.[index], classicAddress?.[index]]
+  return name !== undefined ? { name } : address !== undefined ? { address } : undefined
 }

@@ -80,15 +80,17 @@ export function nameOption(text: string): string {
   )
 }
 
-/** Parses the DNS name that the members answer. */
-export function classicNameOption(text: string): string {
-  return parsed(failoverName, text)
+/** Parses the DNS names that the members answer, one for each group. */
+export function classicNamesOption(text: string): string[] {
+  return text.split(',').map((name) => parsed(failoverName, name))
 }
 
-/** Parses a floating address with its prefix length. */
-export function classicAddressOption(text: string): string {
-  const [host = '', prefix] = parsed(failoverAddress, text).split('/')
-  return `${hostOption(host)}/${prefix}`
+/** Parses floating addresses with their prefix lengths, one for each group. */
+export function classicAddressesOption(text: string): string[] {
+  return text.split(',').map((address) => {
+    const [host = '', prefix] = parsed(failoverAddress, address).split('/')
+    return `${hostOption(host)}/${prefix}`
+  })
 }
 
 function parsed(schema: z.ZodType<string>, text: string): string {

@@ -1,13 +1,14 @@
 /** The script that installs a host's files. It checks everything before it changes anything, and can be repeated. */
 import { posix } from 'node:path'
-import { type Deployment, type HostFile, SERVICE_USER } from './deployment.ts'
+import { type Deployment, type HostFile, isShared, MEMBER_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
+
+const SINGLE_MEMBER_CHECK = `[ ! -e ${MEMBER_CONFIG_PATH} ] || fail "${MEMBER_CONFIG_PATH} exists: this host belongs to a group that does not share it"`
 
 /** The text of a POSIX shell script that runs from the directory that holds `files` under their base names. */
-export function installScript(
-  { dataDirectory }: Deployment,
-  host: string,
-  files: readonly HostFile[],
-): string {
+export function installScript(deployment: Deployment, host: string, files: readonly HostFile[]): string {
+  const { dataDirectory, groups } = deployment
+  const dataPaths = isShared(deployment) ? groups.map(({ name }) => `$data/${name}`) : ['$data']
+  const checks = [...(isShared(deployment) ? [SINGLE_MEMBER_CHECK] : []), ...dataPaths.map(ownerCheck)]
   const paths = files.map(({ path }) => path)
   const directories = [...new Set(paths.map((path) => posix.dirname(path)))]
   return `#!/bin/sh
@@ -34,17 +35,21 @@ for path in ${paths.join(' ')}; do
   [ -f "\${path##*/}" ] || fail "\${path##*/} is missing: copy the whole directory of this host"
   [ "$*" = --force ] || [ ! -e $path ] || cmp -s "\${path##*/}" $path || fail "$path exists and differs: --force replaces it"
 done
-if [ -d $data ] && [ "$(stat -L -c %U $data)" != ${SERVICE_USER} ] && ls -A $data | grep -qvx lost+found; then
-  fail "$data is not empty and does not belong to the user ${SERVICE_USER}"
-fi
+${checks.join('\n')}
 
 id ${SERVICE_USER} >/dev/null 2>&1 || useradd --system --no-log-init --user-group --no-create-home --home-dir $data --shell /usr/sbin/nologin ${SERVICE_USER}
-install -d -m 0700 -o ${SERVICE_USER} -g ${SERVICE_USER} $data
+install -d -m 0700 -o ${SERVICE_USER} -g ${SERVICE_USER} ${dataPaths.join(' ')}
 install -d -m 0755 ${directories.join(' ')}
 ${files.map(installCommand).join('\n')}
 systemctl daemon-reload
 echo 'Installed the files of ${host}.'
 `
+}
+
+function ownerCheck(path: string): string {
+  return `if [ -d ${path} ] && [ "$(stat -L -c %U ${path})" != ${SERVICE_USER} ] && ls -A ${path} | grep -qvx lost+found; then
+  fail "${path} is not empty and does not belong to the user ${SERVICE_USER}"
+fi`
 }
 
 function installCommand({ path, access }: HostFile): string {

@@ -1,13 +1,22 @@
-/** Finds a member's configuration in the output directory of `dledger init`. */
-import { existsSync, readdirSync } from 'node:fs'
-import { join, posix } from 'node:path'
-import { MEMBER_CONFIG_PATH } from './deployment.ts'
+/** Finds the members' configurations in the output directory of `dledger init`. */
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 
-/** The path of the first host's file, or `undefined` if `directory` is no such output or cannot be read. */
-export function memberConfigIn(directory: string): string | undefined {
-  return entriesOf(directory)
-    .map((name) => join(directory, name, posix.basename(MEMBER_CONFIG_PATH)))
-    .find((path) => existsSync(path))
+const MEMBER_CONFIG = /^member(?:-.+)?\.yaml$/
+
+/** The first host's files, in the order of the groups. Empty if `directory` is no such output or cannot be read. */
+export function memberConfigsIn(directory: string): string[] {
+  const configsOf = (host: string): string[] =>
+    entriesOf(join(directory, host))
+      .filter((name) => MEMBER_CONFIG.test(name))
+      // The names differ only in a number.
+      .sort((a, b) => a.length - b.length)
+      .map((name) => join(directory, host, name))
+  return (
+    entriesOf(directory)
+      .map(configsOf)
+      .find((paths) => paths.length > 0) ?? []
+  )
 }
 
 function entriesOf(directory: string): string[] {

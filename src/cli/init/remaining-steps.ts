@@ -9,56 +9,69 @@ import {
   type Deployment,
   directoryOf,
   endpointOf,
+  endpointsOf,
+  type Group,
   INSTALL_SCRIPT,
-  MEMBER_CONFIG_PATH,
+  isShared,
+  JOIN_UNIT,
+  memberConfigPathOf,
   NAMESRV_UNIT,
   SECRET_FILES,
   SERVICE_USER,
+  TARGET_UNIT,
 } from './deployment.ts'
 
 /** The steps for files that were written to `out`. `cli` is how this user runs `dledger-cli`. */
 export function remainingSteps(deployment: Deployment, out: string, cli: string): string {
-  const { hosts, ports, clusterId, nameServers, security, joins } = deployment
-  const endpoints = quoted(hosts.map((host) => endpointOf(host, ports.client)).join(','))
-  const profile = join(out, SECRET_FILES.profile)
-  const access = security === 'open' ? '' : ` --profile ${localPath(profile)}`
-  const members = [
-    ...(joins ?? []).slice(0, 1),
-    ...hosts.slice(0, 1).map((host) => endpointOf(host, ports.client)),
+  const { hosts, groups, nameServers, namesrvPort, security, joins } = deployment
+  const endpoints = quoted(endpointsOf(deployment, groups[0]).join(','))
+  const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
+  const oneOfEach = groups.flatMap((group) => endpointsOf(deployment, group).slice(0, 1))
+  const staging = `dledger-${groups[0].clusterId}`
+  const opened = [
+    ...groups.flatMap(({ ports }) => [ports.client, ports.peer]),
+    ...(nameServers === undefined ? [namesrvPort] : []),
   ]
-  const staging = `dledger-${clusterId}`
-  const units = nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
-  const opened = [ports.client, ports.peer, ...(nameServers === undefined ? [ports.namesrv] : [])]
-  const onEach = (command: string): string[] => hosts.map((host) => `ssh -t ${host} sudo ${command}`)
+  const onEach = (command: string): string[] => hosts.map((host) => sudoOn(host, command))
   const copy = (host: string): string =>
     `scp -r ${localPath(join(out, directoryOf(host)))} ${quoted(`${bracketed(host)}:${staging}`)}`
+  const found = ({ name, clusterId }: Group): string[] =>
+    onEach(
+      `-u ${SERVICE_USER} dledger-cli member init -c ${memberConfigPathOf(deployment, name)} --cluster-id ${clusterId}`,
+    )
+  const noun = isShared(deployment) ? 'groups' : 'group'
+  const awaited = isShared(deployment)
+    ? `${joins === undefined ? 'joined --timeout 3m' : 'healthy'} -e ${quoted(oneOfEach.join(','))}${access}`
+    : `healthy${access || ` -e ${endpoints}`}`
   return [
     `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
-    `Classic clients connect to a name server, and then to port ${ports.remoting}.`,
+    `Classic clients connect to a name server, and then to port ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...classicFailoverSteps(deployment),
     step('1. Copy and install the files:', [
       ...hosts.map(copy),
       ...onEach(`sh ${staging}/${INSTALL_SCRIPT}`),
     ]),
     step(
-      '2. Found the group. Do this only once: never from a start script, and never on a replaced disk.',
-      onEach(`-u ${SERVICE_USER} dledger-cli member init -c ${MEMBER_CONFIG_PATH} --cluster-id ${clusterId}`),
+      `2. Found the ${noun}. Do this only once: never from a start script, and never on a replaced disk.`,
+      groups.flatMap(found),
     ),
-    step('3. Start the servers, now and at every boot:', onEach(`systemctl enable --now ${units}`)),
-    step('4. Wait for the group:', [
-      `${cli} status --wait healthy ${security === 'open' ? `-e ${endpoints}` : `--profile ${localPath(profile)}`}`,
-    ]),
+    step(
+      '3. Start the servers, now and at every boot:',
+      hosts.map((host, at) => sudoOn(host, `systemctl enable --now ${unitsOf(deployment, at)}`)),
+    ),
+    step(`4. Wait for the ${noun}:`, [`${cli} status --wait ${awaited}`]),
     ...(joins === undefined
       ? []
       : [
           step(
-            '5. Join the cluster, whose members must reach the peer port too, and spread its topics over the new group:',
+            `5. Join the cluster, whose members must reach the peer port too, and spread its topics over the new ${noun}:`,
             [
-              `${cli} cluster join -e ${quoted(members.join(','))}${access}`,
-              `${cli} topic extend --all --broker-groups ${deployment.group} -e ${endpoints}${access}`,
+              `${cli} cluster join -e ${quoted([...joins.slice(0, 1), ...oneOfEach].join(','))}${access}`,
+              `${cli} topic extend --all --broker-groups ${groups.map(({ name }) => name).join(',')} -e ${endpoints}${access}`,
             ],
           ),
         ]),
+    ...(isShared(deployment) ? addressNotes(deployment) : []),
     consoleNote(deployment),
     ...(joins === undefined
       ? [
@@ -78,7 +91,28 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
   ].join('\n\n')
 }
 
-function consoleNote({ hosts: [host = ''], ports, security, listen }: Deployment): string {
+/** The units to enable on the host at `index`. Only the first one joins the groups. */
+function unitsOf(deployment: Deployment, index: number): string {
+  const { nameServers, joins } = deployment
+  if (isShared(deployment))
+    return index === 0 && joins === undefined ? `${TARGET_UNIT} ${JOIN_UNIT}` : TARGET_UNIT
+  return nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
+}
+
+function addressNotes({ hosts, groups }: Deployment): string[] {
+  const all = (port: 'client' | 'metrics'): string[] =>
+    groups.flatMap(({ ports }) => hosts.map((host) => endpointOf(host, ports[port])))
+  return [
+    `Spread gRPC clients over all members: ${all('client').join(';')}`,
+    `Have Prometheus scrape all members: ${all('metrics').join(', ')}`,
+  ]
+}
+
+function sudoOn(host: string, command: string): string {
+  return `ssh -t ${host} sudo ${command}`
+}
+
+function consoleNote({ hosts: [host = ''], groups: [{ ports }], security, listen }: Deployment): string {
   if (security !== 'open') {
     return `The web console is at https://${endpointOf(host, ports.metrics)}, and on every other host. Let your browser trust ${SECRET_FILES.ca}, and sign in with the keys in ${SECRET_FILES.profile}.`
   }

@@ -2,11 +2,19 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { failoverHost } from '../../config/config.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { createAuthority, issueCertificate } from '../../rpc/tls/authority.ts'
 import type { CertificatePair } from '../../rpc/tls/certificate-maker.ts'
 import { parseAuthority, parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
-import { type Deployment, endpointOf, type GeneratedFile, SECRET_FILES } from './deployment.ts'
+import {
+  type Deployment,
+  endpointsOf,
+  type GeneratedFile,
+  type Group,
+  memberStemOf,
+  SECRET_FILES,
+} from './deployment.ts'
 
 const FIRST_USER = 'admin'
 const SECRET_BYTES = 32
@@ -61,10 +69,9 @@ export class Secrets {
     return new Secrets(deployment, options, authority, bundle)
   }
 
-  /** What the administrator keeps: the CA and a profile for `dledger-cli`. */
+  /** What the administrator keeps: the CA, and a profile in which commands for one group reach the first. */
   administratorFiles(): GeneratedFile[] {
-    const { hosts, ports } = this.#deployment
-    const endpoints = hosts.map((host) => endpointOf(host, ports.client))
+    const endpoints = endpointsOf(this.#deployment, this.#deployment.groups[0])
     const profile = stringify({ ...this.#user, endpoints, tls: true, ca: SECRET_FILES.ca })
     return [
       this.#caFile(),
@@ -73,14 +80,20 @@ export class Secrets {
     ]
   }
 
-  /** What a member that is reached at `hosts` needs. */
+  /** What the members that are reached at `hosts` need. A certificate is valid for one group. */
   async memberFiles(hosts: readonly string[]): Promise<GeneratedFile[]> {
-    const { cluster, group, security } = this.#deployment
-    const subject = { type: 'member', cluster, group, hosts: [...hosts, ...this.#tlsNames] } as const
+    const { cluster, groups, security } = this.#deployment
+    const pairs: GeneratedFile[] = []
+    for (const group of groups) {
+      const names = [...hosts, ...this.#furtherNames([group])]
+      const subject = { type: 'member', cluster, group: group.name, hosts: names } as const
+      const pair = await issueCertificate(this.#authority, subject, Date.now())
+      pairs.push(...pairFiles(memberStemOf(this.#deployment, group.name), pair))
+    }
     return [
       this.#caFile(),
       ...(security === 'renewing' ? [this.#caKeyFile()] : []),
-      ...pairFiles('member', await issueCertificate(this.#authority, subject, Date.now())),
+      ...pairs,
       { name: SECRET_FILES.firstUser, text: stringify(this.#user), access: 'secret' },
     ]
   }
@@ -90,9 +103,14 @@ export class Secrets {
     const subject = {
       type: 'namesrv',
       cluster: this.#deployment.cluster,
-      hosts: [host, ...this.#tlsNames],
+      hosts: [host, ...this.#furtherNames(this.#deployment.groups)],
     } as const
     return pairFiles('namesrv', await issueCertificate(this.#authority, subject, Date.now()))
+  }
+
+  #furtherNames(groups: readonly Group[]): Set<string> {
+    const classicHosts = groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))
+    return new Set([...this.#tlsNames, ...classicHosts])
   }
 
   #caFile(): GeneratedFile {
@@ -104,7 +122,7 @@ export class Secrets {
   }
 }
 
-function pairFiles(server: 'member' | 'namesrv', { cert, key }: CertificatePair): GeneratedFile[] {
+function pairFiles(server: string, { cert, key }: CertificatePair): GeneratedFile[] {
   return [
     { name: `${server}.crt`, text: cert, access: 'public' },
     { name: `${server}.key`, text: key, access: 'secret' },

@@ -2,7 +2,16 @@
 import { EXIT } from '../exit-codes.ts'
 import { ALLOCATOR_ENVIRONMENT } from '../server/allocator.ts'
 import { RESULT_VARIABLE } from '../server/result-file.ts'
-import { type Deployment, MEMBER_CONFIG_PATH, NAMESRV_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
+import {
+  dataDirectoryOf,
+  type Deployment,
+  INSTANCE,
+  isShared,
+  memberConfigPathOf,
+  NAMESRV_CONFIG_PATH,
+  SERVICE_USER,
+  TARGET_UNIT,
+} from './deployment.ts'
 
 export const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
 # AF_NETLINK lists the host's addresses.
@@ -44,6 +53,8 @@ const ADDRESS_GRANTS = [
 
 /** A member can wait without limit for a peer to repair its log, and must not hold up the start of that peer. */
 const RESULT_WAIT_SECONDS = 120
+/** The share of a host's memory that its members divide. The rest is for the system, the name server and backups. */
+const MEMBERS_MEMORY_PERCENT = 80
 
 interface Server {
   readonly description: string
@@ -55,20 +66,29 @@ interface Server {
   readonly grants?: readonly string[]
 }
 
-/** The unit of a member. It never initializes the data directory. */
-export function brokerUnit({ group, dataDirectory, failover }: Deployment): string {
-  return unitText({
+/** The unit of a member, or the template for those of several groups. It never initializes the data directory. */
+export function brokerUnit(deployment: Deployment): string {
+  const { groups } = deployment
+  const [{ name, failover, ports }] = groups
+  const group = isShared(deployment) ? INSTANCE : name
+  const data = dataDirectoryOf(deployment, group)
+  const memory = [
+    "# Its share of the host's memory, from which the member sizes its caches and budgets.",
+    `MemoryMax=${Math.floor(MEMBERS_MEMORY_PERCENT / groups.length)}%`,
+  ]
+  const nameGrants = failover?.name !== undefined && ports.dns === undefined ? NAME_GRANTS : []
+  return unitText(deployment, {
     description: `dledger member of broker group ${group}`,
-    command: `broker -c ${MEMBER_CONFIG_PATH}`,
-    unitLines: [`RequiresMountsFor=${dataDirectory}`],
-    serviceLines: [`ReadWritePaths=${dataDirectory}`],
-    grants: failover === undefined ? [] : failover.name === undefined ? ADDRESS_GRANTS : NAME_GRANTS,
+    command: `broker -c ${memberConfigPathOf(deployment, group)}`,
+    unitLines: [`RequiresMountsFor=${data}`],
+    serviceLines: [`ReadWritePaths=${data}`, ...(isShared(deployment) ? memory : [])],
+    grants: failover?.address === undefined ? nameGrants : ADDRESS_GRANTS,
   })
 }
 
 /** The unit of a name server. */
-export function namesrvUnit(): string {
-  return unitText({
+export function namesrvUnit(deployment: Deployment): string {
+  return unitText(deployment, {
     description: 'dledger name server',
     command: `namesrv -c ${NAMESRV_CONFIG_PATH}`,
     unitLines: [],
@@ -84,13 +104,17 @@ function awaitResult(onTimeout: string): string {
   return `sh -c '${script.replaceAll('$', () => '$$')}'`
 }
 
-function unitText({ description, command, unitLines, serviceLines, grants = [] }: Server): string {
+function unitText(
+  deployment: Deployment,
+  { description, command, unitLines, serviceLines, grants = [] }: Server,
+): string {
   return [
     '[Unit]',
     `Description=${description}`,
     'Wants=network-online.target',
     'After=network-online.target nss-lookup.target time-sync.target',
     'StartLimitIntervalSec=0',
+    ...(isShared(deployment) ? [`PartOf=${TARGET_UNIT}`] : []),
     ...unitLines,
     '',
     '[Service]',

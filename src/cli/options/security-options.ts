@@ -17,7 +17,7 @@ import {
 } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
 import { SECRET_FILES } from '../init/deployment.ts'
-import { memberConfigIn } from '../init/member-config-file.ts'
+import { memberConfigsIn } from '../init/member-config-file.ts'
 
 export interface SecurityFlags {
   readonly profile?: string
@@ -123,7 +123,7 @@ function credentialsOf(
 
 /** The output directory of `init` stands for the profile in it. That of an open group has none, only addresses. */
 function readProfileOrDirectory(path: string): Layer {
-  const config = memberConfigIn(path)
+  const [config] = memberConfigsIn(path)
   if (config === undefined) return readProfile(path)
   const { members, tls } = parseBrokerConfig(readFileSync(config, 'utf8'), config)
   if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))

@@ -17,6 +17,7 @@ import { Command } from 'commander'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
 import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+import { configWarnings } from '../../../src/config/config-checks.ts'
 import { readCredentialsFile } from '../../../src/config/credentials-file.ts'
 import { loadBrokerConfig, loadNamesrvConfig } from '../../../src/config/config-file.ts'
 
@@ -213,6 +214,18 @@ test.each([
   ['--hosts a --insecure --ca-dir x', /cannot be used with/],
   ['--hosts a --ca-dir missing', /CA of --ca-dir .* cannot be read/],
   ['--hosts a --tls-names a:1', /not a host name/],
+  ['--hosts a --groups 0', /from 1 to 16/],
+  ['--hosts a --groups 17', /from 1 to 16/],
+  ['--hosts a --groups 2 --secrets-only', /cannot be used with/],
+  ['--hosts a --groups 2 --peer-port 8091', /--peer-port and --port of broker-1 \(plus 10\) are both 8091/],
+  ['--hosts a --groups 2 --namesrv-port 10919', /--namesrv-port and its VIP port of broker-1/],
+  ['--hosts a --groups 2 --port 65530', /--port of broker-1 \(plus 10\) is 65540, above 65535/],
+  [`--hosts a --groups 2 --group ${'g'.repeat(99)}`, /give a shorter --group/],
+  [`--hosts a --groups 2 --cluster-id ${'c'.repeat(92)}`, /give a shorter --cluster-id/],
+  ['--hosts a,b,c --groups 2 --classic-name a.example', /its own --classic-name: give 2/],
+  ['--hosts a,b,c --groups 2 --classic-address 10.0.0.9/24,10.0.0.9/16', /its own --classic-address: give 2/],
+  ['--hosts a,b,c --classic-name a.example,b.example', /its own --classic-name: give 1/],
+  ['--hosts a,b,c --groups 2 --classic-name a.example,b.example --port 8063', /the DNS port of broker-1/],
   ['--hosts a --name-servers x', /host:port/],
   ['--hosts a --name-servers x:1 --namesrv-port 2000', /cannot be used with/],
 ])('%s is rejected and writes nothing', async (args, message) => {
@@ -319,4 +332,75 @@ test('a further group of an open cluster is open', async () => {
   const steps = await init('--hosts', 'b,c,d', '--group', 'broker-1', '--join', first)
   expect(loadBrokerConfig(join(out, 'c', 'member.yaml')).tls).toBeUndefined()
   expect(steps).toContain('cluster join -e a:8081,b:8081\n')
+})
+
+test('groups on the same hosts get their own ports, directories and leaders, and shares of the memory and disk', async () => {
+  const steps = await init('--hosts', 'a,b,c', '--groups', '4', '--cluster-id', 'prod', '--insecure')
+  const config = loadBrokerConfig(join(out, 'b', 'member-broker-2.yaml'))
+  expect(config).toMatchObject({
+    group: 'broker-2',
+    id: 2,
+    dataFolder: '/var/lib/dledger/broker-2',
+    listen: { client: 'b:8101', peer: 'b:40931', metrics: 'b:5577' },
+    remoting: { listen: 'b:10931' },
+    nameServers: ['a:9876', 'b:9876', 'c:9876'],
+    log: { diskSharedBy: 4 },
+    raft: { priorities: { 'c:40931': 2, 'b:40931': 1 } },
+  })
+  expect(configWarnings(config)).toEqual([])
+  expect(textOf('b', 'dledger-broker@.service').split('\n')).toEqual(
+    expect.arrayContaining(['PartOf=dledger.target', 'ReadWritePaths=/var/lib/dledger/%i', 'MemoryMax=20%']),
+  )
+  expect(textOf('b', 'dledger.target').match(/^Wants=/gm)).toHaveLength(5)
+  expect(textOf('b', 'dledger-backup.service')).toContain('a:8111')
+  expect(steps).toContain('-c /etc/dledger/member-broker-3.yaml --cluster-id prod-broker-3\n')
+  expect(steps.match(/^.*dledger-join.*$/gm)).toEqual([expect.stringContaining('ssh -t a ')])
+  for (const name of readdirSync(join(out, 'a'))) expect(textOf('a', name)).not.toContain('prod-')
+  expect(resolveSecurity({ profile: out }, {}).endpoints).toBe('a:8081,b:8081,c:8081')
+  execFileSync('sh', ['-n', join(out, 'a', 'install.sh')])
+})
+
+test('each group gets its own classic name, DNS port and certificate', async () => {
+  const steps = await init('--hosts', 'a,b,c', '--groups', '2', '--classic-name', 'x.example,y.example')
+  expect(loadBrokerConfig(join(out, 'c', 'member-broker-1.yaml'))).toMatchObject({
+    remoting: { failover: { name: 'y.example', dnsListen: 'c:8063' } },
+    tls: { cert: '/etc/dledger/secrets/member-broker-1.crt' },
+  })
+  const names = new X509Certificate(textOf('c', 'member-broker-1.crt')).subjectAltName
+  expect(names).toContain('dledger://default/broker-1/member')
+  expect(names?.match(/\w\.example/g)).toEqual(['y.example'])
+  expect(textOf('c', 'dledger-broker@.service')).not.toContain('CAP_')
+  expect(steps).toContain('x.example: port 8053\ny.example: port 8063')
+})
+
+test('each group gets its own floating address', async () => {
+  await init(
+    '--hosts',
+    'a,b,c',
+    '--groups',
+    '2',
+    '--classic-address',
+    '10.0.0.8/24,10.0.0.9/24',
+    '--insecure',
+  )
+  expect(loadBrokerConfig(join(out, 'a', 'member-broker-1.yaml')).remoting).toMatchObject({
+    listen: '0.0.0.0:10921',
+    failover: { address: '10.0.0.9/24' },
+  })
+  expect(textOf('a', 'dledger-broker@.service')).toContain('AmbientCapabilities=CAP_NET_ADMIN')
+})
+
+test('further groups need other names and hosts than all earlier ones, and the operator joins them', async () => {
+  await init('--hosts', 'a', '--groups', '2', '--group', 'broker-9', '--insecure')
+  const further = ['--join', out, '--groups', '2', '--group']
+  out = join(root, 'second')
+  await expect(init('--hosts', 'b', ...further, 'broker-10')).rejects.toThrow('output for group broker-10')
+  await expect(
+    init('--hosts', 'a', '--port', '2001', '--peer-port', '2002', ...further, 'g'),
+  ).rejects.toThrow('give other hosts')
+  const steps = await init('--hosts', 'b', ...further, 'g')
+  expect(steps).toContain('cluster join -e a:8081,b:8081,b:8091\n')
+  expect(steps).toContain('--broker-groups g-0,g-1 ')
+  expect(steps + readdirSync(join(out, 'b')).join()).not.toMatch(/dledger-join|namesrv/)
+  expect(textOf('b', 'dledger.target')).not.toContain('namesrv')
 })
