@@ -101,7 +101,9 @@ function memberFindings(
   const state = member.status
   if (state === undefined) return [absence(member, members, quorum, cli)]
   const isRefused = state.role === 'refused'
-  const advice = isRefused ? refusedAdvice(member, quorum, cli) : `see ${runbook('member-reports-a-problem')}`
+  const advice = isRefused
+    ? refusedAdvice(member, members, quorum, cli)
+    : `see ${runbook('member-reports-a-problem')}`
   // Members cannot know how this user starts the CLI, and older ones assume a checkout.
   const found = state.problems
     .filter((problem) => !UPGRADE_PENDING.test(problem))
@@ -138,11 +140,11 @@ function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Q
     const advice = `${who} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
     return { reason, advice }
   }
-  const replace = replaceAdvice(member, quorum, cli)
+  const replace = replaceAdvice(member, members, quorum, cli)
   if (member.occupant === undefined) {
     const moved =
       quorum.missing === ''
-        ? ` If it already runs at a new address, run: ${cli} member update ${member.id} --peer HOST:PORT --client HOST:PORT.`
+        ? ` If it already runs at a new address, run: ${cli} member update ${member.id}${groupFlag(members)} --peer HOST:PORT --client HOST:PORT.`
         : ''
     const advice = `start ${who}, or restore the network to it; it catches up automatically.${moved} If its data directory is lost, ${replace}`
     return { reason, advice }
@@ -156,15 +158,31 @@ function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Q
   return { reason, advice }
 }
 
-function refusedAdvice(member: MemberFacts, quorum: Quorum, cli: string): string {
+function refusedAdvice(
+  member: MemberFacts,
+  members: readonly MemberFacts[],
+  quorum: Quorum,
+  cli: string,
+): string {
   const who = memberName(member)
   if (member.status?.problems.some(isSupersededReason) === true) return `stop ${who}`
-  return `stop ${who}, and start it with its own, most recent data directory. If that is lost, ${replaceAdvice(member, quorum, cli)}`
+  return `stop ${who}, and start it with its own, most recent data directory. If that is lost, ${replaceAdvice(member, members, quorum, cli)}`
 }
 
-function replaceAdvice({ id }: MemberFacts, quorum: Quorum, cli: string): string {
+function replaceAdvice(
+  { id }: MemberFacts,
+  members: readonly MemberFacts[],
+  quorum: Quorum,
+  cli: string,
+): string {
   if (quorum.missing !== '') return 'restore the quorum first: membership changes need a leader'
-  return `start a new member and run: ${cli} member replace ${id} --peer HOST:PORT --client HOST:PORT (${runbook('lost-data-directory')})`
+  return `start a new member and run: ${cli} member replace ${id}${groupFlag(members)} --peer HOST:PORT --client HOST:PORT (${runbook('lost-data-directory')})`
+}
+
+/** The groups of a cluster have the same member ids, and a command without this flag may reach another group. */
+function groupFlag(members: readonly MemberFacts[]): string {
+  const joined = members.find(({ status }) => status !== undefined && status.brokerGroups.length > 1)?.status
+  return joined === undefined ? '' : ` --broker-group ${joined.group}`
 }
 
 /** One finding for each member that cannot reach a running member. Links to a member that is down explain nothing more. */

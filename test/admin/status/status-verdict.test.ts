@@ -253,6 +253,14 @@ describe('advice', () => {
     expect(adviceOf(up(1, silent), up(2, silent), down(3))).toContain('start name server vm3:9876')
   })
 
+  test('advice to change a member of a cluster names its group', () => {
+    const brokerGroups = ['a', 'b'].map((name) => ({ name, clusterId: name, state: 'active', members: [] }))
+    const member = (id: number): MemberFacts => up(id, { group: 'b', brokerGroups, ...peersOf(id, [3 - id]) })
+    expect(adviceOf(member(1), member(2), down(3))).toMatch(
+      /update 3 --broker-group b .* replace 3 --broker-group b /,
+    )
+  })
+
   test.each([
     [4, /^if member 4 .* member replace 3/],
     [2, /^stop the process at 127.0.0.1:8083/],
