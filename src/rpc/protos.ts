@@ -9,6 +9,7 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type * as protoLoader from '@grpc/proto-loader'
 import protobuf from 'protobufjs'
 import { broken } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -193,9 +194,7 @@ function codecOfType<Message extends object>(type: protobuf.Type, what: string):
  * descriptors take more memory than the types that they describe.
  */
 export function descriptorsOf(serviceName: string): readonly Uint8Array[] {
-  const { loadSync } = createRequire(import.meta.url)(
-    '@grpc/proto-loader',
-  ) as typeof import('@grpc/proto-loader')
+  const { loadSync } = createRequire(import.meta.url)('@grpc/proto-loader') as typeof protoLoader
   const definitions = loadSync([...(FILES[prefixOf(serviceName)] ?? [])], {
     includeDirs: [PROTO_FOLDER],
     keepCase: true,

@@ -108,7 +108,7 @@ export const SERVICE_MUTANTS = [
     ],
   ]),
   ...mutantsOf('dledger/log/cache/tail-cache.ts', 'node', [
-    ['never forgets', 'while (this.#bytes > this.#bytesMax)', 'while (this.#bytes < 0)'],
+    ['never forgets', 'while (this.#bytes > bytesMax)', 'while (this.#bytes < 0)'],
   ]),
   ...mutantsOf('dledger/log/fail-stop.ts', null, [
     ['forgets that its disk failed', 'this.#failure = error', ''],

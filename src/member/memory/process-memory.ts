@@ -1,5 +1,6 @@
 /** Measures the memory of this process, and runs its garbage collector. */
 import { readFileSync } from 'node:fs'
+import type * as inspector from 'node:inspector'
 import { createRequire } from 'node:module'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -48,7 +49,7 @@ export const PROCESS_MEMORY: ProcessMemory = {
   shrink() {
     if (!process.features.inspector) return
     // An ordinary collection keeps the young generation at its peak size. This session is in-process and opens no port.
-    const { Session } = createRequire(import.meta.url)('node:inspector') as typeof import('node:inspector')
+    const { Session } = createRequire(import.meta.url)('node:inspector') as typeof inspector
     const session = new Session()
     session.connect()
     // V8 holds a lock during the callback that disconnecting needs too.
