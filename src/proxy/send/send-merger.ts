@@ -35,7 +35,7 @@ export class SendMerger {
   /** The merges of this read, in the order of their first sends. */
   #merges: Merge[] = []
   /** The latest of them for each topic hash. After a collision the leader refuses the merge, which is harmless. */
-  readonly #latest = new Map<number, Merge>()
+  #latest = new Map<number, Merge>()
 
   constructor(router: SendRouter) {
     this.#router = router
@@ -63,7 +63,8 @@ export class SendMerger {
     const merges = this.#merges
     if (merges.length === 0) return
     this.#merges = []
-    this.#latest.clear()
+    // A long-lived Map that is cleared would keep its old entries, and their requests, until a full collection.
+    this.#latest = new Map()
     for (const merge of merges) {
       if (merge.length === 1) this.#sendAlone(merge[0])
       else void this.#sendMerged(merge)

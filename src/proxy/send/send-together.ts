@@ -5,6 +5,7 @@
 import { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { WIRE_BYTES, WireReader } from '../../base/encoding/wire.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { isRetryable } from '../../routing/retry.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { Refusal } from '../refusal.ts'
@@ -42,11 +43,14 @@ export async function sendTogether(
   const restore = (): void => {
     for (const [i, one] of others.entries()) one.taken = takenBefore[i] ?? false
   }
-  const answer = await send(Buffer.concat(requests)).catch((error: unknown) => {
+  const joined = joinInPool(requests)
+  const answer = await send(joined).catch((error: unknown) => {
     const isUndone = error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
     if (isUndone) restore()
     if (!isUndone || isRetryable(error)) throw error
   })
+  // After an error the bytes may still be in use.
+  if (answer !== undefined) bufferPool.release(joined)
   const answers = answer && cutAnswer(answer, requests.map(countOf))
   if (answer !== undefined && answers === undefined && isUnknown(answer)) {
     // One request hit a defect, possibly after the batch was stored. Sent separately, only that one fails.
@@ -57,6 +61,18 @@ export async function sendTogether(
   }
   for (const [i, one] of others.entries()) one.answer = answers?.[i + 1]
   return answers?.[0]
+}
+
+/** The caller holds the result. */
+function joinInPool(requests: readonly Uint8Array[]): Uint8Array {
+  const joined = bufferPool.take(requests.reduce((bytes, { length }) => bytes + length, 0))
+  bufferPool.hold(joined)
+  let at = 0
+  for (const request of requests) {
+    joined.set(request, at)
+    at += request.length
+  }
+  return joined
 }
 
 /** The error of a send's own attempt, with the outcome `unknown` if a joint request may have stored it. */
