@@ -71,7 +71,7 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'dedupe-off',
     bug: 'a message that is sent again is stored again',
-    mutants: changes(['broker/machine/queue/send.ts', 'if (slot >= 0)', 'if (slot < -1)']),
+    mutants: changes(['broker/dedupe/deduplicator.ts', 'view.level >= SPEED_LEVEL', 'view.level < 0']),
     workload: 'dedupe',
     nemesis: 'kill-leader',
     shows: /places or entries doubled/,

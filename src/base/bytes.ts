@@ -2,7 +2,7 @@
  * Bounds-checked reading and writing of binary layouts. All numbers are big-endian, so that keys sort as
  * numbers. 64-bit numbers are two halves, because a bigint costs six times as much.
  */
-import { assert } from './assert.ts'
+import { assert, broken } from './assert.ts'
 import { smallBytes } from './memory/small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
@@ -127,6 +127,17 @@ export class Reader {
     return uint64At(this.bytes, this.#take(8))
   }
 
+  /** A whole number below 2^53 in groups of seven bits, the lowest first. */
+  varint(): number {
+    let value = 0
+    for (let scale = 1; scale < 2 ** 53; scale *= 0x80) {
+      const byte = this.uint8()
+      value += (byte & 0x7f) * scale
+      if (byte < 0x80 && value <= Number.MAX_SAFE_INTEGER) return value
+    }
+    throw new BytesError('a varint exceeds 2^53')
+  }
+
   /** A view of the next `length` bytes, not a copy. */
   take(length: number): Uint8Array {
     const at = this.#take(length)
@@ -215,6 +226,14 @@ export class Writer {
     const at = this.#room(8)
     putUint64(this.#bytes, at, value)
     return this
+  }
+
+  /** See `Reader.varint`. */
+  varint(value: number): this {
+    if (!(value >= 0)) broken('a varint is not negative', { value })
+    let rest = value
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.uint8(rest | 0x80)
+    return this.uint8(rest)
   }
 
   raw(bytes: Uint8Array): this {

@@ -27,6 +27,9 @@ import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
 import { ClientLiveness } from './consume/client-liveness.ts'
 import { DeadLetters } from './consume/dead-letter-operations.ts'
 import { DeadlineDriver } from './consume/deadline-driver.ts'
+import { Deduplicator } from './dedupe/deduplicator.ts'
+import { windowExpiryJob } from './dedupe/window-expiry.ts'
+import type { LeaderJob } from './leader-job.ts'
 import { MessageRecall } from './timer/recall.ts'
 import { DiskGuard } from './retention/disk-guard.ts'
 import { Forwarder } from './forward/forwarder.ts'
@@ -44,7 +47,7 @@ import { LiteOperations } from './lite/lite-operations.ts'
 import { type BrokerMachine, isMessageTraffic, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import { OPERATIONS_LEVEL } from './machine/levels.ts'
-import type { LiteTaken } from './machine/view.ts'
+import type { DedupeWindow, LiteTaken } from './machine/view.ts'
 import { MessageReader } from './queue/message-reader.ts'
 import { UnreadableMessages } from './queue/unreadable-messages.ts'
 import { QueueReads } from './consume/offset-operations.ts'
@@ -163,6 +166,8 @@ export class Broker {
   readonly clientClock: Clock
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
+  readonly #deduplicator: Deduplicator
+  readonly #windowExpiry: LeaderJob
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
   readonly #checker: TransactionChecker
@@ -207,6 +212,7 @@ export class Broker {
         options.admit?.(command) ??
         null,
       isLazy: isMessageTraffic,
+      intercept: (command, append) => this.#deduplicator.propose(command, append),
       hasRoom: () => this.diskGuard.hasRoom,
       spares: (peer) => this.groupSpace.spares(peer),
       unfit: () => this.groupSpace.unfitToLead,
@@ -366,7 +372,9 @@ export class Broker {
       protocols,
     })
     const ledNow = (): number => this.time.ledNow()
+    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
+    this.#windowExpiry = windowExpiryJob({ view: machine, log, ledNow, canWrite, clock, logger })
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
     this.writePermission = new WritePermission({ view: machine, log, settings, ledNow, logger })
     this.#reclaimer = new GroupReclaimer({
@@ -414,6 +422,7 @@ export class Broker {
       this.#forwarder,
       this.#bulk,
       this.#reclaimer,
+      this.#windowExpiry,
       this.activation,
       this.#userMaintenance,
       this.leases,
@@ -427,6 +436,12 @@ export class Broker {
   /** On the leader: how long the earliest pending timer has been due. */
   get timersOverdueMs(): number {
     return this.#timers.overdueMs
+  }
+
+  /** The deduplication window. Its conflicts include those that this member has counted as the leader. */
+  dedupeWindow(): DedupeWindow {
+    const window = this.machine.dedupeWindow()
+    return { ...window, conflicts: window.conflicts + this.#deduplicator.conflicts }
   }
 
   /** The current log time on the leader; on other members, the timestamp of the last applied entry. */
@@ -458,6 +473,7 @@ export class Broker {
     this.#forwarder.stop()
     this.#bulk.stop()
     this.#reclaimer.stop()
+    this.#windowExpiry.stop()
     this.activation.stop()
     this.#userMaintenance.stop()
     this.leases.stop()
@@ -486,6 +502,7 @@ export class Broker {
       this.#forwarder.start()
       this.#bulk.start()
       this.#reclaimer.start()
+      this.#windowExpiry.start()
       this.activation.start()
       this.#userMaintenance.start()
       this.leases.start()
@@ -503,6 +520,7 @@ export class Broker {
       this.#forwarder.stop()
       this.#bulk.stop()
       this.#reclaimer.stop()
+      this.#windowExpiry.stop()
       this.activation.stop()
       this.#userMaintenance.stop()
       this.leases.stop()

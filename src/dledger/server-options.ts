@@ -9,7 +9,7 @@ import type { LoggedMembers } from './membership/known-members.ts'
 import type { LogStore } from './log/log-store.ts'
 import type { MetaStore } from './log/files/meta-store.ts'
 import type { RaftLink } from './replication/peer-sender.ts'
-import type { EncodedCommand } from './replication/proposals.ts'
+import type { Applied, EncodedCommand } from './replication/proposals.ts'
 import type { StateOptions } from './snapshot/state-transfer.ts'
 
 export interface DLedgerOptions<Reply> {
@@ -29,6 +29,11 @@ export interface DLedgerOptions<Reply> {
   readonly refusalOf?: (command: EncodedCommand) => BrokerError | null
   /** Whether nobody waits for followers to apply the command (`Payload.isLazy`). Default: false. */
   readonly isLazy?: (command: EncodedCommand) => boolean
+  /** Handles every proposal in place of `append`. It may change or delay the command, or answer it without an entry. */
+  readonly intercept?: (
+    command: EncodedCommand,
+    append: (command: EncodedCommand) => Promise<Applied<Reply>>,
+  ) => Promise<Applied<Reply>>
   /** Whether this member has disk space for more entries. If not, incoming ones are dropped. Default: true. */
   readonly hasRoom?: () => boolean
   /** Whether to withhold entries from this peer for now. Default: false. */

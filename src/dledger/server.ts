@@ -177,7 +177,10 @@ export class DLedgerServer<Reply> {
   /**
    * Appends a command and resolves once it is applied locally. Rejects with NOT_LEADER, BUSY or `refusalOf`'s error.
    */
-  readonly propose = this.boundary.guardThrows((command: EncodedCommand) => this.#propose(command))
+  readonly propose = this.boundary.guardThrows(
+    (command: EncodedCommand) => this.#options.intercept?.(command, this.#append) ?? this.#propose(command),
+  )
+  readonly #append = (command: EncodedCommand): Promise<Applied<Reply>> => this.#propose(command)
   readonly cachedRow = this.boundary.guard((key: Uint8Array) => this.#tables.cached(key))
   readonly readRow = this.boundary.guard((key: Uint8Array) => this.#tables.get(key))
 

@@ -38,7 +38,7 @@ beforeAll(async () => {
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES })
   await sim.finish(sim.admin.createTopic('t', 0, 2))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 3)))
-  for (let n = 0; n < 16; n++) await sim.send('t', ['small', 'x'.repeat(10_000)])
+  for (let n = 0; n < 16; n++) await sim.send('t', [`small ${n}`, `${n}`.padEnd(10_000, 'x')])
   await sim.finish(sim.receive({ invisibleMs: 3_600_000 }))
   await sim.broker.close()
   const parts: Uint8Array[] = []

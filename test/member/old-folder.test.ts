@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { logIndex, nodeId, term } from '../../src/base/brand.ts'
+import { viewOf } from '../../src/base/bytes.ts'
 import type { BrokerConfig } from '../../src/config/config.ts'
 import { SEGMENT_BYTES } from '../../src/base/limits.ts'
 import { parseBrokerConfig } from '../../src/config/config-file.ts'
@@ -11,8 +12,10 @@ import { encodeConfiguration } from '../../src/dledger/membership/configuration-
 import { readSnapshot } from '../../src/dledger/snapshot/snapshot-frames.ts'
 import { loadMachine } from '../../src/broker/load-machine.ts'
 import { isWriteWiped } from '../../src/broker/machine/cluster/route-grace.ts'
+import { keyAt } from '../../src/broker/machine/dedupe/message-key.ts'
 import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
 import { type MemberStorage, openStorage } from '../../src/member/storage.ts'
+import { storedMessage } from '../broker/machine/support/messages.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
@@ -273,6 +276,25 @@ test('a directory of format level 11 opens with its attributes, its queues, its 
   expect(mapped?.queues.map((queue) => machine.queue(queue)?.nextOffset)).toEqual([0, 3])
   expect(isWriteWiped(machine)).toBe(true)
   expect(machine.digests().applied).toEqual({ index: 186, digest: '3ab65de75ea72ec5' })
+  await closed(storage)
+})
+
+test('a directory of format level 12 opens with both deduplication windows and its digest', async () => {
+  useFolder('folder-13')
+  const storage = await opened([1])
+  const { machine } = storage
+  expect(storage.rebuilds.tableCount).toBe(0)
+  expect(machine.level).toBe(12)
+  expect(machine.dedupeWindow().ids).toBe(12 + 131)
+  expect(machine.sendPagesOf(keyAt(viewOf(storedMessage(5)), 0, machine.topic('retried')?.id ?? 0))).toEqual([
+    0,
+  ])
+  expect(machine.sendSlotsInMemory(1)).toMatchObject([
+    { key: { identityB: 128, bodyLength: 8 }, stampMs: 1_797_631_926_608, sent: { queueId: 0, offset: 64 } },
+    { sent: { timer: { id: 5, dueMs: 2 ** 42 } }, position: 33_992 },
+    { sent: { transaction: 34_064 } },
+  ])
+  expect(machine.digests().applied).toEqual({ index: 194, digest: '5c21a46d6a44e326' })
   await closed(storage)
 })
 

@@ -3,8 +3,8 @@ import { mutantsOf } from './mutant.ts'
 
 export const BROKER_MUTANTS = [
   ...mutantsOf('broker/machine/queue/send.ts', 'broker', [
-    ['stores a repeat again', 'if (slot >= 0)', 'if (slot < -1)'],
-    ['lets a message wait that is due', '} else if (dueMs > now) {', '} else if (dueMs > 0) {'],
+    ['stores a repeat again', 'if (sent !== undefined) {', 'if (sent !== undefined && i < 0) {'],
+    ['lets a message wait that is due', 'if (dueMs > now) {', 'if (dueMs > 0) {'],
   ]),
   ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
     ['claims from a cursor that has moved', 'consumer.cursor !== start ||', ''],
@@ -204,7 +204,7 @@ export const BROKER_MUTANTS = [
     ],
   ]),
   ...mutantsOf('broker/machine/machine.ts', 'broker', [
-    ['lets no remembered message go by log time', 'state.dedupe.expire(state.ledNow)', '', 54],
+    ['lets no remembered message go by log time', 'expireMessages(state)', '', 54],
     ['lets log time go back', 'if (header.stampMs > state.now)', 'if (header.stampMs > 0)', 55],
   ]),
   ...mutantsOf('broker/clock/log-clock.ts', null, [
@@ -212,5 +212,15 @@ export const BROKER_MUTANTS = [
   ]),
   ...mutantsOf('broker/machine/dedupe/dedupe.ts', null, [
     ['knows a repeat for ever', 'slot >= this.ring.tail && this.isLive(slot, now)', 'true'],
+  ]),
+  ...mutantsOf('broker/dedupe/deduplicator.ts', null, [
+    [
+      'proposes a retry whose original is pending',
+      'view.mayBeStored(key) || this.#pending.get(key) !== undefined',
+      'view.mayBeStored(key)',
+    ],
+    ['lets an unchecked send follow the activation', 'this.#activation = activation', ''],
+    ['drops a message for its fingerprint alone', 'slot.key.equals(key) && ', ''],
+    ['answers a retry from an expired slot', ' && slot.stampMs + DEDUPE_MS > now', ''],
   ]),
 ]

@@ -17,7 +17,11 @@ export const FRONT_END_MUTANTS = [
     ['grants gRPC sends the route grace period', 'isClassic && isUpgraded &&', 'isUpgraded &&'],
   ]),
   ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
-    ['stores a retried staged batch twice', 'if (slot >= 0) return', 'if (slot < -1) return'],
+    [
+      'stores a retried staged batch twice',
+      'if (original !== undefined) return',
+      'if (original === null) return',
+    ],
   ]),
   ...mutantsOf('base/deferred-timers.ts', null, [
     ['runs a deferred timer that was cancelled after it started', 'timer.cancel?.()', 'void timer'],

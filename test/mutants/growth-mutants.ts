@@ -12,6 +12,7 @@ export const GROWTH_MUTANTS = [
   ...mutantsOf('broker/machine/dedupe/dedupe.ts', null, [
     ['remembers 32 bits of an offset', 'words[at + 6] = Math.floor(offset / TWO_32)', 'words[at + 6] = 0'],
     ['remembers 32 bits of a timer id', 'const idHigh = Math.floor(id / TWO_32)', 'const idHigh = 0'],
+    ['takes a high lite queue id for a timer', '!isLite && queueId >>> 30', 'queueId >>> 30'],
   ]),
   ...mutantsOf('broker/machine/transaction/ended-transactions.ts', null, [
     ['remembers 32 bits of the offset of a commit', 'Math.floor(ended.offset / TWO_32)', '0'],
@@ -19,13 +20,6 @@ export const GROWTH_MUTANTS = [
   ]),
   ...mutantsOf('broker/machine/ledger/key-window.ts', null, [
     ['remembers 32 bits of a ledger index', 'Math.floor(append.firstIndex / TWO_32)', '0'],
-  ]),
-  ...mutantsOf('broker/machine/queue/send.ts', null, [
-    [
-      'takes a high lite queue id for a timer',
-      'isLite ? undefined : dedupe.timerOf(slot)',
-      'isLite && slot < 0 ? undefined : dedupe.timerOf(slot)',
-    ],
   ]),
   ...mutantsOf('broker/machine/fifo/lane-updates.ts', null, [
     ['numbers parked pages beyond 2^53', 'PAGE_CYCLE_ENTRIES = 2 ** 36', 'PAGE_CYCLE_ENTRIES = 2 ** 53'],

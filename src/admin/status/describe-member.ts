@@ -98,7 +98,7 @@ export function describeMember(
   const { config, storage, broker, clock } = facts
   const raft = broker.log.status
   const digests = broker.machine.digests()
-  const dedupe = broker.machine.dedupeWindow()
+  const dedupe = broker.dedupeWindow()
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const peers = peerStates(facts)

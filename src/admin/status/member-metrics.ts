@@ -210,7 +210,7 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
 }
 
 function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
-  const { ids, reachMs, conflicts } = broker.machine.dedupeWindow()
+  const { ids, reachMs, conflicts } = broker.dedupeWindow()
   return [
     gauge('dedupe_window_milliseconds', 'The time span of the deduplication window.', reachMs),
     gauge('dedupe_messages', 'Messages in the deduplication window.', ids),

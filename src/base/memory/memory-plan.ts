@@ -20,7 +20,7 @@ const SLACK_SHARE = 1 / 8
 /** The deduplication window gets this share of what exceeds `DEDUPE_BASE_BYTES`. */
 const DEDUPE_SHARE = 2 / 5
 const DEDUPE_BASE_BYTES = 192 * MIB
-/** A slot, its two index entries and its part of a page object. */
+/** Below format level 12: a slot, its two index entries and its part of a page object. Later it is a fifth of this. */
 const DEDUPE_SLOT_BYTES = 58
 /** The oldest block stays whole until its last slot expires, and the index of the newest is resident at once. */
 const DEDUPE_PARTIAL_BLOCKS = 1.3
@@ -46,7 +46,7 @@ export interface MemoryPlan {
   readonly tailCacheBytes: number
   readonly readCacheBytes: number
   readonly spareBufferBytes: number
-  /** The messages that may be sent within one deduplication window. Infinity if a full window fits. */
+  /** Below format level 12, the messages that may be sent within one deduplication window. Infinity if a full window fits. */
   readonly dedupeIds: number
   readonly dedupeBlockSlots: number
   /** The in-flight slots that all consumer groups share. */

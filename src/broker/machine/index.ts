@@ -14,7 +14,7 @@ export {
   isOfPart,
 } from './codec/entry-codec.ts'
 export { isMessageTraffic } from './codec/message-traffic.ts'
-export { sentCount } from './dedupe/sent-count.ts'
+export { sentCount } from './dedupe/send-command.ts'
 export { forwardedType } from './forward/forwards.ts'
 export { freesSpace } from './retention/frees-space.ts'
 export {

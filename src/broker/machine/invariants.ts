@@ -12,7 +12,12 @@ import { settingFaults } from './settings/change-settings.ts'
 
 /** Returns the violated invariants as sentences; empty if all hold. */
 export function stateFaults(state: MachineState): string[] {
-  const faults = [...state.dedupe.faults(), ...state.requests.faults(), ...transactionFaults(state)]
+  const faults = [
+    ...state.dedupe.faults(),
+    ...state.sends.faults(),
+    ...state.requests.faults(),
+    ...transactionFaults(state),
+  ]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
   faults.push(...danglingFaults(state), ...settingFaults(state))
   rule(faults, state.compaction.position <= state.rising, 'no compaction is ahead of the rising floor')

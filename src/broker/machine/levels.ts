@@ -65,7 +65,7 @@ export const OPERATIONS_LEVEL = 10
 /** Adds what the tools of classic RocketMQ need. docs/reference/machine-formats.md lists the changes. */
 export const ECOSYSTEM_LEVEL = 11
 
-/** Lowers the cost of a send. docs/reference/machine-formats.md lists the changes. */
+/** The leader deduplicates sends before it proposes them, and `apply` stores every message (`duplicates.ts`). */
 export const SPEED_LEVEL = 12
 
 /** The newest version of the kinds that have more than one. */

@@ -45,7 +45,7 @@ import { redrive, redriveSelected } from './consume/redrive.ts'
 import { resetOffsets } from './consume/reset-offsets.ts'
 import { SET_BACK_LEVEL } from './levels.ts'
 import { setTimeBack } from './timer/time-set-back.ts'
-import type { Dedupe } from './dedupe/dedupe.ts'
+import { expireMessages } from './dedupe/duplicates.ts'
 import { HeadSizes } from './queue/head-sizes.ts'
 import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
 import { appendStaged } from './queue/append-staged.ts'
@@ -158,7 +158,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   }
 
   /** The sizes that follow this member's memory limit. Neither affects the replicated state. */
-  get memory(): { inFlightShared: number; readonly dedupe: Pick<Dedupe, 'ring'> } {
+  get memory(): Pick<MachineState, 'inFlightShared' | 'dedupe' | 'sends'> {
     return this.state
   }
 
@@ -223,7 +223,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
       state.passTime(header.stampMs, header.pausedMs)
       state.deadlines.pass(state.ledNow, state.arrived)
     }
-    state.dedupe.expire(state.ledNow)
+    expireMessages(state)
     state.requests.expire(state.ledNow)
     state.ended.expire(state.ledNow)
     this.#part?.begin(state.now, state.expiryTime, state.level)

@@ -8,6 +8,7 @@ import {
 import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
+import { MESSAGE_TYPE_LITE } from './catalog/topics.ts'
 import type { BulkItem } from './bulk/bulk-commands.ts'
 import { nextItems } from './bulk/bulk-items.ts'
 import type {
@@ -24,7 +25,9 @@ import type {
   Timer,
   TopicId,
 } from './commands.ts'
-import type { DedupeWindow } from './dedupe/dedupe.ts'
+import { mayBeStored } from './dedupe/duplicates.ts'
+import type { MessageKey } from './dedupe/message-key.ts'
+import type { Original, SendSlot } from './dedupe/send-page.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
 import type { LatePage } from './queue/late-pages.ts'
 import type { Claim, ClientClaims } from './consume/consumer.ts'
@@ -51,6 +54,7 @@ import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
 import type {
   ClaimView,
   ConsumerView,
+  DedupeWindow,
   ForwardView,
   GroupView,
   LaneView,
@@ -142,7 +146,7 @@ export class StateView implements MachineView {
   }
 
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined {
-    return fenceOf(this.state, topic, messages, 0, messages.byteLength)
+    return fenceOf(this.state, topic, messages, 0, messages.byteLength, mayBeStored)
   }
 
   get ledNow(): number {
@@ -566,7 +570,32 @@ export class StateView implements MachineView {
   }
 
   dedupeWindow(): DedupeWindow {
-    return this.state.dedupe.window(this.state.ledNow)
+    const { dedupe, sends, ledNow } = this.state
+    const [before, since] = [dedupe.extent(ledNow), sends.extent(ledNow)]
+    return {
+      ids: before.ids + since.ids,
+      oldestAgeMs: Math.max(before.oldestAgeMs, since.oldestAgeMs) as Millis,
+      reachMs: Math.min(before.reachMs, since.reachMs) as Millis,
+      conflicts: dedupe.conflicts,
+    }
+  }
+
+  mayBeStored(key: MessageKey): boolean {
+    return mayBeStored(this.state, key)
+  }
+
+  sendPagesOf(key: MessageKey): readonly number[] {
+    return this.state.sends.fingerprints.pagesOf(key)
+  }
+
+  sendSlotsInMemory(page: number): readonly SendSlot[] | undefined {
+    return this.state.sends.slotsInMemory(page)
+  }
+
+  originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined {
+    const isLite = this.state.topics.byId.get(key.topicId)?.messageType === MESSAGE_TYPE_LITE
+    const sent = this.state.dedupe.originalOf(key, isLite, now as Millis)
+    return sent && { sent }
   }
 
   #laneView(lane: Lane<Claim>): LaneView {

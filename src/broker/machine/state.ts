@@ -3,7 +3,13 @@
  * holds a reference to it.
  */
 import type { LogIndex, LogPosition, Millis } from '../../base/brand.ts'
-import { BULK_STEP_COST_MAX, IN_FLIGHT_SHARED, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
+import {
+  BULK_STEP_COST_MAX,
+  DEDUPE_IDS_FIRST_MAX,
+  DEDUPE_IDS_MAX,
+  IN_FLIGHT_SHARED,
+  PARKED_PER_GROUP_TOPIC_MAX,
+} from '../../base/limits.ts'
 import { Users } from './access/users.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
 import { Directory } from './cluster/directory.ts'
@@ -29,6 +35,7 @@ import type { MachineObserver } from './observer.ts'
 import { NameValues } from './names/name-values.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
+import { SendWindow } from './dedupe/send-window.ts'
 import { RowTracker } from './rows/rows.ts'
 import { SettingsTable } from './settings/settings-table.ts'
 import { Timers } from './timer/timers.ts'
@@ -59,6 +66,7 @@ export class MachineState {
   readonly topics = new Topics()
   readonly groups = new Groups()
   readonly dedupe: Dedupe
+  readonly sends: SendWindow
   readonly requests: RequestWindow
   readonly timers = new Timers(this.rows)
   readonly transactions = new OpenTransactions()
@@ -121,6 +129,8 @@ export class MachineState {
   /** Tests can shrink the windows. All members must use the same sizes. */
   constructor(sizes: WindowSizes = {}) {
     this.dedupe = new Dedupe(this.rows, sizes.dedupeIdsMax)
+    const idsMax = (sizes.dedupeIdsMax ?? DEDUPE_IDS_FIRST_MAX) * (DEDUPE_IDS_MAX / DEDUPE_IDS_FIRST_MAX)
+    this.sends = new SendWindow(this.rows, idsMax)
     this.requests = new RequestWindow(this.rows, sizes.requestsMax)
     this.ended = new EndedTransactions(this.rows, sizes.endedTransactionsMax)
     this.parkedMax = sizes.parkedMax ?? PARKED_PER_GROUP_TOPIC_MAX
@@ -201,6 +211,7 @@ export class MachineState {
 
 /** The capacities of the windows. They default to the production limits. */
 export interface WindowSizes {
+  /** The capacity at the first level. It is four times as large from `WIDE_DEDUPE_LEVEL` on. */
   readonly dedupeIdsMax?: number
   readonly requestsMax?: number
   readonly endedTransactionsMax?: number

@@ -28,7 +28,9 @@ import type { LeaseView } from './lease/leases.ts'
 import type { NameValueView } from './names/name-values.ts'
 import type { Grace } from './retention/grace.ts'
 import type { Losses } from './retention/losses.ts'
-import type { DedupeWindow } from './dedupe/dedupe.ts'
+import type { MessageKey } from './dedupe/message-key.ts'
+import type { Original, SendSlot } from './dedupe/send-page.ts'
+import type { WindowExtent } from './dedupe/send-window.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { LatePage } from './queue/late-pages.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
@@ -403,6 +405,19 @@ export interface MachineView {
   /** How many are open in each topic that has any. */
   readonly transactionsByTopic: ReadonlyMap<TopicId, number>
   dedupeWindow(): DedupeWindow
+  /** False if the message was certainly not stored within the deduplication window. */
+  mayBeStored(key: MessageKey): boolean
+  /** The pages of the send window that hold a message with the fingerprint of this key. */
+  sendPagesOf(key: MessageKey): readonly number[]
+  /** The slots of a page of the send window; `undefined` if it must be read from the tables. */
+  sendSlotsInMemory(page: number): readonly SendSlot[] | undefined
+  /** An equal message that was stored below `SPEED_LEVEL` and is in the window at led time `now`. */
+  originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined
+}
+
+export interface DedupeWindow extends WindowExtent {
+  /** The messages below `SPEED_LEVEL` that had the id of an earlier one but a different body. */
+  readonly conflicts: number
 }
 
 /** A client that lost a lite topic to another client of its group. */

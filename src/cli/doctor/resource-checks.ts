@@ -1,7 +1,7 @@
 /** The checks of a member's data directory, descriptor limit and memory limit. */
 import { runbook } from '../../admin/status/status-facts.ts'
 import { MEMORY_LIMIT_BYTES_MIN } from '../../base/limits.ts'
-import { mebibytes, memoryFault, planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
+import { mebibytes, memoryFault, planMemory } from '../../base/memory/memory-plan.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { bytesText } from '../output/format.ts'
 import { about, type Finding } from './finding.ts'
@@ -86,11 +86,8 @@ export function checkMemory(
       'lower "memory.limitBytes" or the limit of the cgroup',
     )
   }
-  const { dedupeIds, inFlightMessages } = planMemory(limitBytes)
-  const rate = Number.isFinite(dedupeIds) ? `${sendRateOf(dedupeIds)} sustained sends a second and ` : ''
-  return finding.ok(
-    `the limit of ${mebibytes(limitBytes)} allows ${rate}${inFlightMessages} messages in flight`,
-  )
+  const { inFlightMessages } = planMemory(limitBytes)
+  return finding.ok(`the limit of ${mebibytes(limitBytes)} allows ${inFlightMessages} messages in flight`)
 }
 
 async function checkSync(

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { processUser } from '../../store/file-owners.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { detectMemoryLimit } from '../../store/memory-limit.ts'
-import { planMemory, sendRateOf } from '../../base/memory/memory-plan.ts'
+import { planMemory } from '../../base/memory/memory-plan.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { BrokerError } from '../../base/errors.ts'
 import {
@@ -102,11 +102,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const plan = planMemory(config.memory?.limitBytes)
   if (Number.isFinite(plan.limitBytes)) {
     const source = plan.limitBytes === memoryLimitBytes ? 'cgroup' : 'configuration'
-    const messagesPerSecondMax = sendRateOf(plan.dedupeIds)
-    logger.info(
-      { source, ...plan, clientBytes: config.clients.memoryBytes, messagesPerSecondMax },
-      'sized for the memory limit',
-    )
+    logger.info({ source, ...plan, clientBytes: config.clients.memoryBytes }, 'sized for the memory limit')
   }
   const clock = new RealClock()
   // A group that has taken its dLegerGroup as its name since the start needs no restart for that.

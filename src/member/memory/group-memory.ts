@@ -29,8 +29,8 @@ export interface GroupMemoryOptions {
   readonly peers: () => readonly NodeId[]
   /** Rejects if the member does not answer, with NOT_IMPLEMENTED if its version is too old. */
   readonly ask: (peer: NodeId) => Promise<MemoryReport>
-  /** The number of message ids in the deduplication window. */
-  readonly dedupeIds: () => number
+  /** The number of message ids in the deduplication window; `undefined` at a format level that needs no send quota. */
+  readonly dedupeIds: () => number | undefined
   readonly setInFlightCapacity: (messages: number) => void
   readonly clock: Clock
   readonly logger: Logger
@@ -124,9 +124,10 @@ export class GroupMemory {
     const limits = peers().map((peer) => this.#limits.get(peer) ?? Number.POSITIVE_INFINITY)
     const plan = planMemory(Math.min(own().limitBytes, ...limits))
     setInFlightCapacity(this.#exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
-    if (!Number.isFinite(plan.dedupeIds)) this.#quota = undefined
+    const ids = dedupeIds()
+    if (ids === undefined || !Number.isFinite(plan.dedupeIds)) this.#quota = undefined
     else if (plan.dedupeIds !== this.#quota?.bucket.idsMax) {
-      const bucket = new SendQuota(plan.dedupeIds, dedupeIds(), clock.mono())
+      const bucket = new SendQuota(plan.dedupeIds, ids, clock.mono())
       const text = `flow limit: a memory limit of ${mebibytes(plan.limitBytes)} allows this broker group ${bucket.messagesPerSecond} messages a second, try again later`
       this.#quota = { bucket, refusal: new BrokerError('BUSY', text) }
     }

@@ -3,6 +3,7 @@ import { nodeId, type NodeId } from '../../base/brand.ts'
 import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { BrokerMachine } from '../../broker/machine/index.ts'
+import { SPEED_LEVEL } from '../../broker/machine/levels.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
@@ -67,7 +68,7 @@ export class MemberMemory {
     this.guard = new MemoryGuard({
       plan,
       process,
-      dedupeBytes: () => memory.dedupe.ring.allocatedBytes,
+      dedupeBytes: () => memory.dedupe.ring.allocatedBytes + memory.sends.fingerprints.allocatedBytes,
       clock,
     })
     this.group = new GroupMemory({
@@ -75,7 +76,7 @@ export class MemberMemory {
       ownId: nodeId(config.id),
       ask: (peer) => calls.toMember(MEMORY_CALL, peer, undefined),
       own: () => this.report(),
-      dedupeIds: () => machine.dedupeWindow().ids,
+      dedupeIds: () => (machine.level >= SPEED_LEVEL ? undefined : machine.dedupeWindow().ids),
       setInFlightCapacity: (messages) => {
         const rises = messages > memory.inFlightShared
         memory.inFlightShared = messages

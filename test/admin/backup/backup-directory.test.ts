@@ -77,9 +77,11 @@ async function backUp(): Promise<AddedBackup> {
   return addBackup(path, sourceOf(sim))
 }
 
-/** Writes about half a segment. */
+let filled = 0
+
+/** Writes about half a segment. Equal messages would be deduplicated. */
 async function fill(): Promise<void> {
-  for (let n = 0; n < 4; n++) await sim.send('t', ['x'.repeat(16_000)])
+  for (let n = 0; n < 4; n++) await sim.send('t', [`${filled++}`.padEnd(16_000, 'x')])
 }
 
 function spareFolder(): { disk: SimDisk; kv: SimKv; clock: ManualClock; logger: QuietLogger } {
@@ -249,7 +251,7 @@ test('the backups before, during and after a compaction restore what it kept', a
   for (const topic of ['t', 'noisy']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 0)))
   await sim.send('t', names(20))
-  for (let n = 0; n < 24; n++) await sim.send('noisy', ['x'.repeat(16_000)])
+  for (let n = 0; n < 24; n++) await sim.send('noisy', [`${n}`.padEnd(16_000, 'x')])
   const added = [await backUp()]
   const { purge, compaction } = sim.broker.retention
   await sim.finish(purge.run('noisy'))

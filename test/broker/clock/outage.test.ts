@@ -73,10 +73,11 @@ test('retention keeps what a client holds, however long nobody led before', asyn
   sim = await SimBroker.start({ ...options, after: sim })
   await sim.send('t', ['held'])
   await sim.finish(sim.receive({ invisibleMs: 3 * hourMs }))
-  const bodies = Array.from({ length: 20 }, () => 'x'.repeat(100))
-  for (let sent = 0; sent < 1_500; sent += bodies.length) await sim.send('t', bodies)
+  let sent = 0
+  const bodies = (): string[] => Array.from({ length: 20 }, () => `${sent++}`.padEnd(100, 'x'))
+  while (sent < 1_500) await sim.send('t', bodies())
   await sim.run(1.5 * hourMs, 10_000)
-  await sim.send('t', bodies)
+  await sim.send('t', bodies())
   await sim.run(20_000, 1_000)
   const { machine } = sim.broker
   expect(machine.floor).toBeGreaterThan(0)

@@ -178,9 +178,11 @@ const NO_GRACE = { ...HOUR, retention: { ...HOUR.retention, graceHours: 0 } }
 /** Lets three hours pass in which other messages fill the log. */
 async function passHours({ sim }: LiteWorld): Promise<void> {
   await sim.finish(sim.admin.createTopic('plain', 1, 1))
-  const bodies = Array.from({ length: 20 }, () => 'x'.repeat(100))
   for (let hour = 0; hour < 3; hour++) {
-    for (let sent = 0; sent < 1_500; sent += bodies.length) await sim.send('plain', bodies)
+    for (let sent = 0; sent < 1_500; sent += 20) {
+      const bodies = Array.from({ length: 20 }, (_, at) => `${hour} ${sent + at}`.padEnd(100, 'x'))
+      await sim.send('plain', bodies)
+    }
     await sim.run(3_600_000, 10_000)
   }
   expect(sim.broker.machine.floor).toBeGreaterThan(0)

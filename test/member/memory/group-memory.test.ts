@@ -13,13 +13,13 @@ const PLAN = planMemory(LIMITED.limitBytes)
 
 async function leading(own: MemoryReport, peer: MemoryReport | BrokerError) {
   const clock = new ManualClock()
-  const world = { own, peer, peers: [nodeId(2)], capacity: 0 }
+  const world = { own, peer, peers: [nodeId(2)], capacity: 0, ids: 0 as number | undefined }
   const memory = new GroupMemory({
     ownId: nodeId(1),
     own: () => world.own,
     peers: () => world.peers,
     ask: () => (world.peer instanceof BrokerError ? Promise.reject(world.peer) : Promise.resolve(world.peer)),
-    dedupeIds: () => 0,
+    dedupeIds: () => world.ids,
     setInFlightCapacity: (messages) => void (world.capacity = messages),
     clock,
     logger: new QuietLogger(),
@@ -54,6 +54,13 @@ test("a follower's limit bounds sends and messages in flight, but not ledger app
   await nextRound({})
   expect(memory.admit(memory.messagesPerSecondMax + 1)).toBeNull()
   expect(memory.admit(1)?.code).toBe('BUSY')
+})
+
+test('the send quota ends at the format level whose window always fits', async () => {
+  const { memory, nextRound } = await leading(LIMITED, LIMITED)
+  await nextRound({ ids: undefined })
+  expect([memory.admit(1e9), memory.admit(1e9)]).toEqual([null, null])
+  expect(memory.messagesPerSecondMax).toBe(Number.POSITIVE_INFINITY)
 })
 
 test('a silent follower keeps its limit but not its exhaustion, and a removed one keeps neither', async () => {

@@ -7,6 +7,7 @@ import { SENDS_CLOSED_KEY } from '../../../base/attributes/settings.ts'
 import { ownerOfHash } from '../../../base/cluster/placement.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { Refused } from '../commands.ts'
+import { keyAt, type MessageKey } from '../dedupe/message-key.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from '../queue/stored-message.ts'
 import { type MachineState, refused } from '../state.ts'
@@ -24,6 +25,7 @@ export function fenceOf(
   bytes: DataView,
   start: number,
   end: number,
+  isRepeat: (state: MachineState, key: MessageKey) => boolean,
   isClassic = false,
 ): Refused | undefined {
   const { own } = state.brokerGroups
@@ -33,7 +35,7 @@ export function fenceOf(
     const isTyped = bytes.getUint8(at) === TYPED_VERSION
     const reason =
       closure ?? (own && isTyped && !isClassic ? keyFence(own.name, topic, bytes, at) : undefined)
-    if (reason !== undefined && !isRepeat(state, topic, bytes, at))
+    if (reason !== undefined && !isRepeat(state, keyAt(bytes, at, topic.id)))
       return refused('WRONG_BROKER_GROUP', reason)
     at += (isTyped ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + bytes.getUint32(at + 20)
   }
@@ -68,16 +70,4 @@ function keyFence(
   const key = `this ${type === MESSAGE_TYPE_FIFO ? 'message group' : 'lite topic'} of topic ${name}`
   if (owner === next) return `${key} belongs to broker group ${owner}, not ${own}`
   return `${key} is moving from broker group ${owner} to ${next}`
-}
-
-function isRepeat(state: MachineState, topic: TopicView, bytes: DataView, at: number): boolean {
-  const slot = state.dedupe.find(
-    bytes.getUint32(at + 4),
-    bytes.getUint32(at + 8),
-    bytes.getUint32(at + 36),
-    bytes.getUint32(at + 12),
-    topic.id,
-    state.ledNow,
-  )
-  return slot >= 0
 }

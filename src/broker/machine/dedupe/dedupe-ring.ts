@@ -53,6 +53,14 @@ export class DedupeRing extends PagedRing {
     while ((this.blocks[0]?.end ?? Number.POSITIVE_INFINITY) <= this.tail) this.blocks.shift()
   }
 
+  /** Frees the last page and block of a ring that has no live slot. */
+  releaseIfEmpty(): void {
+    if (this.tail < this.head) return
+    this.head = Math.ceil(this.head / SLOTS_PER_PAGE) * SLOTS_PER_PAGE
+    while (this.tail < this.head) this.dropTail()
+    this.blocks.length = 0
+  }
+
   protected override reserve(start: number, end: number): void {
     this.blocks.length = 0
     for (let next = start; next < end; next = this.blocks.at(-1)?.end ?? end) this.#grow(next, end - next)

@@ -1,5 +1,6 @@
 /**
- * The deduplication window: recently stored messages, so that a send that a client retries is not stored twice.
+ * The deduplication window below `SPEED_LEVEL`, in which `apply` looks up every message. From that level on it takes no
+ * more messages (`send-window.ts`), and its memory is freed when the last one has expired.
  *
  * Slot: u32 identity A, identity B, body length, body CRC, topic id, queue id, offset (2 words), stamp (2). For a
  * delayed message the three words of queue id and offset hold instead: the bits 10, the upper 16 bits of the due time
@@ -7,11 +8,13 @@
  * message the queue id is 2^32 - 1 and the offset is the transaction, so a repeated send returns the same transaction id.
  */
 import { assert } from '../../../base/assert.ts'
-import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { DEDUPE_IDS_FIRST_MAX, DEDUPE_IDS_MAX, DEDUPE_MS } from '../../../base/limits.ts'
-import type { TimerName } from '../commands.ts'
+import type { SentMessage, TimerName } from '../commands.ts'
 import { exactHashOf, identityHashOf } from './dedupe-block.ts'
 import { DedupeRing } from './dedupe-ring.ts'
+import type { MessageKey } from './message-key.ts'
+import type { WindowExtent } from './send-window.ts'
 import type { RowTracker } from '../rows/rows.ts'
 import { SlotWindow } from './slot-window.ts'
 import { TABLE_DEDUPE } from '../rows/tables.ts'
@@ -19,16 +22,9 @@ import { TABLE_DEDUPE } from '../rows/tables.ts'
 const TWO_32 = 0x1_0000_0000
 /** The upper two bits of the queue id word, which mark a delayed message. Only a lite topic's id can have them too. */
 const TIMER_BITS = 2
-
-/** How far back duplicates are detected, in led time. */
-export interface DedupeWindow {
-  readonly ids: number
-  readonly oldestAgeMs: Millis
-  /** A duplicate that arrives within this time is guaranteed to be detected. */
-  readonly reachMs: Millis
-  /** The number of messages that had the id of an earlier one but a different body. */
-  readonly conflicts: number
-}
+/** Marks a half message. Its offset then holds the transaction number. */
+const HALF_QUEUE_ID = 0xffff_ffff
+const NO_OFFSET = 0 as QueueOffset
 
 /** Records messages by identity, body and topic. Slots are identified by their sequence numbers. */
 export class Dedupe extends SlotWindow<DedupeRing> {
@@ -48,22 +44,64 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   }
 
   /** The extent of the window at led time `now`. */
-  window(now: Millis): DedupeWindow {
+  extent(now: Millis): WindowExtent {
     const { head, tail } = this.ring
-    return {
-      ids: head - tail,
-      oldestAgeMs: this.oldestAge(now),
-      reachMs: this.reach(now),
-      conflicts: this.conflicts,
+    return { ids: head - tail, oldestAgeMs: this.oldestAge(now), reachMs: this.reach(now) }
+  }
+
+  /** The result of an equal message that was stored within the window. */
+  originalOf(key: MessageKey, isLite: boolean, now: Millis): SentMessage | undefined {
+    const slot = this.#find(key, now)
+    if (slot < 0) return undefined
+    const words = this.ring.wordsOf(slot)
+    const at = this.ring.wordAt(slot)
+    const [queueId = 0, upper = 0, lower = 0] = words.subarray(at + 5, at + 8)
+    const unqueued = {
+      queueId: 0,
+      offset: NO_OFFSET,
+      repeated: true,
+      timer: undefined,
+      transaction: undefined,
     }
+    // From 2^31 on, the queue id of a lite topic has the bits that otherwise mark a timer.
+    if (!isLite && queueId >>> 30 === TIMER_BITS) {
+      const dueMs = (((queueId >>> 14) & 0xffff) * TWO_32 + upper) as Millis
+      return { ...unqueued, timer: { id: (queueId & 0x3fff) * TWO_32 + lower, dueMs } }
+    }
+    const offset = upper * TWO_32 + lower
+    if (queueId === HALF_QUEUE_ID) return { ...unqueued, transaction: offset as LogPosition }
+    return { ...unqueued, queueId, offset: offset as QueueOffset }
+  }
+
+  /** Records a message that has no original. */
+  remember(key: MessageKey, sent: SentMessage, now: Millis): void {
+    const sequence = this.pushSlot(now)
+    const words = this.ring.wordsOf(sequence)
+    const at = this.ring.wordAt(sequence)
+    words[at] = key.identityA
+    words[at + 1] = key.identityB
+    words[at + 2] = key.bodyLength
+    words[at + 3] = key.bodyCrc
+    words[at + 4] = key.topicId
+    if (sent.timer === undefined) {
+      const offset = sent.transaction ?? sent.offset
+      words[at + 5] = sent.transaction === undefined ? sent.queueId : HALF_QUEUE_ID
+      words[at + 6] = Math.floor(offset / TWO_32)
+      words[at + 7] = offset >>> 0
+    } else putTimer(words, at + 5, sent.timer)
+    const before = this.#newestOf(key.identityA >>> 0, key.identityB >>> 0, key.topicId)
+    if (before >= 0 && this.#isRetained(before, now)) this.conflicts++
+    this.addToIndex(sequence)
   }
 
   /** The slot of an equal message that was stored within the window, or -1. */
-  find(a: number, b: number, length: number, crc: number, topicId: number, now: Millis): number {
+  #find({ identityA, identityB, bodyLength, bodyCrc, topicId }: MessageKey, now: Millis): number {
     const { blocks } = this.ring
-    const hash = exactHashOf(a, b, length, crc, topicId)
+    if (blocks.length === 0) return -1
+    const hash = exactHashOf(identityA, identityB, bodyLength, bodyCrc, topicId)
     for (let at = blocks.length - 1; at >= 0; at--) {
-      const slot = blocks[at]?.find(a, b, length, crc, topicId, hash) ?? -1
+      const slot =
+        blocks[at]?.find(identityA >>> 0, identityB >>> 0, bodyLength, bodyCrc >>> 0, topicId, hash) ?? -1
       if (slot >= 0) return this.#isRetained(slot, now) ? slot : -1
     }
     return -1
@@ -72,87 +110,6 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   /** A slot that was evicted, because the window was full or it expired, is still in its block. */
   #isRetained(slot: number, now: Millis): boolean {
     return slot >= this.ring.tail && this.isLive(slot, now)
-  }
-
-  queueIdOf(slot: number): number {
-    return this.ring.wordsOf(slot)[this.ring.wordAt(slot) + 5] as number
-  }
-
-  offsetOf(slot: number): QueueOffset {
-    const at = this.ring.wordAt(slot) + 6
-    const words = this.ring.wordsOf(slot)
-    return ((words[at] as number) * TWO_32 + (words[at + 1] as number)) as QueueOffset
-  }
-
-  /** The timer of a delayed message; `undefined` for other messages. */
-  timerOf(slot: number): TimerName | undefined {
-    const words = this.ring.wordsOf(slot)
-    const at = this.ring.wordAt(slot)
-    const high = words[at + 5] as number
-    if (high >>> 30 !== TIMER_BITS) return undefined
-    const dueMs = ((high >>> 14) & 0xffff) * TWO_32 + (words[at + 6] as number)
-    return { id: (high & 0x3fff) * TWO_32 + (words[at + 7] as number), dueMs: dueMs as Millis }
-  }
-
-  /** Records a delayed message that `find` did not find. */
-  rememberTimer(
-    a: number,
-    b: number,
-    length: number,
-    crc: number,
-    topicId: number,
-    { id, dueMs }: TimerName,
-    now: Millis,
-  ): void {
-    const idHigh = Math.floor(id / TWO_32)
-    const dueHigh = Math.floor(dueMs / TWO_32)
-    assert(idHigh <= 0x3fff && dueHigh <= 0xffff, 'a timer fits a slot', { id, dueMs })
-    const sequence = this.#remember(a, b, length, crc, topicId, now)
-    const at = this.ring.wordAt(sequence)
-    const words = this.ring.wordsOf(sequence)
-    words[at + 5] = ((TIMER_BITS << 30) | (dueHigh << 14) | idHigh) >>> 0
-    words[at + 6] = dueMs >>> 0
-    words[at + 7] = id >>> 0
-    this.#index(sequence, a, b, topicId, now)
-  }
-
-  /** Records a message that `find` did not find. */
-  remember(
-    a: number,
-    b: number,
-    length: number,
-    crc: number,
-    topicId: number,
-    queueId: number,
-    offset: QueueOffset,
-    now: Millis,
-  ): void {
-    const sequence = this.#remember(a, b, length, crc, topicId, now)
-    const at = this.ring.wordAt(sequence)
-    const words = this.ring.wordsOf(sequence)
-    words[at + 5] = queueId
-    words[at + 6] = Math.floor(offset / TWO_32)
-    words[at + 7] = offset >>> 0
-    this.#index(sequence, a, b, topicId, now)
-  }
-
-  /** Allocates a slot for a message and returns its sequence number. */
-  #remember(a: number, b: number, length: number, crc: number, topicId: number, now: Millis): number {
-    const sequence = this.pushSlot(now)
-    const words = this.ring.wordsOf(sequence)
-    const at = this.ring.wordAt(sequence)
-    words[at] = a
-    words[at + 1] = b
-    words[at + 2] = length
-    words[at + 3] = crc
-    words[at + 4] = topicId
-    return sequence
-  }
-
-  #index(sequence: number, a: number, b: number, topicId: number, now: Millis): void {
-    const before = this.#newestOf(a, b, topicId)
-    if (before >= 0 && this.#isRetained(before, now)) this.conflicts++
-    this.addToIndex(sequence)
   }
 
   /** Violated invariants, as sentences. Scans all slots. */
@@ -190,4 +147,13 @@ export class Dedupe extends SlotWindow<DedupeRing> {
   protected override removeFromIndex(): void {
     // The index is freed with its block.
   }
+}
+
+function putTimer(words: Uint32Array, at: number, { id, dueMs }: TimerName): void {
+  const idHigh = Math.floor(id / TWO_32)
+  const dueHigh = Math.floor(dueMs / TWO_32)
+  assert(idHigh <= 0x3fff && dueHigh <= 0xffff, 'a timer fits a slot', { id, dueMs })
+  words[at] = (TIMER_BITS << 30) | (dueHigh << 14) | idHigh
+  words[at + 1] = dueMs >>> 0
+  words[at + 2] = id >>> 0
 }

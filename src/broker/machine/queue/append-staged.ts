@@ -2,11 +2,12 @@
  * Applies `appendStaged`. The messages are in the log already, so their pointers are late ones, as for a commit of a
  * transaction. One command appends them all, which makes the batch atomic and its offsets consecutive.
  */
-import type { QueueOffset } from '../../../base/brand.ts'
 import { viewOf } from '../../../base/bytes.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
 import type { Reply } from '../commands.ts'
+import { originalInApply, remember } from '../dedupe/duplicates.ts'
+import { keyAt } from '../dedupe/message-key.ts'
 import { type MachineState, refused } from '../state.ts'
 import { type AppendStaged, STAGED_POINTER_BYTES } from './staged-codec.ts'
 import { STORED_HEADER_BYTES } from './stored-message.ts'
@@ -14,16 +15,14 @@ import { STORED_HEADER_BYTES } from './stored-message.ts'
 /** `position` is the log position of the command. */
 export function appendStaged(state: MachineState, command: AppendStaged, position: number): Reply {
   const { topicId, queueId } = command
-  const { dedupe, rows, now, ledNow } = state
+  const { rows, now } = state
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
   if (queueId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
-  const header = viewOf(command.firstHeader)
-  const [a, b] = [header.getUint32(4), header.getUint32(8)]
-  const [bodyLength, bodyCrc] = [header.getUint32(36), header.getUint32(12)]
-  const slot = dedupe.find(a, b, bodyLength, bodyCrc, topicId, ledNow)
-  if (slot >= 0) return sent(dedupe.queueIdOf(slot), dedupe.offsetOf(slot), true)
+  const key = keyAt(viewOf(command.firstHeader), 0, topicId)
+  const original = originalInApply(state, key)
+  if (original !== undefined) return { type: 'sent', messages: [original] }
   const closure = closureOf(state, true)
   if (closure !== undefined) return refused('WRONG_BROKER_GROUP', closure)
   const pointers = viewOf(command.pointers)
@@ -39,10 +38,11 @@ export function appendStaged(state: MachineState, command: AppendStaged, positio
     state.observer?.stored(topicId, pointers.getUint8(at + 20), size)
     topic.sent.add(now, 1, size)
   }
-  dedupe.remember(a, b, bodyLength, bodyCrc, topicId, queue.queueId, offset, ledNow)
+  const sent = { queueId: queue.queueId, offset, repeated: false, timer: undefined, transaction: undefined }
+  remember(state, key, sent, positionAt(pointers, 0))
   rows.touch(topic)
   state.arrived.add(topicId)
-  return sent(queue.queueId, offset, false)
+  return { type: 'sent', messages: [sent] }
 }
 
 /** Whether the pointers ascend, do not overlap, and end at `end` at the latest. */
@@ -58,8 +58,4 @@ function areBefore(pointers: DataView, end: number): boolean {
 
 function positionAt(pointers: DataView, at: number): number {
   return pointers.getUint32(at) * 2 ** 32 + pointers.getUint32(at + 4)
-}
-
-function sent(queueId: number, offset: QueueOffset, repeated: boolean): Reply {
-  return { type: 'sent', messages: [{ queueId, offset, repeated, timer: undefined, transaction: undefined }] }
 }

@@ -1,13 +1,14 @@
 /**
  * Applies sends: the stored messages in an entry become pointers in consume queues. The bytes are read in place, and
- * the only allocation per message is its reply.
+ * the only allocations per message are its key and its reply.
  */
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { getUint64 } from '../../../base/bytes.ts'
 import { fenceOf } from '../cluster/send-fence.ts'
 import type { Reply, SentMessage, TopicId } from '../commands.ts'
 import type { Queue } from './consume-queue.ts'
-import type { Dedupe } from '../dedupe/dedupe.ts'
+import { isRepeatInApply, originalInApply, remember } from '../dedupe/duplicates.ts'
+import { keyAt } from '../dedupe/message-key.ts'
 import { STAMP_MS_MAX } from '../codec/entry-codec.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
@@ -34,16 +35,14 @@ import { openTransaction } from '../transaction/transactions.ts'
 
 const UINT64_HIGH_MAX = 0x1f_ffff
 const NO_OFFSET = 0 as QueueOffset
-/** Marks a half message in the deduplication window. Its offset field then holds the transaction number. */
-const HALF_QUEUE_ID = 0xffff_ffff
 const TYPED_VALUE_AT = 48
 /** A send starts with the topic id and the count of messages. */
 const SEND_HEADER_BYTES = 8
 
 /**
  * Applies the send whose body is `[start, end)` of an entry. `position` is the log position of the entry's first byte.
- * Either all messages are stored or none; duplicates get the original result and are not stored again. With
- * `isToQueue` the command is a `sendToQueue`.
+ * Either all messages are stored or none, except for duplicates (`duplicates.ts`). With `isToQueue` the command is a
+ * `sendToQueue`.
  */
 export function send(
   state: MachineState,
@@ -67,7 +66,7 @@ export function send(
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   }
   const chosen = chosenId === undefined ? undefined : topic.chosenQueue(chosenId)
-  const fenced = fenceOf(state, topic, entry, first, end, isToQueue)
+  const fenced = fenceOf(state, topic, entry, first, end, isRepeatInApply, isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   if (isLite && !areOpen(state, topicId, entry, first, count)) {
@@ -78,50 +77,44 @@ export function send(
   if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }
-  const { dedupe, rows, now, ledNow } = state
+  const { rows, now } = state
   const messages: SentMessage[] = []
-  let at = first
   let stored = false
-  for (let i = 0; i < count; i++) {
-    const identityA = entry.getUint32(at + 4)
-    const identityB = entry.getUint32(at + 8)
-    const bodyCrc = entry.getUint32(at + 12)
+  for (let i = 0, at = first, size = 0; i < count; i++, at += size) {
     const typed = entry.getUint8(at) === TYPED_VERSION
-    const size = (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + entry.getUint32(at + 20)
-    const bodyLength = entry.getUint32(at + 36)
-    const slot = dedupe.find(identityA, identityB, bodyLength, bodyCrc, topicId, ledNow)
+    size = (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + entry.getUint32(at + 20)
     const type = typed ? entry.getUint8(at + 1) : MESSAGE_TYPE_NORMAL
+    const key = keyAt(entry, at, topicId)
+    let sent = originalInApply(state, key, isLite && type === MESSAGE_TYPE_LITE)
+    if (sent !== undefined) {
+      messages.push(sent)
+      continue
+    }
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
-    if (slot < 0) state.observer?.stored(topicId, entry.getUint8(at + 1), size)
-    if (slot < 0) topic.sent.add(now, 1, size)
-    if (slot >= 0) {
-      messages.push(answered(dedupe, slot, isLite && type === MESSAGE_TYPE_LITE))
-    } else if (dueMs > now) {
+    state.observer?.stored(topicId, entry.getUint8(at + 1), size)
+    topic.sent.add(now, 1, size)
+    if (dueMs > now) {
       const pointer = { position: (position + at) as LogPosition, size, tagHash: entry.getUint32(at + 16) }
       const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId)
       const timer = { id, dueMs: dueMs as Millis }
       state.observer?.timerAdded(topicId, dueMs - now)
-      dedupe.rememberTimer(identityA, identityB, bodyLength, bodyCrc, topicId, timer, ledNow)
-      messages.push({ queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined })
+      sent = { queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined }
     } else if (halves && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {
       const transaction = (position + at) as LogPosition
       const half = { position: transaction, size, tagHash: entry.getUint32(at + 16) }
       openTransaction(state, topic, half, typed ? getUint64(entry, at + TYPED_VALUE_AT) : 0, chosen?.queueId)
-      const place = transaction as number as QueueOffset
-      dedupe.remember(identityA, identityB, bodyLength, bodyCrc, topicId, HALF_QUEUE_ID, place, ledNow)
-      messages.push({ queueId: 0, offset: NO_OFFSET, repeated: false, timer: undefined, transaction })
+      sent = { queueId: 0, offset: NO_OFFSET, repeated: false, timer: undefined, transaction }
     } else {
       const lite = isLite ? liteTopicAt(state, topicId, entry, at) : undefined
       const queue = lite?.source ?? chosen ?? queueOf(topic, type, entry, at)
       const orderHash = type === MESSAGE_TYPE_FIFO ? orderHashOf(entry.getUint32(at + 56)) : 0
       const offset = queue.append(rows, position + at, size, entry.getUint32(at + 16), 0, orderHash)
-      dedupe.remember(identityA, identityB, bodyLength, bodyCrc, topicId, queue.queueId, offset, ledNow)
-      const { queueId } = queue
-      messages.push({ queueId, offset, repeated: false, timer: undefined, transaction: undefined })
+      sent = { queueId: queue.queueId, offset, repeated: false, timer: undefined, transaction: undefined }
       if (lite !== undefined) for (const consumer of lite.positions.values()) noteWork(consumer)
       stored = true
     }
-    at += size
+    remember(state, key, sent, position + at)
+    messages.push(sent)
   }
   if (stored) {
     rows.touch(topic)
@@ -140,45 +133,20 @@ function hasRoom(
   end: number,
   count: number,
 ): boolean {
-  const { transactions, dedupe, ledNow } = state
+  const { transactions } = state
   if (transactions.hasRoom(count, end - start)) return true
   let halves = 0
   let bytes = 0
   for (let i = 0, at = start; i < count; i++) {
     const size = (storedHeaderBytes(entry.getUint8(at)) ?? 0) + entry.getUint32(at + 20)
-    const slot = dedupe.find(
-      entry.getUint32(at + 4),
-      entry.getUint32(at + 8),
-      entry.getUint32(at + 36),
-      entry.getUint32(at + 12),
-      topicId,
-      ledNow,
-    )
-    if (slot < 0 && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {
+    const isHalf = entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION
+    if (isHalf && !isRepeatInApply(state, keyAt(entry, at, topicId))) {
       halves++
       bytes += size
     }
     at += size
   }
   return halves === 0 || transactions.hasRoom(halves, bytes)
-}
-
-/** The result that the original of a duplicate message received. */
-function answered(dedupe: Dedupe, slot: number, isLite: boolean): SentMessage {
-  // From 2^31 on, the queue id of a lite topic has the bits that otherwise mark a timer.
-  const timer = isLite ? undefined : dedupe.timerOf(slot)
-  if (timer !== undefined)
-    return { queueId: 0, offset: NO_OFFSET, repeated: true, timer, transaction: undefined }
-  const queueId = dedupe.queueIdOf(slot)
-  const offset = dedupe.offsetOf(slot)
-  if (queueId !== HALF_QUEUE_ID) return { queueId, offset, repeated: true, timer, transaction: undefined }
-  return {
-    queueId: 0,
-    offset: NO_OFFSET,
-    repeated: true,
-    timer,
-    transaction: offset as number as LogPosition,
-  }
 }
 
 /** Selects the queue for the message whose header is at `at`: by message group, by priority, or round robin. */

@@ -32,6 +32,7 @@ import { Meta, type RingEnds, type SavedMeta } from './meta.ts'
 import { readEndedEnds, readTransaction } from '../transaction/load-transactions.ts'
 import { findRetryTopics } from '../consume/retry-topics.ts'
 import { RowList } from './row-list.ts'
+import { SendWindowLoader } from '../dedupe/send-window.ts'
 import { slotCountOf } from '../dedupe/slot-ring.ts'
 import type { RowTracker } from './rows.ts'
 import { MachineState, type WindowSizes } from '../state.ts'
@@ -67,6 +68,7 @@ import {
   TABLE_QUEUE,
   TABLE_REDRIVEN,
   TABLE_REQUEST,
+  TABLE_SEND_PAGE,
   TABLE_SETTING,
   TABLE_TIMER,
   TABLE_TIMER_ENDS,
@@ -91,6 +93,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_CONSUMER,
   TABLE_CLAIM,
   TABLE_DEDUPE,
+  TABLE_SEND_PAGE,
   TABLE_REQUEST,
   TABLE_MOVED,
   TABLE_COMPACTION,
@@ -136,6 +139,7 @@ export class StateLoader {
   readonly #state: MachineState
   readonly #meta = new Meta()
   readonly #pages: PageLoader
+  readonly #sends: SendWindowLoader
   readonly #rows = new Map<number, RowList>()
   readonly #problems: string[] = []
   readonly #part: MachinePart | null
@@ -158,6 +162,7 @@ export class StateLoader {
     this.#state = new MachineState(sizes)
     this.#part = makePart === null ? null : makePart(this.#state.rows)
     this.#pages = new PageLoader(this.#state)
+    this.#sends = new SendWindowLoader(this.#state.sends, isDryRun)
   }
 
   /** Adds one row. Retained bytes are copied. Throws `UnknownVersionError` for a row of a newer version. */
@@ -170,6 +175,7 @@ export class StateLoader {
       if (!TABLES.has(table)) throw new BytesError('unknown table')
       readRowVersion(new Reader(value), table)
       if (table === TABLE_PAGE) this.#pages.add(key, value)
+      else if (table === TABLE_SEND_PAGE) this.#sends.add(key, value)
       else if (table === TABLE_TIMER) throw new BytesError('invalid timer row')
       else if (table === TABLE_TIMER_ENDS) this.#state.timers.restoreEnds(key, value)
       else if (table === TABLE_DEDUPE && this.#isDryRun) this.#countDedupePage(key, value)
@@ -246,6 +252,7 @@ export class StateLoader {
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
     yield* this.#each(TABLE_QUEUE_MAPPING, (row) => restoreQueueMapping(state.rows, state.topics.byId, row))
     yield* this.#loadRings(meta)
+    this.#problems.push(...this.#sends.finish())
     if (this.#part !== null) this.#problems.push(...this.#part.finishRows())
     this.#compareDigest(meta)
     return { state, meta: this.#meta, part: this.#part, problems: this.#problems.slice(0, PROBLEMS_MAX) }

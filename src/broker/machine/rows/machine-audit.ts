@@ -1,6 +1,7 @@
 /**
- * Verifies rows against the checksums that the machine keeps for its digest. Three tables are read at run time: queue
- * pages, timers and the pages of the machine's part. All other rows are loaded together and verified by the digest.
+ * Verifies rows against the checksums that the machine keeps for its digest. Four tables are read at run time: queue
+ * pages, send pages, timers and the pages of the machine's part. All other rows are loaded together and verified by the
+ * digest.
  */
 import { assert, broken } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
@@ -17,6 +18,7 @@ import {
   TABLE_META,
   TABLE_PAGE,
   TABLE_QUEUE,
+  TABLE_SEND_PAGE,
   TABLE_TIMER,
 } from './tables.ts'
 import { readTimer, timerRowKey } from '../timer/timers.ts'
@@ -62,6 +64,7 @@ export class MachineAudit implements RowAudit {
   #pageSum(key: Uint8Array): number | undefined {
     const table = key[1] ?? 0
     if (this.#part?.ownsTable(table) === true) return this.#part.rowSum(key)
+    if (table === TABLE_SEND_PAGE) return this.#state.sends.sums.sumOf(uint64At(key, 2))
     if (table !== TABLE_PAGE) return broken('a row that is read has a checksum in memory', { table })
     const reader = new Reader(key, 2)
     return this.#state.topics.queues.get(reader.uint32())?.pages.sumOf(reader.uint64())

@@ -10,7 +10,7 @@
  *     5 page               u32 queue number, u64 page number    128 pointers of a consume queue
  *     6 consumer           u32 group id, u32 queue number       a group's cursor in a queue
  *     7 claim              u32 group id, u32 queue number, u64 offset
- *     8 dedupe             u64 page number                      128 messages of the deduplication window
+ *     8 dedupe             u64 page number                      128 messages of the deduplication window below level 12
  *     9 request            u64 page number                      128 requests of the request window
  *    10 moved              u32 queue number, u64 offset         a message that was moved above the floor
  *    11 parked             u32 group id, u32 topic id, u64 lane, u64 page number    parked FIFO messages
@@ -37,6 +37,7 @@
  *    86 compaction         nothing                              the latest compaction, and the copies
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
  *    89 queue mapping      u32 topic id                         the logical queue ids of a static topic
+ *    95 send page          u64 page number                      128 messages of the deduplication window
  *
  * Every value starts with a u8 version.
  */
@@ -85,6 +86,7 @@ export const TABLE_COMPACTION = 86
 export const TABLE_REDRIVEN = 87
 export const TABLE_QUEUE_MAPPING = 89
 export const TABLE_NAME_VALUE = 91
+export const TABLE_SEND_PAGE = 95
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -1,0 +1,40 @@
+/** Selects the deduplication window by format level: `Dedupe` below `SPEED_LEVEL`, and `SendWindow` from it on. */
+import type { SentMessage } from '../commands.ts'
+import { SPEED_LEVEL } from '../levels.ts'
+import type { MachineState } from '../state.ts'
+import type { MessageKey } from './message-key.ts'
+
+/**
+ * The result of the original if `apply` must treat the message as a duplicate. From `SPEED_LEVEL` on it never does,
+ * because the leader has proposed only new messages.
+ */
+export function originalInApply(
+  state: MachineState,
+  key: MessageKey,
+  isLite = false,
+): SentMessage | undefined {
+  return state.level >= SPEED_LEVEL ? undefined : state.dedupe.originalOf(key, isLite, state.ledNow)
+}
+
+export function isRepeatInApply(state: MachineState, key: MessageKey): boolean {
+  return originalInApply(state, key) !== undefined
+}
+
+/** False if the message was certainly not stored within the window. For the leader; `apply` must not depend on it. */
+export function mayBeStored({ sends, dedupe, ledNow }: MachineState, key: MessageKey): boolean {
+  return sends.fingerprints.pagesOf(key).length > 0 || dedupe.originalOf(key, false, ledNow) !== undefined
+}
+
+/** Records a message that was stored at `position` with the result `sent`. */
+export function remember(state: MachineState, key: MessageKey, sent: SentMessage, position: number): void {
+  if (state.level >= SPEED_LEVEL) state.sends.add(key, sent, position, state.ledNow)
+  else state.dedupe.remember(key, sent, state.ledNow)
+}
+
+/** Evicts expired messages. Called once for each entry. */
+export function expireMessages({ dedupe, sends, level, ledNow }: MachineState): void {
+  dedupe.expire(ledNow)
+  if (level < SPEED_LEVEL) return
+  dedupe.ring.releaseIfEmpty()
+  sends.expire(ledNow)
+}
