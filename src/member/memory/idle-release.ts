@@ -9,8 +9,11 @@ import type { Clock } from '../../base/ports.ts'
 import type { ProcessMemory } from './process-memory.ts'
 
 const CHECK_MS = 5_000
-/** A process is quiet while its event loop is active for at most this share of each `CHECK_MS`. */
-const QUIET_SHARE = 0.05
+/**
+ * A process is quiet while its event loop is active for at most this share of each `CHECK_MS`. On a busy host,
+ * heartbeats alone take several percent.
+ */
+const QUIET_SHARE = 0.15
 /** The first release follows this much quiet time. */
 export const QUIET_MS = 60_000
 /** The interval between releases. The second one frees what expired after the first, such as the deduplication window. */

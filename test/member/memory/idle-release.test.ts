@@ -24,7 +24,7 @@ function started(heapBytes = HEAP_BYTES_MAX) {
     clock,
   }).start()
   /** What happens in `ms`, for `activeShare` of which the event loop is active. */
-  const during = (ms: number, activeShare = 0.01): string[] => {
+  const during = (ms: number, activeShare = 0.07): string[] => {
     for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
       activeMs += activeShare * STEP_MS
       clock.advance(STEP_MS)
@@ -44,7 +44,7 @@ test('a busy process is never interrupted, however much it grows', () => {
   const { used, during } = started()
   during(10_000)
   used.anonymousBytes += 100 * GROWTH_BYTES
-  expect(during(HOUR_MS, 0.1)).toEqual([])
+  expect(during(HOUR_MS, 0.2)).toEqual([])
 })
 
 test('memory is released twice within five minutes after load, and then no more', () => {
