@@ -18,16 +18,16 @@ const [address = '', topic, warm, seconds] = process.argv.slice(2)
 const run = new TimedRun()
 const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => RemotingClient.connect(address)))
 let count = 0
-let isOver = false
+const stop = new AbortController()
 const senders = clients.flatMap((client) => Array.from({ length: INFLIGHT }, () => sendAll(client)))
 await run.measure(Number(warm), Number(seconds))
-isOver = true
+stop.abort()
 await Promise.all(senders)
 for (const client of clients) client.close()
 
 async function sendAll(client: RemotingClient): Promise<void> {
   const { socket } = client
-  while (!isOver) {
+  while (!stop.signal.aborted) {
     // The requests of one turn leave in one write.
     if (socket.writableCorked === 0) {
       socket.cork()

@@ -52,7 +52,10 @@ export class SendMerger {
     return new Promise((resolve, reject) => {
       const send: Send = { call, request, resolve, reject, taken: false, answer: undefined }
       const latest = this.#latest.get(topic)
-      if (latest !== undefined && mayJoin(latest, call)) return void latest.push(send)
+      if (latest !== undefined && mayJoin(latest, call)) {
+        latest.push(send)
+        return
+      }
       const merge: Merge = [send]
       this.#latest.set(topic, merge)
       if (this.#merges.push(merge) === 1) queueMicrotask(this.#startAll)
