@@ -78,9 +78,10 @@ export class Deduplicator {
    * log, where `apply` no longer checks it.
    */
   #activate(applied: Promise<Applied<Reply>>): Promise<Applied<Reply>> {
-    const activation = Promise.allSettled([this.#activation, applied]).then(() => {
+    const end = (): void => {
       if (this.#activation === activation) this.#activation = undefined
-    })
+    }
+    const activation = Promise.allSettled([this.#activation, applied]).then(end)
     this.#activation = activation
     return applied
   }
@@ -93,14 +94,16 @@ export class Deduplicator {
   ): Promise<Applied<Reply>> {
     proposal.applied = applied
     applied.then(
-      ({ reply }) => {
-        this.#release(keys)
-        const now = this.#options.view.ledNow
-        if (reply.type === 'sent') for (const key of keys) this.#reused.stored(key, now)
-      },
+      ({ reply }) => this.#applied(keys, reply),
       () => this.#release(keys),
     )
     return applied
+  }
+
+  #applied(keys: readonly MessageKey[], reply: Reply): void {
+    this.#release(keys)
+    const now = this.#options.view.ledNow
+    if (reply.type === 'sent') for (const key of keys) this.#reused.stored(key, now)
   }
 
   #release(keys: readonly MessageKey[]): void {

@@ -22,7 +22,7 @@ function leaderAt(level = SPEED_LEVEL, options: SceneOptions = {}): SteppedLeade
 /** The offsets of a reply; those of repeats are negative. */
 function offsetsOf(reply: Reply): number[] {
   return reply.type === 'sent'
-    ? reply.messages.map(({ offset, repeated }) => (repeated ? -offset : offset))
+    ? reply.messages.map(({ offset, repeated }) => (repeated ? 0 - offset : offset))
     : []
 }
 
