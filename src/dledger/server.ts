@@ -33,8 +33,6 @@ import { WriteLane } from './replication/write-lane.ts'
 
 export type { RaftCore, RoleChange }
 
-/** A larger entry goes to all peers at once: its fixed cost is a small share, and a spare peer stays close. */
-const LAZY_ENTRY_BYTES_MAX = 32 * 1024
 const never = (): boolean => false
 
 export class DLedgerServer<Reply> {
@@ -354,7 +352,7 @@ export class DLedgerServer<Reply> {
       const size = RECORD_HEADER_BYTES + body.size
       bytes += size
       commands += batch.commands.length
-      const isLazy = size <= LAZY_ENTRY_BYTES_MAX && batch.commands.every(this.#options.isLazy ?? never)
+      const isLazy = batch.commands.every(this.#options.isLazy ?? never)
       payloads.push({ size, isLazy, batch, body })
     }
     if (bytes > 0) this.#pace.appended(bytes, commands)

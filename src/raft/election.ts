@@ -46,17 +46,11 @@ export function onGone(core: Core, peer: NodeId): void {
   core.shortenElectionTimeout()
 }
 
-/**
- * Replies whether this node would vote for the sender. Changes neither term nor vote (thesis 9.6). If the sender only
- * lacks entries of this term's lost leader, as a spare peer does, this node campaigns in its place at the next tick.
- */
+/** Replies whether this node would vote for the sender. Changes no state (thesis 9.6). */
 export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
   const isFree = !isInContact(core) && !isElectionPending(core)
   const granted =
     message.term > core.term && isFree && core.log.isUpToDate(message.lastIndex, message.lastTerm)
-  const isAhead = message.lastTerm === core.term && !core.log.isUpToDate(message.lastIndex, message.lastTerm)
-  const hasFollowed = core.role === 'follower' && core.votedFor !== core.id
-  if (isFree && isAhead && hasFollowed) core.electionTicks = core.electionElapsed
   const term = granted ? message.term : core.term
   core.out.send(from, { type: 'preVoteReply', term, ...answer(core, granted) })
 }

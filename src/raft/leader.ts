@@ -110,7 +110,6 @@ export function advanceCommit(core: Core, leading: Leading): void {
   )
   if (index > core.commitIndex && core.log.termAt(logIndex(index)) === core.term) {
     core.commitTo(logIndex(index))
-    for (const progress of leading.progress.values()) progress.isSpare = progress.matchIndex < index
   }
 }
 

@@ -17,10 +17,6 @@ import type { PeerProgress } from './types.ts'
 export class Progress {
   readonly peer: NodeId
   readonly ackLatency = new AckLatency()
-  /** The latest commit did not need this peer. The other peers and the leader therefore form a quorum. */
-  isSpare = false
-  /** The leader's tick at which entries were last sent. */
-  sentTick = -1
   readonly #inflights: Inflights
   #state: PeerProgress['state'] = 'probe'
   /** The peer's durable log matches this one up to here. Never decreases. */

@@ -6,9 +6,7 @@
  * That heartbeat may be queued after megabytes of entries. A second heartbeat therefore bypasses the queue and refers
  * only to acknowledged entries. It maintains the peer's election timer and the leader's quorum under any load.
  *
- * Lazy entries cost fewer messages. Their commit index waits for the next append or heartbeat, and a peer that the
- * latest commit did not need receives them once per tick. If a peer of the quorum stalls, that append commits them and
- * the two peers change places. Safety depends on neither rule, because any message may be delayed.
+ * The commit index of a lazy entry waits for the next append or heartbeat, which saves a message to each peer.
  */
 import { logIndex, type LogIndex } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
@@ -22,7 +20,7 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
   for (const progress of leading.progress.values()) {
     offerSnapshot(core, progress)
     if (leading.heartbeatDue && progress.inflightCount > 0) sendBeat(core, leading, progress)
-    if (!mayWaitForTick(leading, progress)) sendEntries(core, leading, progress)
+    sendEntries(core, leading, progress)
     if (leading.heartbeatDue || (!isProposalDue && isCommitUnsent(core, leading, progress))) {
       sendAppend(core, leading, progress, logIndex(progress.nextIndex - 1))
     }
@@ -37,18 +35,6 @@ export function replicate(core: Core, leading: Leading, isProposalDue: boolean):
 export function probableMatchIndex(log: Log, refusal: AppendReply): LogIndex {
   const before = logIndex(refusal.index - 1)
   return log.lastAtMost(refusal.hintIndex < before ? refusal.hintIndex : before, refusal.hintTerm)
-}
-
-/** Whether the peer's next entries wait for the next tick. A heartbeat ends the wait, because a read may need them. */
-function mayWaitForTick(
-  { rounds, eagerIndex, heartbeatDue, transfer }: Leading,
-  progress: Progress,
-): boolean {
-  if (!progress.isSpare || progress.sentTick !== rounds.ticks || heartbeatDue || transfer !== null)
-    return false
-  return (
-    progress.state === 'replicate' && progress.nextIndex > eagerIndex && progress.commitSent >= eagerIndex
-  )
 }
 
 /**
@@ -68,7 +54,6 @@ function sendEntries(core: Core, leading: Leading, progress: Progress): void {
     if (!progress.maySend(batch.bytes)) return
     sendAppend(core, leading, progress, batch.last)
     progress.sent(batch.last, batch.bytes)
-    progress.sentTick = leading.rounds.ticks
     progress.ackLatency.sent(batch.last, leading.rounds.ticks)
   }
 }

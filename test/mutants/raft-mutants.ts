@@ -27,12 +27,7 @@ export const RAFT_MUTANTS = [
     ['lets heartbeats wait behind appends', 'leading.heartbeatDue && progress.inflightCount > 0', 'false'],
   ]),
   ...mutantsOf('raft/replication.ts', null, [
-    ['never sends lazy entries to a spare peer', ' || progress.sentTick !== rounds.ticks', ''],
-    [
-      'holds the commit of an eager entry back from a spare peer',
-      ' && progress.commitSent >= eagerIndex',
-      '',
-    ],
+    ['holds back the commit index of an eager entry', 'progress.commitSent < leading.eagerIndex', 'false'],
   ]),
   ...mutantsOf('raft/follower.ts', 'log', [
     ['acknowledges before its disk', 'return durable < verified ? durable : verified', 'return verified', 24],

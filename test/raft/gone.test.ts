@@ -28,14 +28,6 @@ describe('when the process of a peer is gone', () => {
     expect(answer).toMatchObject({ type: 'preVoteReply', granted: true })
   })
 
-  test('a follower of it campaigns in place of a peer that lacks entries', () => {
-    const node = follower()
-    node.hear(2, append({ term: 1, terms: [1, 1] }))
-    node.step(GONE(2))
-    expect(node.hear(3, preVote(2, 1, 1))).toMatchObject([{ granted: false }])
-    expect(node.tick().map(({ type }) => type)).toContain('preVote')
-  })
-
   test('a follower that still hears the leader refuses a pre-vote of one that does not', () => {
     const node = follower()
     const [answer] = node.hear(3, preVote(2, 0, 0))

@@ -25,8 +25,8 @@ function acknowledge(node: Solo, peer: number, index: number): string[] {
   return appends(node.step({ type: 'message', from: nodeId(peer), message }))
 }
 
-/** A leader that committed the lazy entry 2 with peer 2 before peer 3 acknowledged it. */
-function withSparePeer(): Solo {
+/** A leader whose peers have acknowledged the lazy entry 2. */
+function afterLazyEntry(): Solo {
   const node = solo({ heartbeatTicks: HEARTBEAT_TICKS }).lead()
   node.answer(2, 3)
   node.tick()
@@ -37,59 +37,22 @@ function withSparePeer(): Solo {
 
 describe('lazy entries', () => {
   test('their commit index waits for the next heartbeat', () => {
-    const node = withSparePeer()
+    const node = afterLazyEntry()
     node.tick(HEARTBEAT_TICKS - 2)
     expect(appends(node.step({ type: 'tick' }))).toEqual(['2: commit 2', '3: commit 2'])
   })
 
-  test('a spare peer receives them once per tick', () => {
-    const node = withSparePeer()
-    for (const index of [3, 4, 5]) {
-      expect(propose(node, true)).toEqual([`2: ${index}-${index}, commit ${index - 1}`])
-      expect(acknowledge(node, 2, index)).toEqual([])
-    }
-    expect(appends(node.step({ type: 'tick' }))).toEqual(['3: 3-5, commit 5'])
+  test('the next append carries their commit index', () => {
+    expect(propose(afterLazyEntry(), true)).toEqual(['2: 3-3, commit 2', '3: 3-3, commit 2'])
   })
 
-  test('the first one of a tick goes to every peer', () => {
-    const node = withSparePeer()
-    node.tick()
-    expect(propose(node, true)).toEqual(['2: 3-3, commit 2', '3: 3-3, commit 2'])
-  })
-
-  test('the spare peer takes the place of a peer that stalls, after one tick', () => {
-    const node = withSparePeer()
-    propose(node, true)
-    expect(node.status.commitIndex).toBe(2)
-    node.tick()
-    acknowledge(node, 3, 3)
-    expect(node.status.commitIndex).toBe(3)
-    expect(propose(node, true)).toContain('3: 4-4, commit 3')
-    acknowledge(node, 3, 4)
-    expect(propose(node, true)).toEqual(['3: 5-5, commit 4'])
-  })
-
-  test('an eager entry takes them along, and its commit index follows at once', () => {
-    const node = withSparePeer()
-    propose(node, true)
-    expect(propose(node, false)).toEqual(['2: 4-4, commit 2', '3: 3-4, commit 2'])
-    expect([acknowledge(node, 2, 4), acknowledge(node, 3, 4)]).toEqual([['2: commit 4'], ['3: commit 4']])
-  })
-
-  test('they carry the commit index of an eager entry to a spare peer at once', () => {
-    const node = withSparePeer()
+  test('the commit index of an eager entry follows at once', () => {
+    const node = afterLazyEntry()
     propose(node, false)
-    acknowledge(node, 2, 3)
-    expect(propose(node, true)).toEqual(['2: 4-4, commit 3', '3: 4-4, commit 3'])
+    expect([acknowledge(node, 2, 3), acknowledge(node, 3, 3)]).toEqual([['2: commit 3'], ['3: commit 3']])
   })
 
-  test.each([
-    ['a read', { type: 'readIndex', ids: [1] }],
-    ['a leadership transfer', { type: 'transfer', to: nodeId(3) }],
-  ] as const)('%s does not wait for the tick', (_, input) => {
-    const node = withSparePeer()
-    propose(node, true)
-    acknowledge(node, 2, 3)
-    expect(appends(node.step(input))).toContain('3: 3-3, commit 3')
+  test('a read does not wait for the heartbeat', () => {
+    expect(appends(afterLazyEntry().step({ type: 'readIndex', ids: [1] }))).toContain('3: commit 2')
   })
 })

@@ -23,8 +23,7 @@ describe('the broker on the log', () => {
 })
 
 describe('ledgers on the log', () => {
-  // The partitions of seed 7 let hardly any call through.
-  test.each([1, 2, 3, 4, 5, 6, 8, 9])('seed %i holds', async (seed) => {
+  test.each(SEEDS)('seed %i holds', async (seed) => {
     const verdict = await runOne('ledger', seed)
     expect(verdict.failure).toBeNull()
     expect(verdict.tally['reached: broker, ledgerEntries']).toBeGreaterThan(0)
