@@ -158,6 +158,13 @@ async function overfill(sim: SimBroker): Promise<number> {
   return above
 }
 
+/** After a second round, the copies for `hog` would have pushed the messages out of the retention size. */
+async function raiseFloorOnce(sim: SimBroker, position: number): Promise<void> {
+  await fill(sim, 'bulk', 0.5)
+  await sim.finish(sim.broker.retention.deleteExpired())
+  expect(sim.broker.machine.floor).toBeGreaterThanOrEqual(position)
+}
+
 /** A cache could still serve bytes from below the floor, so delivery alone does not show that they were moved. */
 async function expectAboveFloor(sim: SimBroker): Promise<void> {
   const { machine, reader } = sim.broker
@@ -209,8 +216,7 @@ describe('while another group exceeds the move budget', () => {
     await sim.run(HOUR_MS - 10_000, 10_000)
     await sim.finish(sim.broker.operations.send(delayed('t', 'young', sim.broker.now() + 100)))
     await sim.run(20_000, 1_000)
-    sim.broker.retention.start()
-    await raiseFloor(sim, above)
+    await raiseFloorOnce(sim, above)
     await expectAboveFloor(sim)
     expect((await drain(sim)).toSorted()).toEqual([...BODIES, 'young'])
   })
@@ -236,8 +242,7 @@ describe('while another group exceeds the move budget', () => {
       if (id === undefined) throw new Error('a half message has a transaction id')
       await sim.finish(operations.endTransaction({ topic: 't', id, resolution: 'commit' }))
     }
-    sim.broker.retention.start()
-    await raiseFloor(sim, above)
+    await raiseFloorOnce(sim, above)
     await expectAboveFloor(sim)
     expect(await drain(sim)).toEqual(BODIES)
   })
