@@ -10,6 +10,7 @@ import { stateOf } from '../machine/support/aged.ts'
 import { delayedMessage, sendMany, sendOf, storedMessage } from '../machine/support/messages.ts'
 import { Scene, type SceneOptions } from '../machine/support/scene.ts'
 import { keyAt } from '../../../src/broker/machine/dedupe/message-key.ts'
+import { SEND_PAGE_SLOTS } from '../../../src/broker/machine/dedupe/send-page.ts'
 import { viewOf } from '../../../src/base/bytes.ts'
 import { SteppedLeader } from './support.ts'
 
@@ -38,6 +39,14 @@ test('a retry is answered without a log entry, and no other send waits for its p
   await leader.finish()
   expect(offsetsOf(await retry)).toEqual([-5])
   expect(leader.harness.log).toHaveLength(entries)
+})
+
+test('a retry is recognized while its full page is settled but not yet in the tables', async () => {
+  const leader = leaderAt()
+  await leader.run(sendMany(1, 0, SEND_PAGE_SLOTS))
+  leader.harness.machine.digests()
+  await leader.run(sendMany(1, SEND_PAGE_SLOTS, 1))
+  expect(await leader.run(sendMany(1, 5, 1))).toMatchObject({ messages: [{ offset: 5, repeated: true }] })
 })
 
 test('a fingerprint alone drops no message', async () => {

@@ -187,6 +187,22 @@ describe('the message index', () => {
     kv.hook = undefined
   })
 
+  test('finds the messages of a run whose write has not ended', async () => {
+    const index = await started(40)
+    const [begun, begin] = signal()
+    const [released, release] = signal()
+    kv.hook = async (call) => {
+      if (call !== 'batch') return
+      begin()
+      await released
+    }
+    for (let i = 0; i < 30; i++) await send('other', `id-${i}`, ['all'])
+    await caughtUp(index)
+    await sim.finish(begun)
+    const found = await index.find(idOf('other'), wordHash('all')).finally(release)
+    expect(found).toHaveLength(30)
+  })
+
   test('reads messages again whose words were lost in a crash', async () => {
     const crashed = await started(40)
     for (let i = 0; i < 50; i++) await send('other', `id-${i}`, ['all'])

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ENTRY_BYTES_TARGET, UNCOMMITTED_BYTES_MAX } from '../../../src/base/limits.ts'
-import { BatchPacer } from '../../../src/dledger/replication/batch-pacer.ts'
+import { BatchPacer, DEFERRAL_MS_MAX } from '../../../src/dledger/replication/batch-pacer.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 function paced(limit = Infinity): {
@@ -49,6 +49,20 @@ test('a deferred command starts no entry, and does not delay the entry after the
   pace.appended(200, 2)
   expect(pace.isDue(1)).toBe(true)
   expect(pace.room(100)).toBeGreaterThan(100)
+})
+
+test('a deferred command is due in time, also after an earlier deferral has expired or was stopped', () => {
+  const { clock, pace, wakes } = paced()
+  pace.defer()
+  pace.stop()
+  for (const before of [0, 1]) {
+    pace.defer()
+    clock.advance(DEFERRAL_MS_MAX - 1)
+    expect([pace.isDue(1), wakes()]).toEqual([false, before])
+    clock.advance(1)
+    expect([pace.isDue(1), wakes()]).toEqual([true, before + 1])
+    pace.appended(100, 1)
+  }
 })
 
 test('much goes at any time', () => {
