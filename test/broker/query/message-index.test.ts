@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { QueueOffset } from '../../../src/base/brand.ts'
 import type { KvWrite } from '../../../src/base/ports.ts'
+import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { Pointer, QueueNumber } from '../../../src/broker/machine/commands.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
@@ -303,6 +304,46 @@ describe('the message index', () => {
     reader.unreadable = undefined
     await sim.run(4_000)
     expect([index.behind, index.health.problem]).toEqual([0, undefined])
+  })
+
+  test.each([1, 2, 3])('finds exactly the retained messages through random faults, seed %i', async (seed) => {
+    const prng = new Prng(seed)
+    let index = await started(8)
+    const crash = async (): Promise<void> => {
+      const rows = await allRows(kv)
+      stop.abort()
+      await sim.finish(running)
+      kv = new SimKv()
+      await kv.batch(rows.map(([key, value]) => ({ key, value })))
+      stop = new AbortController()
+      index = await started(8)
+    }
+    const retained = (topic: string): string[] =>
+      queuesOf(topic).flatMap((queue) => {
+        const { minOffset = 0, nextOffset = 0 } = sim.broker.machine.queue(queue) ?? {}
+        return Array.from({ length: nextOffset - minOffset }, (_, n) => `${queue}:${minOffset + n}`)
+      })
+    for (let step = 0; step < 300; step++) {
+      const topic = prng.below(2) === 0 ? 'orders' : 'other'
+      const queue = queuesOf(topic)[prng.below(queuesOf(topic).length)] ?? 0
+      const action = prng.below(20)
+      if (action === 0) await crash()
+      else if (action === 1) reader.isEvicted = !reader.isEvicted
+      else if (action === 2) reader.unreadable = queue
+      else if (action === 3) await sim.run(prng.below(2_000))
+      else if (action === 4) {
+        const { minOffset = 0, nextOffset = 0 } = sim.broker.machine.queue(queue) ?? {}
+        const queues = [
+          { queue, minOffset: (minOffset + prng.below(nextOffset - minOffset + 1)) as QueueOffset },
+        ]
+        await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'trim', queues })))
+      } else if (action === 5) {
+        reader.unreadable = undefined
+        await caughtUp(index)
+        const found = await index.find(idOf(topic), wordHash('all'))
+        expect(found.map((at) => `${at.queue}:${at.offset}`).sort()).toEqual(retained(topic).sort())
+      } else await send(topic, `id-${step}`, ['all'])
+    }
   })
 
   test('continues the index of version 0.2', async () => {
