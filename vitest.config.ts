@@ -75,7 +75,6 @@ const CONCURRENT = integration([
   'front-end-tls',
   'growth',
   'group-links',
-  'init-groups',
   'grpc-js-transport',
   'loaded-code',
   'member-addresses',
