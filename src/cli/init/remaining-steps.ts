@@ -45,7 +45,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     : `healthy${access || ` -e ${endpoints}`}`
   return [
     `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
-    `Classic clients connect to a name server, and then to port ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
+    `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...classicFailoverSteps(deployment),
     step('1. Copy and install the files:', [
       ...hosts.map(copy),
@@ -80,7 +80,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
         ]
       : []),
     ...(security === 'open'
-      ? ['This group has no TLS and no access control: anyone who reaches its ports controls it.']
+      ? [`There is no TLS and no access control: anyone who reaches the ports controls the ${noun}.`]
       : [
           step(
             `${joins === undefined ? 5 : 6}. Delete the copies, which hold secrets:`,
