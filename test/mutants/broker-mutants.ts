@@ -219,6 +219,7 @@ export const BROKER_MUTANTS = [
       'view.mayBeStored(key) || this.#pending.get(key) !== undefined',
       'view.mayBeStored(key)',
     ],
+    ['lets a send overtake a partly repeated batch', 'this.#turns.set(topicId, turn)', ''],
     ['lets an unchecked send follow the activation', 'this.#activation = activation', ''],
     ['drops a message for its fingerprint alone', 'slot.key.equals(key) && ', ''],
     ['answers a retry from an expired slot', ' && slot.stampMs + DEDUPE_MS > now', ''],

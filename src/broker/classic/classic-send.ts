@@ -40,10 +40,11 @@ export async function sendClassic(
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
   )
   const { messages, position = 0 } = expectReply(reply, 'sent')
-  // The timer of a repeated send points to the first copy.
-  return messages.map((sent) =>
-    resultOf(topic, queueId, sent, (sent.timer && view.timerInMemory(sent.timer.id)?.position) ?? position),
-  )
+  // The timer of a repeated send points to the first copy. The window below `SPEED_LEVEL` holds no position.
+  const [first] = messages
+  const original =
+    first?.repeated === true && first.timer ? await delays.pendingTimer(first.timer) : undefined
+  return messages.map((sent) => resultOf(topic, queueId, sent, original?.position ?? position))
 }
 
 /** See `ClassicOperations.sendStaged`. Other commands enter the log between the parts. */

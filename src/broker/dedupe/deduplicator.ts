@@ -4,6 +4,7 @@
  * is in its window or among its own pending proposals.
  *
  * Rule: no `await` lies between the last check of a message and its proposal, so both happen in one term.
+ * Rule: the sends of a topic enter the log in the order of their calls.
  */
 import { broken } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
@@ -11,7 +12,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { DEDUPE_MS } from '../../base/limits.ts'
 import type { Applied, EncodedCommand } from '../../dledger/replication/proposals.ts'
 import { COMMAND_KINDS } from '../machine/codec/command-encode.ts'
-import type { Reply, SentMessage } from '../machine/commands.ts'
+import type { Reply, SentMessage, TopicId } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { keysOf, sentCount, withOnly } from '../machine/dedupe/send-command.ts'
 import { type Original, readSendPage, sendPageKey, type SendSlot } from '../machine/dedupe/send-page.ts'
@@ -42,6 +43,8 @@ export class Deduplicator {
   readonly #options: DeduplicatorOptions
   readonly #pending = new PendingKeys<Proposal>()
   readonly #reused = new ReusedIds()
+  /** For each topic with sends on the slow path, resolves when all of them are proposed or have failed. */
+  readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
 
@@ -62,11 +65,12 @@ export class Deduplicator {
     if (this.#activation !== undefined) return this.#activation.then(() => this.propose(command, append))
     const keys = view.level >= SPEED_LEVEL ? keysOf(command) : undefined
     if (keys === undefined) return append(command)
+    if (this.#turns.has(topicOf(keys))) return this.#proposeSlowly(command, keys, append)
     const proposal: Proposal = { applied: undefined }
     for (const key of keys) {
       if (view.mayBeStored(key) || this.#pending.get(key) !== undefined) {
         this.#release(keys)
-        return this.#proposeRetry(command, keys, append)
+        return this.#proposeSlowly(command, keys, append)
       }
       this.#pending.add(key, proposal)
     }
@@ -110,14 +114,33 @@ export class Deduplicator {
     for (const key of keys) this.#pending.delete(key)
   }
 
-  /** The slow path, for a send with a message that is probably a duplicate. Other sends do not wait for it. */
-  async #proposeRetry(
+  /** The slow path, for a send with a message that is probably a duplicate, and for the sends of its topic behind it. */
+  #proposeSlowly(
     command: EncodedCommand,
     keys: readonly MessageKey[],
     append: Append,
   ): Promise<Applied<Reply>> {
+    const topicId = topicOf(keys)
+    const before = this.#turns.get(topicId)
+    const end = (): void => {
+      if (this.#turns.get(topicId) === turn) this.#turns.delete(topicId)
+    }
+    const proposed = this.#proposeAfter(before, command, keys, append)
+    const turn = Promise.allSettled([before, proposed]).then(end)
+    this.#turns.set(topicId, turn)
+    return proposed.then(({ applied }) => applied)
+  }
+
+  /** Resolves once the send is proposed. It reads its pages before it waits for its turn, so that the reads overlap. */
+  async #proposeAfter(
+    before: Promise<void> | undefined,
+    command: EncodedCommand,
+    keys: readonly MessageKey[],
+    append: Append,
+  ): Promise<{ readonly applied: Promise<Applied<Reply>> }> {
     const { view, log } = this.#options
     const read: Pages = new Map()
+    let hasTurn = before === undefined
     for (;;) {
       if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
       const pending = new Set(keys.flatMap((key) => this.#pending.get(key)?.applied ?? []))
@@ -133,13 +156,17 @@ export class Deduplicator {
         if (slots === undefined) unread.push(page)
         else pages.set(page, slots)
       }
-      if (unread.length === 0) {
+      if (unread.length > 0) {
+        await Promise.all(unread.map(async (page) => read.set(page, await this.#readPage(page))))
+      } else if (!hasTurn) {
+        await before
+        hasTurn = true
+      } else {
         const slotsOf = (at: number): SendSlot[] =>
           (candidates[at] ?? []).flatMap((page) => pages.get(page) ?? [])
         const originals = keys.map((key, at) => this.#originalOf(key, slotsOf(at)))
-        return this.#proposeNew(command, keys, originals, append)
+        return { applied: this.#proposeNew(command, keys, originals, append) }
       }
-      await Promise.all(unread.map(async (page) => read.set(page, await this.#readPage(page))))
     }
   }
 
@@ -179,11 +206,12 @@ export class Deduplicator {
             append(fresh.length === keys.length ? command : withOnly(command, isNew)),
           )
     if (reply.type !== 'sent') return { index, reply }
+    let next = 0
     const messages = keys.map((key, at): SentMessage => {
       const original = originals[at]
       if (original !== undefined) return original.sent
-      const sent =
-        reply.messages[fresh.findIndex((one) => one.equals(key))] ?? broken('each message has a result')
+      const freshAt = isNew[at] === true ? next++ : fresh.findIndex((one) => one.equals(key))
+      const sent = reply.messages[freshAt] ?? broken('each message has a result')
       return isNew[at] === true ? sent : { ...sent, repeated: true }
     })
     const position = originals[0]?.position ?? reply.position ?? (0 as LogPosition)
@@ -192,6 +220,10 @@ export class Deduplicator {
 }
 
 const NOTHING_SENT: Reply = { type: 'sent', messages: [] }
+
+function topicOf(keys: readonly MessageKey[]): TopicId {
+  return keys[0]?.topicId ?? broken('a send has a message')
+}
 
 /** An original that had no effect leaves its messages to the retry. One that may still commit decides the retry's outcome. */
 function rethrowUnknown(error: unknown): void {

@@ -4,7 +4,7 @@ import { CLOCKS_AGREE_MS } from '../clock/agreed-time.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { RecallRequest, SendRequest } from '../leader-port.ts'
 import type { LogPosition } from '../../base/brand.ts'
-import type { Timer } from '../machine/commands.ts'
+import type { Timer, TimerName } from '../machine/commands.ts'
 import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKey } from '../machine/index.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'
@@ -62,7 +62,7 @@ export class MessageRecall {
     requireTopic(topic, topicId)
     const unknown: Timer = { ...name, topicId, position: 0 as LogPosition, size: 0, tagHash: 0 }
     for (let reads = 0; reads < READS_MAX; reads++) {
-      const timer = (await this.#read(unknown)) ?? unknown
+      const timer = (await this.pendingTimer(name)) ?? unknown
       // A handle carries no signature, so its timer id may be that of another topic.
       requireTopic(topic, timer.topicId)
       const { reply } = await this.#options.log.propose(
@@ -76,7 +76,8 @@ export class MessageRecall {
     throw new BrokerError('BUSY', 'the message is being moved; try again')
   }
 
-  async #read(timer: Timer): Promise<Timer | undefined> {
+  /** `undefined` if the timer has fired or was recalled. */
+  async pendingTimer(timer: TimerName): Promise<Timer | undefined> {
     const { view, log } = this.#options
     const inMemory = view.timerInMemory(timer.id)
     if (inMemory !== undefined) return inMemory

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
 import { DEDUPE_MS } from '../../../src/base/limits.ts'
 import { IDLE_IDS_MAX } from '../../../src/broker/dedupe/window-expiry.ts'
 import type { Reply } from '../../../src/broker/machine/commands.ts'
 import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
 import { SPEED_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { settle } from '../../support/manual-clock.ts'
-import { message, SimBroker } from '../../support/sim-broker.ts'
+import { delayed, message, SimBroker } from '../../support/sim-broker.ts'
 import { stateOf } from '../machine/support/aged.ts'
 import { delayedMessage, sendMany, sendOf, storedMessage } from '../machine/support/messages.ts'
 import { Scene, type SceneOptions } from '../machine/support/scene.ts'
@@ -27,12 +28,12 @@ function offsetsOf(reply: Reply): number[] {
     : []
 }
 
-test('a retry is answered without a log entry, and no other send waits for its page', async () => {
+test('a retry is answered without a log entry, and no other topic waits for its page', async () => {
   const leader = leaderAt()
   await leader.run(sendMany(1, 0, 200))
   await leader.restart()
   const retry = leader.propose(sendMany(1, 5, 1))
-  void leader.propose(sendMany(1, 200, 1))
+  void leader.propose(sendMany(2, 200, 1))
   expect([leader.reads.length, leader.queued.length]).toEqual([1, 1])
   leader.commit()
   const entries = leader.harness.log.length
@@ -47,6 +48,28 @@ test('a retry is recognized while its full page is settled but not yet in the ta
   leader.harness.machine.digests()
   await leader.run(sendMany(1, SEND_PAGE_SLOTS, 1))
   expect(await leader.run(sendMany(1, 5, 1))).toMatchObject({ messages: [{ offset: 5, repeated: true }] })
+})
+
+test('sends that follow a partly repeated batch keep their order, and read their pages meanwhile', async () => {
+  const leader = leaderAt()
+  await leader.run(sendMany(1, 0, 300))
+  await leader.restart()
+  const batches = [[5, 300], [301], [130, 302], [303]].map((ids) => ids.map((id) => storedMessage(id)))
+  const replies = Promise.all(batches.map((batch) => leader.propose(sendOf(1, batch))))
+  expect(leader.reads).toHaveLength(2)
+  leader.reads.pop()?.()
+  await leader.finish()
+  expect((await replies).map(offsetsOf)).toEqual([[-5, 300], [301], [-130, 302], [303]])
+  void leader.propose(sendMany(1, 304, 1))
+  expect(leader.queued).toHaveLength(1)
+})
+
+test('no send overtakes a batch that waits for its pending original', async () => {
+  const leader = leaderAt()
+  const sends = [sendMany(1, 0, 2), sendMany(1, 1, 2), sendMany(1, 3, 1)]
+  const replies = Promise.all(sends.map((send) => leader.propose(send)))
+  await leader.finish()
+  expect((await replies).map(offsetsOf)).toEqual([[0, 1], [-1, 2], [3]])
 })
 
 test('a fingerprint alone drops no message', async () => {
@@ -149,5 +172,22 @@ test('a broker answers a retry from its tables, and frees the window when it is 
   expect(machine.dedupeWindow().ids).toBe(0)
   expect(machine.memory.sends.sums.count).toBe(1)
   expect(await sim.finish(operations.send(message('t', 'first')))).toMatchObject([{ repeated: false }])
+  await sim.finish(sim.broker.close())
+})
+
+test('a repeated delayed message of a classic producer keeps its token across the activation', async () => {
+  let level = SPEED_LEVEL - 1
+  const peerLevels = { peers: () => [nodeId(2)], levelOf: () => level }
+  const sim = await SimBroker.start({ tickMs: 100, peerLevels })
+  await sim.run(2_000, 100)
+  const { classic, machine } = sim.broker
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  const request = { ...delayed('t', 'later', sim.broker.now() + 3_600_000), queueId: 0 }
+  const [first] = await sim.finish(classic.send(request))
+  expect(machine.level).toBe(SPEED_LEVEL - 1)
+  level = SPEED_LEVEL
+  await sim.run(20_000, 100)
+  expect([machine.level, machine.timerInMemory(first?.timer?.id ?? -1)]).toEqual([SPEED_LEVEL, undefined])
+  expect(await sim.finish(classic.send(request))).toEqual([{ ...first, repeated: true }])
   await sim.finish(sim.broker.close())
 })
