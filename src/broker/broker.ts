@@ -31,7 +31,7 @@ import { Deduplicator } from './dedupe/deduplicator.ts'
 import { windowExpiryJob } from './dedupe/window-expiry.ts'
 import type { LeaderJob } from './leader-job.ts'
 import { MessageRecall } from './timer/recall.ts'
-import { DiskGuard } from './retention/disk-guard.ts'
+import { checkpointSpareBytes, DiskGuard } from './retention/disk-guard.ts'
 import { Forwarder } from './forward/forwarder.ts'
 import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
@@ -214,6 +214,11 @@ export class Broker {
       isLazy: isMessageTraffic,
       intercept: (command, append) => this.#deduplicator.propose(command, append),
       hasRoom: () => this.diskGuard.hasRoom,
+      checkpointSpareBytes: checkpointSpareBytes(
+        options.diskReserveBytes,
+        options.log.start.span.segmentBytes,
+        options.diskSharedBy,
+      ),
       spares: (peer) => this.groupSpace.spares(peer),
       unfit: () => this.groupSpace.unfitToLead,
       events: {

@@ -36,6 +36,8 @@ export interface DLedgerOptions<Reply> {
   ) => Promise<Applied<Reply>>
   /** Whether this member has disk space for more entries. If not, incoming ones are dropped. Default: true. */
   readonly hasRoom?: () => boolean
+  /** The free disk space that a checkpoint must leave. Default: that of one write to the log. */
+  readonly checkpointSpareBytes?: number
   /** Whether to withhold entries from this peer for now. Default: false. */
   readonly spares?: (peer: NodeId) => boolean
   /** The members that should not lead now. A leader among them hands over to another. Default: none. */

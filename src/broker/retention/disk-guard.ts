@@ -13,6 +13,14 @@ const CHECK_EVERY_MS = 1_000
 /** A follower accepts no entries while less than this share of its reserve is free. */
 export const LAST_SHARE = 1 / 16
 
+/**
+ * The part of the reserve that a checkpoint must leave free: the last share, and the copies that a compaction makes of
+ * one segment. Otherwise a checkpoint could block the work that frees space.
+ */
+export function checkpointSpareBytes(reserveBytes: number, segmentBytes: number, sharedBy = 1): number {
+  return sharedBy * Math.min(reserveBytes, LAST_SHARE * reserveBytes + segmentBytes)
+}
+
 export class DiskGuard {
   readonly health: JobHealth
   readonly #disk: Disk

@@ -34,6 +34,8 @@ export interface CheckpointKeeperOptions {
   readonly tables: TableStore
   readonly machine: Pick<StateMachine<unknown>, 'digests'>
   readonly examine: ExamineRows
+  /** The free space that a checkpoint must leave. */
+  readonly checkpointSpareBytes?: number
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -206,12 +208,12 @@ export class CheckpointKeeper {
     this.#loadFailure = null
   }
 
-  /** A failed write of the log stops the member, so a checkpoint leaves room for the largest one. */
+  /** A failed write of the log stops the member, so a checkpoint always leaves room for the largest one. */
   async #requireSpace(bytes: number): Promise<void> {
     this.#throwIfStopped()
-    const { disk, log } = this.#options
+    const { disk, log, checkpointSpareBytes = 0 } = this.#options
     const { freeBytes } = await disk.space()
-    if (freeBytes - bytes >= log.start.shape.writeBytesMax) return
+    if (freeBytes - bytes >= Math.max(log.start.shape.writeBytesMax, checkpointSpareBytes)) return
     throw new BrokerError('DISK_FULL', `the disk has only ${freeBytes} bytes free`)
   }
 

@@ -22,6 +22,8 @@ export interface FloorKeeperOptions {
   readonly disk: Disk
   readonly machine: Pick<StateMachine<unknown>, 'appliedIndex' | 'floor' | 'digests'>
   readonly examine: ExamineRows
+  /** The free space that a checkpoint must leave. */
+  readonly checkpointSpareBytes?: number
   readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void

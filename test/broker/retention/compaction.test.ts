@@ -231,8 +231,7 @@ describe('a compaction', () => {
     const sim = await start()
     const check = await populate(sim)
     const { usedBytes } = sim.disk
-    // The copies of one segment fit, and a checkpoint does not.
-    sim.disk.capacityBytes = usedBytes + RESERVE_BYTES / 16 + SEGMENT_BYTES
+    sim.disk.capacityBytes = usedBytes + RESERVE_BYTES / 16 + 1.5 * SEGMENT_BYTES
     await sim.run(3_000, 1_000)
     expect(sim.broker.groupSpace.isReserveExhausted).toBe(true)
     await sim.finish(sim.broker.retention.purge.run('noisy'))
