@@ -33,6 +33,9 @@ type Address = Pick<PeerAddress, 'host' | 'port'>
 
 const lookup = sharedLookup()
 
+/** A handshake costs both sides CPU time. On a busy host, giving it up early would only add to the load. */
+const TLS_HANDSHAKE_TIMEOUTS = 5
+
 const HANDSHAKE_CLOSED =
   'the peer closed the connection during the TLS handshake; its peerTls.mode may be "off", or its version too old'
 
@@ -170,9 +173,8 @@ export class Dialer {
       ended: (ending, reason) => this.#ended(ending, reason),
     })
     this.#attempt = connection
-    this.#cancelDeadline = this.#options.clock.timer(this.#options.connectTimeoutMs, () => {
-      connection.end('silent', 'the peer did not answer in time')
-    })
+    this.#setDeadline(connection, 1)
+    if (isTls) socket.once('connect', () => this.#setDeadline(connection, TLS_HANDSHAKE_TIMEOUTS))
     connection.bindOut(linkHash(clusterId, group, ownId, this.#peer.id))
     connection.bindIn(linkHash(clusterId, group, this.#peer.id, ownId), GREETING_BYTES_MAX)
     const hello = encodeHello({
@@ -191,6 +193,15 @@ export class Dialer {
     })
     if (isTls) socket.once('secureConnect', () => connection.send(FrameKind.hello, [hello], 1))
     else connection.send(FrameKind.hello, [hello], 1)
+  }
+
+  /** Gives up the attempt after this many times `connectTimeoutMs`. */
+  #setDeadline(connection: Connection, timeouts: number): void {
+    const { clock, connectTimeoutMs } = this.#options
+    this.#cancelDeadline()
+    this.#cancelDeadline = clock.timer(timeouts * connectTimeoutMs, () => {
+      connection.end('silent', 'the peer did not answer in time')
+    })
   }
 
   /** Must listen before the `Connection` does, which would report a failed handshake as a dead peer. */

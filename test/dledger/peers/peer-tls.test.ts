@@ -1,6 +1,6 @@
 /** Mutual TLS between members over real sockets: who gets in, and how a running pair changes its mode. */
 import { once } from 'node:events'
-import { connect, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { beforeAll, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/base/brand.ts'
@@ -207,4 +207,22 @@ test('TLS 1.2 is refused', async () => {
     maxVersion: 'TLSv1.2',
   })
   await expect(once(socket, 'secureConnect')).rejects.toThrow(/protocol version|disconnected/)
+})
+
+test('a TLS handshake may take several times as long as the TCP connection', async () => {
+  await using net = await Net.of(A, B)
+  let longestMs = 0
+  const slow = createServer((socket) => {
+    const acceptedAt = performance.now()
+    socket.on('error', () => undefined).resume()
+    socket.on('close', () => (longestMs = Math.max(longestMs, performance.now() - acceptedAt)))
+  })
+  await once(slow.listen(0, '127.0.0.1'), 'listening')
+  const members = [{ id: B, host: '127.0.0.1', port: (slow.address() as AddressInfo).port }]
+  const a = await start(net, A, 'required', 'member', { members, connectTimeoutMs: 100 })
+  await until(() => longestMs > 0, 'an attempt is given up')
+  await until(() => longestMs >= 400, 'an attempt has lasted')
+  await net.stop(a)
+  await once(slow.close(), 'close')
+  expect(longestMs).toBeGreaterThanOrEqual(400)
 })
