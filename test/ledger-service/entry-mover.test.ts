@@ -33,13 +33,14 @@ async function append(sim: SimBroker, texts: readonly string[]): Promise<void> {
   await sim.finish(sim.broker.log.propose(encodeAppend(1, body)))
 }
 
-/** Fills the log with messages of topics. */
+let messages = 0
+
+/** Fills the log with messages of topics. They differ, because a duplicate would not enter the log. */
 async function send(sim: SimBroker, segments: number): Promise<void> {
-  const body = 'm'.repeat(100)
   for (let sent = 0; sent < segments * SEGMENT_MESSAGES; sent += 20) {
     await sim.send(
       't',
-      Array.from({ length: 20 }, (_, n) => `${sent + n}${body}`),
+      Array.from({ length: 20 }, () => String(messages++).padEnd(103, 'm')),
     )
   }
 }
