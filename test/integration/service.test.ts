@@ -43,7 +43,7 @@ function startUnit(config: string) {
   onTestFinished(() => void server.kill('SIGKILL'))
   /** The exit code of the unit's commands under `key`. */
   const run = (key: string): Promise<unknown> => {
-    const lines = namesrvUnit()
+    const lines = namesrvUnit({ groups: [{ name: 'broker-0' }] })
       .split('\n')
       .filter((line) => line.startsWith(`${key}=`))
     const script = lines.map((line) => line.slice(key.length + 1).replaceAll('$$', '$')).join(' && ')
