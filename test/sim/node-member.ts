@@ -5,6 +5,7 @@
 import { assert } from '../../src/base/assert.ts'
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
+import type { Disk, Kv } from '../../src/base/ports.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { IdentityStore } from '../../src/dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../../src/dledger/log/log-store.ts'
@@ -35,13 +36,15 @@ import type { Watched } from './invariant-checker.ts'
 import { isLazy } from './member.ts'
 import type { MemberClock } from './member-clock.ts'
 import type { Serve, MemberEnvironment } from './member-environment.ts'
-import { examineRows, machineIn, watched, watchedMachine } from './node-parts.ts'
+import { examineRows, machineIn, ownedBy, watched, watchedMachine } from './node-parts.ts'
 
 /** The time allowed for answering entries already in the log before leadership is transferred. */
 const HAND_OVER_MS = 1_000
 
 interface Incarnation {
   readonly clock: MemberClock
+  readonly disk: Disk
+  readonly kv: Kv
   /** Serves peers that repair their logs, even before this member has finished recovery. */
   serve: Serve | null
   log: LogStore | null
@@ -130,8 +133,11 @@ export class NodeMember implements Watched {
   start(): void {
     assert(this.#incarnation === null, 'a member lives once at a time', { id: this.id })
     this.diskFaults.failed = this.isFull
+    const isAlive = (): boolean => this.#incarnation === incarnation
     const incarnation: Incarnation = {
       clock: this.#world.newClock(),
+      disk: ownedBy(this.disk, isAlive),
+      kv: ownedBy(this.kv, isAlive),
       serve: null,
       log: null,
       raft: null,
@@ -278,20 +284,20 @@ export class NodeMember implements Watched {
 
   async #open(incarnation: Incarnation): Promise<void> {
     const { settings, logger } = this.#world
+    const { clock, disk, kv } = incarnation
     const members = this.#founders
     const expected = { group: 'simulated', memberId: this.id, members, clusterId: 'simulated' }
-    const known = await IdentityStore.load(this.disk, expected)
+    const known = await IdentityStore.load(disk, expected)
     const create = known === undefined
-    const { clock } = incarnation
     const onFailure = (error: BrokerError): void => this.#failed(incarnation, error)
-    const meta = await MetaStore.open(this.disk, { create, onFailure }, logger)
+    const meta = await MetaStore.open(disk, { create, onFailure }, logger)
     const repair = this.#repair(incarnation)
     const options = { ...settings, clock, create, onFailure, term: meta.hardState.term, repair }
     const open = async (): Promise<{ readonly machine: AppendMachine; readonly log: LogStore }> => {
-      await installState(this.disk, this.kv, logger)
-      const machine = await machineIn(this.kv)
+      await installState(disk, kv, logger)
+      const machine = await machineIn(kv)
       const committedIndex = machine.appliedIndex
-      return { machine, log: await LogStore.open(this.disk, { ...options, committedIndex }, logger) }
+      return { machine, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
     }
     const { machine, log } = await openOrFetchState(open, () => ({
       ...this.#states(incarnation),
@@ -300,7 +306,7 @@ export class NodeMember implements Watched {
       logger,
       signal: repair.signal,
     }))
-    if (create) await IdentityStore.create(this.disk, expected, `folder ${this.id}`)
+    if (create) await IdentityStore.create(disk, expected, `folder ${this.id}`)
     if (this.#incarnation !== incarnation) return
     incarnation.log = log
     this.#durable.log = log
@@ -329,7 +335,7 @@ export class NodeMember implements Watched {
 
   #states(incarnation: Incarnation): StateOptions {
     return {
-      disk: this.disk,
+      disk: incarnation.disk,
       link: { call: (to, request) => this.#world.stateCall(this.id, to, request) },
       source: this.#repair(incarnation).source,
       examine: examineRows,
@@ -364,7 +370,7 @@ export class NodeMember implements Watched {
       raft: watched(raft, (inputs, ready) => steps.push({ inputs, ready })),
       log,
       meta,
-      kv: this.kv,
+      kv: incarnation.kv,
       machine: watchedMachine(machine, (index, data, replies) => this.#world.applied(index, data, replies)),
       link: {
         sendRaft: (to, chunks, mayOvertake = false, sent = () => undefined) => {

@@ -1,9 +1,24 @@
-/** Helpers for node-ring members: loading the state machine from rows, and observing the core and the machine. */
+/** Helpers for node-ring members: their access to storage, loading the state machine, and observing it and the core. */
 import type { LogIndex } from '../../src/base/brand.ts'
 import type { Kv, KvRows } from '../../src/base/ports.ts'
 import type { Input, Raft, Ready } from '../../src/raft/index.ts'
+import { SimCrash } from '../support/sim-disk.ts'
 import { AppendMachine, type AppendReply } from './append-machine.ts'
 import type { Row } from './tables.ts'
+
+/**
+ * One process's view of storage that outlives it. The promises of an ended process still run, and one that catches the
+ * first `SimCrash` would otherwise change the files of the next process.
+ */
+export function ownedBy<Storage extends object>(storage: Storage, isAlive: () => boolean): Storage {
+  return new Proxy(storage, {
+    get: (target, key) => {
+      const member: unknown = Reflect.get(target, key)
+      if (!isAlive()) throw new SimCrash()
+      return typeof member === 'function' ? member.bind(target) : member
+    },
+  })
+}
 
 /** Loads the state machine from the tables. */
 export function machineIn(kv: Kv): Promise<AppendMachine> {

@@ -18,6 +18,10 @@ test('a process that has ended writes nothing to its tables any more', async () 
   expect((await runOne('node', 212)).failure).toBeNull()
 })
 
+test('a process that has ended deletes no segments of the next one', async () => {
+  expect((await runOne('node', 826)).failure).toBeNull()
+})
+
 test('a member whose damaged record the others have removed takes their state at its start', async () => {
   expect((await runOne('node', 804)).failure).toBeNull()
 })
