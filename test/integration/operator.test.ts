@@ -55,6 +55,8 @@ test('the expiration of lite topics is set and taken back', async () => {
 test('a dead letter is listed, shown, traced and given back, and a group is set back', async () => {
   await json('topic', 'create', 'orders', '--queues', '1')
   await json('group', 'create', 'shop', '--attempts', '1', '--from', 'earliest')
+  expect((await run('dlq', 'show', 'shop')).text).toMatch(/^Group shop has no dead letters.\s*$/)
+  expect((await run('dlq', 'show', 'sho.p')).text).toContain('no dead letters. Did you mean shop?')
   await json('produce', 'orders', 'one', '--key', 'k1')
   await run('consume', 'orders', '-g', 'shop', '-n', '1', '--no-ack')
   const dead = () => json('dlq', 'list', 'shop')

@@ -118,7 +118,7 @@ function unknownName(
 }
 
 /** Names are for a hint only: without them the hint is shorter. */
-async function namesOrNone(names: Promise<string[]>): Promise<string[]> {
+export async function namesOrNone(names: Promise<string[]>): Promise<string[]> {
   try {
     return await names
   } catch (error) {

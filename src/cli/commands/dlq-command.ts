@@ -1,8 +1,9 @@
 /** `dlq list|show|redrive`: messages that a consumer group could not consume. */
 import type { Command } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
+import { nearest } from '../../base/text/suggest.ts'
 import { gunzipBody } from '../../broker/message/compression.ts'
-import { type AdminClient, withAdmin, withGroupHint } from '../clients/admin-client.ts'
+import { type AdminClient, namesOrNone, withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
@@ -80,7 +81,16 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
 async function show(group: string, options: MaxOption): Promise<void> {
   const messages = await oldest(group, options)
   if (options.json === true) say(JSON.stringify({ group, messages: messages.map(plain) }))
-  else say(messages.length === 0 ? emptyText(`Group ${group} has no dead letters.`) : messageTable(messages))
+  else say(messages.length === 0 ? emptyText(await absenceOf(group, options)) : messageTable(messages))
+}
+
+/** It suggests a name, because a mistyped group has no dead letters either. */
+async function absenceOf(group: string, options: CommonOptions): Promise<string> {
+  const meant = await withAdmin(options, async (client) => {
+    const names = await namesOrNone(client.groupNames())
+    return names.includes(group) ? undefined : nearest(group, names)
+  })
+  return `Group ${group} has no dead letters.${meant === undefined ? '' : ` Did you mean ${meant}?`}`
 }
 
 /** By broker group, which is the order of a redrive. */
