@@ -27,7 +27,7 @@ const AT_A_TIME = 2
 /** A mutant that makes the tests hang is given up. */
 const RUN_MS_MAX = 180_000
 /** Without a mutant every test runs to its end. */
-const SOUND_MS_MAX = 1_200_000
+const SOUND_MS_MAX = 2_400_000
 
 interface Options {
   readonly root: string

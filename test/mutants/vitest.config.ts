@@ -10,6 +10,8 @@ import { testRank, UNREACHED } from './tests-of.ts'
 const root = join(import.meta.dirname, '..', '..')
 const mutant = chosenMutant()
 const killers = readKillers(root)
+/** A mutant can make a test hang. Without one, a timeout would end the whole run. */
+const timeoutMs = mutant === null ? 240_000 : 20_000
 
 class LikelyFirst extends BaseSequencer {
   override async sort(files: Parameters<BaseSequencer['sort']>[0]): ReturnType<BaseSequencer['sort']> {
@@ -31,8 +33,9 @@ export default defineConfig({
   test: {
     include: process.env[TESTS_VARIABLE]?.split(' ') ?? [],
     exclude: [...UNREACHED],
-    testTimeout: 20_000,
-    hookTimeout: 20_000,
+    setupFiles: ['test/support/property-seed.ts'],
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
     // One thread and one copy of each module: a process a mutant, and it should start fast.
     pool: 'threads',
     isolate: false,
