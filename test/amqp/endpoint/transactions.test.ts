@@ -3,9 +3,13 @@ import { encodeControl } from '../../../src/amqp/codec/encode.ts'
 import { TRANSACTIONS_PER_CONNECTION_MAX } from '../../../src/amqp/endpoint/transactions.ts'
 import { TRANSACTION_BYTES_MAX, TRANSACTION_SENDS_MAX } from '../../../src/base/amqp/amqp-limits.ts'
 import { SENDS_CLOSED_KEY } from '../../../src/base/attributes/settings.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../src/base/limits.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
+import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { ACCEPTED, textMessage, verdictOf, within } from '../../support/amqp-client.ts'
+import { QuietLogger } from '../../support/manual-clock.ts'
 import { AMQP_ALLOW_ALL, admitting, marked, numbered, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 import { groupRequest, requestKey } from '../../support/sim-broker.ts'
 
@@ -134,32 +138,86 @@ test('a send without permission is rejected in a transaction too, and rolls it b
   expect([await amqp.empty('q'), await amqp.empty('secret')]).toEqual([[], []])
 })
 
-test.each(['the write permission', 'a quota'])(
+const MIB = 1024 * 1024
+const OVER_QUOTA = { condition: 'amqp:resource-limit-exceeded', description: 'a quota is exceeded' }
+
+/** A session on a member whose resources the test can exhaust. `fill` and `empty` use another member. */
+async function scarce() {
+  const exhausted = { quota: false, memory: false }
+  const memory = {
+    admit: () => (exhausted.memory ? new BrokerError('BUSY', 'the memory of a member is exhausted') : null),
+    mqttBytesMax: Number.POSITIVE_INFINITY,
+  }
+  const amqp = await SimEndpoint.start({ memory, diskReserveBytes: 4 * MIB })
+  amqp.addHolder()
+  const budget = new ByteBudget(MIB, amqp.sim.clock, new QuietLogger())
+  const admit = () => (exhausted.quota ? OVER_QUOTA : undefined)
+  const authenticate = admitting({ ...AMQP_ALLOW_ALL, admit })
+  const session = await amqp.session({ at: amqp.addHolder({ authenticate, memory: clientMemoryOf(budget) }) })
+  const [coordinator, sender] = [await session.coordinator(), await session.sender('out')]
+  return { amqp, exhausted, budget, session, coordinator, sender }
+}
+
+test.each<[string, string, number, (scene: Awaited<ReturnType<typeof scarce>>) => unknown]>([
+  [
+    'the write permission',
+    'no write permission',
+    1,
+    ({ amqp: { sim } }) => {
+      const changes = [{ scope: 'group', name: '', key: SENDS_CLOSED_KEY, value: 1 }] as const
+      const closing = encodeCommand({ type: 'changeSettings', request: requestKey(), changes })
+      return sim.finish(sim.broker.log.propose(closing))
+    },
+  ],
+  ['a quota', 'quota', 1, ({ exhausted }) => (exhausted.quota = true)],
+  [
+    'disk space',
+    'disk',
+    1,
+    ({ amqp: { sim } }) => {
+      sim.disk.capacityBytes = sim.disk.usedBytes + 2 * MIB
+      return sim.run(3_000, 100)
+    },
+  ],
+  ['memory in the broker group', 'memory of a member', 1, ({ exhausted }) => (exhausted.memory = true)],
+  ['memory for clients', 'clients.memoryBytes', 200_000, ({ budget }) => budget.overdraw(0.75 * MIB)],
+])(
   'rollbacks for lack of %s use no attempts, so the input does not become dead letters',
-  async (cause) => {
-    const amqp = await SimEndpoint.start()
+  async (_, reason, bytes, exhaust) => {
+    const scene = await scarce()
+    const { amqp, session, coordinator, sender } = scene
     await amqp.fill('in', ['a'])
-    const overQuota = { condition: 'amqp:resource-limit-exceeded', description: 'a quota is exceeded' }
-    const admit = () => (cause === 'a quota' ? overQuota : undefined)
-    const at = amqp.addHolder({ authenticate: admitting({ ...AMQP_ALLOW_ALL, admit }) })
-    const session = await amqp.session({ at })
-    const [coordinator, receiver, sender] = [
-      await session.coordinator(),
-      await session.receiver('in'),
-      await session.sender('out'),
-    ]
-    const changes = [{ scope: 'group', name: '', key: SENDS_CLOSED_KEY, value: 1 }] as const
-    const closing = encodeCommand({ type: 'changeSettings', request: requestKey(), changes })
-    if (cause === 'the write permission') await amqp.sim.finish(amqp.sim.broker.log.propose(closing))
+    const receiver = await session.receiver('in')
+    await exhaust(scene)
+    const error = { condition: ROLLED_BACK, description: expect.stringContaining(reason) }
     const rollbacks = DELIVERY_ATTEMPTS_DEFAULT + 1
     for (let id = 0; id < rollbacks; id++) {
       const txnId = await coordinator.declare()
       await receiver.drain(1)
       session.settle(id, id, within(txnId, ACCEPTED))
-      await sender.send('x', { state: within(txnId) })
-      expect(verdictOf(await coordinator.discharge(txnId))).toBe(ROLLED_BACK)
+      await sender.send('x'.repeat(bytes), { state: within(txnId) })
+      expect(await coordinator.discharge(txnId)).toMatchObject({ error })
     }
     expect(await amqp.empty('in')).toEqual([`a${'+'.repeat(rollbacks)}`])
+  },
+)
+
+test.each(['queue', 'topic'])(
+  'after a rollback for a shortage, the messages of a %s return first and as redelivered',
+  async (kind) => {
+    const { amqp, exhausted, session, coordinator, sender } = await scarce()
+    const receiver = await session.receiver({ address: 'in', capabilities: [kind] })
+    await amqp.fill('in', ['a', 'b', 'c'])
+    const txnId = await coordinator.declare()
+    await receiver.drain(2)
+    session.settle(0, 1, within(txnId, ACCEPTED))
+    exhausted.quota = true
+    await sender.send('x', { state: within(txnId) })
+    const outcome = coordinator.discharge(txnId, true)
+    receiver.flow(10)
+    await outcome
+    await receiver.receive(5)
+    expect(marked(receiver.messages.slice(2))).toEqual(['a+', 'b+', 'c'])
   },
 )
 
@@ -179,6 +237,21 @@ test.each<[string, (moving: Moving) => unknown]>([
         if (sender.credit === 0) await session.client.wait('credit arrives', () => sender.credit > 0)
         sender.transfer('y', { state })
       }
+      await coordinator.discharge(txnId)
+    },
+  ],
+  [
+    'too many bytes',
+    async ({ coordinator, sender, state, txnId }) => {
+      for (let bytes = 0; bytes <= TRANSACTION_BYTES_MAX; bytes += 500_000)
+        sender.transfer('y'.repeat(500_000), { state })
+      await coordinator.discharge(txnId)
+    },
+  ],
+  [
+    'a send without an address',
+    async ({ session, coordinator, state, txnId }) => {
+      await (await session.sender({})).send('y', { state })
       await coordinator.discharge(txnId)
     },
   ],

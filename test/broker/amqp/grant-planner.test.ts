@@ -63,17 +63,20 @@ test('a drain ends although every batch has a send that the selector does not ma
   expect(await world.take(consumer)).toMatchObject({ bodies: [], isExhausted: true })
 })
 
-test.each(['release', 'close'])('a batch ends before a take that would overtake a %s', async (how) => {
-  const world = await AmqpWorld.start()
-  const first = await world.attach()
-  await world.send(first.connection, ['a', 'b'])
-  const { receipts } = await world.take(first, 1)
-  const second = await world.attach()
-  const close = { type: 'close', connection: first.connection, isLost: true } as const
-  const returning = how === 'close' ? close : settleOf(first, receipts, 'release')
-  expect(await world.outcomes(returning, takeOf(second))).toEqual(['done'])
-  expect((await world.drain(second)).bodies).toEqual(['a', 'b'])
-})
+test.each(['release', 'fail', 'excuse', 'close'] as const)(
+  'a batch ends before a take that would overtake the %s of a claim',
+  async (how) => {
+    const world = await AmqpWorld.start()
+    const first = await world.attach()
+    await world.send(first.connection, ['a', 'b'])
+    const { receipts } = await world.take(first, 1)
+    const second = await world.attach()
+    const close = { type: 'close', connection: first.connection, isLost: true } as const
+    const returning = how === 'close' ? close : settleOf(first, receipts, how)
+    expect(await world.outcomes(returning, takeOf(second))).toEqual(['done'])
+    expect((await world.drain(second)).bodies).toEqual(['a', 'b'])
+  },
+)
 
 test('competing links share a backlog, in one batch and from different members', async () => {
   const world = await AmqpWorld.start()
