@@ -47,7 +47,7 @@ export const CLASSIC_MUTANTS = [
     ],
   ]),
   ...mutantsOf('broker/classic/offset-fences.ts', null, [
-    ['trusts the offset that a backup holds', ' && stored.storedAt > found.time', ''],
+    ['trusts the offset that a backup holds', 'stored.storedAt > found.time', 'stored.storedAt >= 0'],
     ['shares one fence among broadcasting consumers', "/${connection ?? ''}`", '`'],
     ['never lifts an offset fence', 'endsAt >= ledNow()', 'endsAt >= ledNow() - endsAt'],
     [
@@ -150,7 +150,11 @@ export const CLASSIC_MUTANTS = [
     ['marks stale offsets below their format level', 'if (state.level < INTEGRITY_LEVEL) return', ''],
   ]),
   ...mutantsOf('broker/broker.ts', null, [
-    ['takes sends before a restored group has rejoined', 'this.brokerGroups.sendRefusal()', 'null'],
+    [
+      'takes sends before a restored group has rejoined',
+      '(sentCount(command) > 0 ?',
+      '(sentCount(command) < 0 ?',
+    ],
   ]),
   ...mutantsOf('broker/machine/classic/pop-mode.ts', null, [
     [
