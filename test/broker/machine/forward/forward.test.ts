@@ -63,6 +63,19 @@ describe('a topic that is forwarded', () => {
     expect(harness.machine.takeEffects().arrived).toContain(2)
   })
 
+  test('keeps its position across a restart, also if its row was written before it advanced', () => {
+    const harness = new Harness()
+    topics(harness, NORMAL, NORMAL)
+    send(harness, 0, 3)
+    harness.one({ type: 'startForward', from: 1, to: 2, start: 'earliest' })
+    harness.drain()
+    expect(forward(harness, 0, 2)).toEqual(DONE)
+    harness.restart()
+    expect(forward(harness, 0)).toEqual(CHANGED)
+    expect(forward(harness, 2)).toEqual(DONE)
+    expect(bodies(harness, 2)).toEqual(['body 0', 'body 1', 'body 2'])
+  })
+
   test('starts with what comes from then on when that is asked', () => {
     const harness = new Harness()
     topics(harness, NORMAL, NORMAL)
