@@ -25,9 +25,13 @@ function update(sim: SimBroker, change: Partial<PolicyUpdate>): Promise<unknown>
 test('a pause ends a waiting receive, outlasts an update that omits it, and loses nothing', async () => {
   const { sim } = await ConsumerHarness.start()
   const waiting = sim.receive({ topic: 't', pollUntilMono: sim.clock.mono() + 60_000 }).catch(String)
+  let outcome: unknown = 'waiting'
+  void waiting.then((result) => (outcome = result))
   await sim.run(500)
+  expect(outcome).toBe('waiting')
   await update(sim, { paused: true })
-  expect(await sim.finish(waiting)).toContain('consumer group g is paused')
+  await sim.run(500)
+  expect(outcome).toContain('consumer group g is paused')
   await sim.finish(sim.admin.updateGroup(groupRequest('g', '', 0, 5)))
   await sim.send('t', ['a'])
   await expect(sim.finish(sim.receive({ topic: 't' }))).rejects.toMatchObject({ code: 'FORBIDDEN' })
