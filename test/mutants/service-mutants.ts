@@ -32,7 +32,7 @@ export const SERVICE_MUTANTS = [
     [
       'does not see that a segment is missing',
       'if (left <= 0) return undefined',
-      'if (left !== 1) return undefined',
+      'if (left <= 0 || this.#files.at(next) === undefined) return undefined',
     ],
     [
       'gives a bad sector up with all around it',
@@ -55,7 +55,7 @@ export const SERVICE_MUTANTS = [
       "check.type === 'ok' && check.header.headerCrc === location.headerCrc",
       "check.type !== 'torn'",
     ],
-    ['repairs what may be cut meanwhile', 'if (!this.#isRecord(record, location)) return false', ''],
+    ['repairs what may be cut meanwhile', 'this.#isGone(location) || bytes.byteLength', 'bytes.byteLength'],
     [
       'does not read again what it repaired',
       'return (await this.#damageOf(location)) === undefined',

@@ -269,6 +269,14 @@ describe('damage', () => {
     }
   })
 
+  test('a segment that is missing above the mark is refused when another one follows', async () => {
+    const { disk } = await filled({ markAtEnd: false })
+    disk.lose(segmentPaths(disk).at(-2) ?? '')
+    const { code, message } = await openError(disk)
+    expect(code).toBe('DATA_DAMAGED')
+    expect(message).toMatch(/its segment is missing; a later segment follows\.$/)
+  })
+
   test('a segment that is too short is refused, wherever it was cut', async () => {
     const { disk } = await filled({ markAtEnd: true })
     for (const path of segmentPaths(disk)) {

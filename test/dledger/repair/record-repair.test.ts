@@ -87,6 +87,22 @@ test('a record that is whole but another one is not written: the next peer is as
   expect(utf8Text(await body)).toBe('m0'.padEnd(800, '.'))
 })
 
+test('an intact record of another term at the same index and position is never written', async () => {
+  const { disk, log, peer } = await pair()
+  await log.close()
+  const diverged = await openLog(new SimDisk(), { create: true })
+  await append(diverged, 2, [bodyOf('other', 800)])
+  const again = await openRepairing(disk, sourceOf(serveOf(diverged), serveOf(peer)))
+  again.integrity.knowCommitted(() => again.lastIndex)
+  flip(disk, 100)
+  let writes = 0
+  disk.hook = ({ kind, path }) => {
+    if (kind === 'write' && path === FIRST) writes++
+  }
+  expect(utf8Text(await again.readBody(logIndex(1)))).toBe('m0'.padEnd(800, '.'))
+  expect(writes).toBe(1)
+})
+
 test('a repair that the disk does not give back is made again', async () => {
   const { disk, log, clock } = await pair()
   let writes = 0
@@ -152,6 +168,30 @@ test('a record that is cut at any moment of its repair is not written into the l
     await read
     expect(await (await open(FIRST, { create: false })).size()).toBe(log.end)
   }
+})
+
+test('a record that is replaced while a peer is asked for it does not overwrite its successor', async () => {
+  const { disk, log, peer, clock } = await pair()
+  await log.close()
+  const answers: (() => void)[] = []
+  const slow: Serve = async (first, bytesMax) => {
+    await new Promise<void>((resolve) => answers.push(resolve))
+    return serveOf(peer)(first, bytesMax)
+  }
+  const again = await openRepairing(disk, sourceOf(slow), { clock })
+  again.integrity.knowCommitted(() => logIndex(1))
+  flip(disk, 1000)
+  const read = again.readBody(logIndex(2)).catch((error: unknown) => error)
+  await settle()
+  expect(answers).toHaveLength(1)
+  await again.write([{ cut: again.adopt([], logIndex(2)), records: [] }])
+  await append(again, 2, [bodyOf('successor', 800)])
+  const replaced = segmentsOf(disk)
+  for (const answer of answers) answer()
+  await settle()
+  expect(segmentsOf(disk)).toEqual(replaced)
+  clock.advance(200)
+  expect(await read).toBeInstanceOf(BrokerError)
 })
 
 test('a repair that the disk does not take stops the log for good', async () => {
