@@ -97,7 +97,8 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
       'grpc.max_send_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 100,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
-      'grpc.enable_retries': 0,
+      // Without a service config, gRPC repeats only a call that the server never began, such as one that a GOAWAY overtook.
+      'grpc.service_config_disable_resolution': 1,
       // Cluster traffic is direct: `https_proxy` and its relatives are set for access to the internet.
       'grpc.enable_http_proxy': 0,
       'grpc.use_local_subchannel_pool': 1,

@@ -149,23 +149,17 @@ test('clients of a preferred leader that is stopped notice nothing: no receive a
     while (!over.signal.aborted)
       await act().catch((error: unknown) => failed.push(`${what}: ${String(error)}`))
   }
-  // gRPC libraries transparently retry a stream that a GOAWAY kept from starting. This client has that turned off.
-  const retried = <Result>(call: () => Promise<Result>): Promise<Result> =>
-    call().catch((error: unknown) => {
-      if (String(error).includes('Stream refused by server')) return call()
-      throw error
-    })
   const receiving = Array.from({ length: 4 }, () =>
     often('receive', async () => {
-      const { code, messages } = await retried(() => client.receive(TOPIC, 'g', { waitMs: 10_000 }))
+      const { code, messages } = await client.receive(TOPIC, 'g', { waitMs: 10_000 })
       if (code !== Code.OK && code !== Code.MESSAGE_NOT_FOUND) failed.push(`receive: ${code}`)
       got.push(...messages.map(({ body }) => Buffer.from(body).toString()))
-      if (messages.length > 0) await retried(() => client.ack(TOPIC, 'g', messages))
+      if (messages.length > 0) await client.ack(TOPIC, 'g', messages)
     }),
   )
   const sending = often('send', async () => {
     const body = `m${sent.length}`
-    const { status } = await retried(() => client.send(TOPIC, [{ body }]))
+    const { status } = await client.send(TOPIC, [{ body }])
     if (status?.code === Code.OK) sent.push(body)
     else failed.push(`send: ${status?.code} ${status?.message}`)
     await sleep(20)

@@ -1,7 +1,10 @@
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { constants, createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { MessagingServiceCalls, ReceiveMessageResponse } from '../../src/rpc/generated/apache-service.ts'
 import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
@@ -52,6 +55,22 @@ test('metadata arrives', async () => {
   await using client = open(server.port)
   await client.call('Heartbeat', {}, { timeoutMs: 5000, metadata: { 'x-mq-client-id': 'me' } })
   expect(seen).toEqual(['me'])
+})
+
+test.each([
+  { reset: 'NGHTTP2_REFUSED_STREAM', attempts: 2 },
+  { reset: 'NGHTTP2_INTERNAL_ERROR', attempts: 1 },
+] as const)('a call that meets $reset is made $attempts times', async ({ reset, attempts }) => {
+  let streams = 0
+  const server = createServer().on('stream', (stream) => {
+    streams += 1
+    stream.on('error', () => undefined).close(constants[reset])
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  await using client = open((server.address() as AddressInfo).port)
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 5000 })).rejects.toMatchObject({ code: 'CLOSED' })
+  expect(streams).toBe(attempts)
 })
 
 test('a call ends at its time-out, and at its signal, with an unknown outcome', async () => {
