@@ -8,7 +8,7 @@ import { projectFolder } from '../../harness/processes.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { buildCommit, withOlder } from '../builds/build.ts'
 import { noNamespaces } from '../cluster/namespaces.ts'
-import { type Ended, runOne, runConcurrently } from '../many/child-run.ts'
+import { type Ended, lastLinesOf, runOne, runConcurrently } from '../many/child-run.ts'
 import type { Fault } from '../nemesis/fault.ts'
 import { FAULTS } from '../nemesis/faults.ts'
 import { leftOut } from '../nemesis/left-out.ts'
@@ -110,7 +110,7 @@ function lineOf(run: Ended): string {
 
 /** The run's faults, and the findings of every checker that did not pass. */
 function findingsOf({ summary, folder }: Ended): string[] {
-  if (summary === undefined) return [`ended without a verdict: see ${folder}`]
+  if (summary === undefined) return [`ended without a verdict: see ${folder}`, ...lastLinesOf(folder)]
   const details = summary.judgements
     .filter(({ verdict }) => verdict !== true)
     .flatMap(({ judge, verdict, stories: lines }) =>

@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { SUMMARY_FILE, type Summary } from '../report/summary.ts'
 
+const OUTPUT_FILE = 'output.txt'
+const LAST_LINES = 16
+
 const children = new Set<ChildProcess>()
 const stopped = new AbortController()
 
@@ -31,7 +34,7 @@ export interface Ended {
 export async function runOne(folder: string, plan: Plan): Promise<Ended> {
   const own = join(folder, plan.name)
   mkdirSync(own, { recursive: true })
-  const output = openSync(join(own, 'output.txt'), 'w')
+  const output = openSync(join(own, OUTPUT_FILE), 'w')
   const main = fileURLToPath(new URL('../main.js', import.meta.url))
   const started = performance.now()
   const child = spawn(process.execPath, [main, ...plan.args, '--folder', own], {
@@ -57,6 +60,11 @@ export async function runOne(folder: string, plan: Plan): Promise<Ended> {
     page,
     seconds: Math.round((performance.now() - started) / 1_000),
   }
+}
+
+/** The end of a run's output. A CI machine may keep none of its files. */
+export function lastLinesOf(folder: string): string[] {
+  return readFileSync(join(folder, OUTPUT_FILE), 'utf8').trimEnd().split('\n').slice(-LAST_LINES)
 }
 
 /** Calls `work` for each item, `atATime` concurrently, until `endRuns`. Returns the results in list order. */
