@@ -65,11 +65,11 @@ export class Group {
     this.#clusterId = (options.config?.['bootstrap'] as string | undefined) ?? CLUSTER_ID
   }
 
-  /** Starts a new group and waits until it is healthy. */
+  /** Starts a new group and waits until it is healthy and accepts every command. */
   static async start(options: GroupOptions = {}): Promise<Group> {
     const group = await Group.launch(options)
     try {
-      await group.healthy()
+      await group.#started()
     } catch (error) {
       await group.close()
       throw error
@@ -204,13 +204,23 @@ export class Group {
   /** Starts the members of a stopped group, and waits until it is healthy. */
   async startAll(): Promise<void> {
     for (const member of this.members) member.start()
-    await this.healthy()
+    await this.#started()
   }
 
   async close(): Promise<void> {
     await this.killAll()
     for (const member of this.members) member.admin.close()
     if (this.#options.folder === undefined) rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  /** A group is healthy before it has raised its format level, and refuses newer commands until then. */
+  async #started(): Promise<void> {
+    await this.healthy()
+    await this.#until('the highest format level', (states) => {
+      const level = Math.min(...[...states.values()].map(({ formatLevelKnown }) => formatLevelKnown))
+      const raised = [...states.values()].filter(({ formatLevel }) => formatLevel >= level)
+      return raised.length === this.members.length || undefined
+    })
   }
 
   async #newMember(id: number, place: MemberPlace): Promise<Member> {

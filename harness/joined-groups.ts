@@ -4,7 +4,7 @@ import { Group, type GroupOptions } from './group.ts'
 import type { Member } from './member.ts'
 import { eventually } from './wait.ts'
 
-/** A new group refuses to join until it has raised its format level and stored its first user. */
+/** A new group refuses to join until it has stored its first user. */
 const JOIN_MS_MAX = 30_000
 
 export interface JoinedGroupsOptions {

@@ -16,6 +16,8 @@ export interface MemberStatus {
   readonly lastIndex: number
   readonly commitIndex: number
   readonly appliedIndex: number
+  readonly formatLevel: number
+  readonly formatLevelKnown: number
   readonly digests: readonly { readonly index: number; readonly digest: string }[]
   readonly peers: readonly { readonly id: number; readonly connected: boolean; readonly refusal: string }[]
   readonly problems: readonly string[]
