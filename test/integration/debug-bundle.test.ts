@@ -8,6 +8,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { PROGRAM } from '../../harness/processes.ts'
+import { sleep } from '../../harness/wait.ts'
+import { CURRENT_FOR_MS } from '../../src/auth/freshness.ts'
 import type { Manifest } from '../../src/cli/debug/bundle.ts'
 import { PROGRAM_VERSION } from '../../src/observe/version.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
@@ -100,6 +102,8 @@ test('the last member of a group without a leader gives all its files', async ()
   await Promise.all([2, 3].map((id) => group.member(id).signal('SIGKILL')))
   const leaderId = async (): Promise<unknown> => (await group.member(1).admin.describeMember())?.leaderId
   await expect.poll(leaderId, { timeout: 60_000 }).toBe(0)
+  // The member then no longer trusts its users, and serves only status calls.
+  await sleep(CURRENT_FOR_MS)
   const args = [cliProgram(), 'debug', 'bundle', '-', ...flags('root')]
   const { stdout, stderr } = await exec(process.execPath, args, { encoding: 'buffer' })
   writeFileSync(directory.file('leaderless.tar.gz'), stdout)
