@@ -148,17 +148,20 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     await exec('dledger-0', healthy).done
     const routed = `dledger-cli status --namesrv dledger-1.${spec.serviceName}.${metadata.namespace}.svc.cluster.local:9876`
     await vi.waitFor(async () => expect(await exec('dledger-0', routed).done).toContain(':10911'), WAIT)
-    for (const { httpGet } of [member.startupProbe, member.livenessProbe, member.readinessProbe]) {
+    const passes = async (pod: string, { httpGet }: Probe): Promise<void> => {
       const port = member.ports.find(({ name }) => name === httpGet.port)?.containerPort
-      const probe = `fetch('http://dledger-1:${port}${httpGet.path}').then((r) => process.exit(r.ok ? 0 : 1))`
+      const probe = `fetch('http://${pod}:${port}${httpGet.path}').then((r) => process.exit(r.ok ? 0 : 1))`
       await vi.waitFor(() => exec('dledger-0', shellWords(['node', '-e', probe])).done, WAIT)
     }
+    for (const probe of [member.startupProbe, member.livenessProbe, member.readinessProbe])
+      await passes('dledger-1', probe)
 
     running[2]?.process.kill('SIGKILL')
     await expect(running[2]?.done).rejects.toThrow('SIGKILL')
     rmSync(machines.path('dledger-2', 'var-lib/dledger/data'), { recursive: true })
     const joining = `${configOf('dledger-2').replaceAll('id: 3', 'id: 4')}join: prod-1\n`
     await startPod('dledger-2', () => configure('dledger-2', joining))
+    await passes('dledger-2', member.startupProbe)
     const [replace = ''] = blocksUnder(PAGE, 'A lost volume')
     const command = matched(replace, / -- (.*)/).replaceAll('$host', matched(replace, /^host=(.*)/))
     await exec('dledger-0', command).done

@@ -15,6 +15,7 @@ import { cli } from './programs.ts'
 
 const TOPIC = 'named'
 const LEARN_MS_MAX = 10_000
+const START_MS_MAX = 60_000
 
 let folder: string
 let servers: NameServerProcess[]
@@ -38,16 +39,19 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** What a name server says of the group; `undefined` when it does not answer or knows none. */
-async function known(name: ServiceClient<NameServerCalls>): Promise<BrokerGroup | undefined> {
-  const answer = await name
-    .call('DescribeCluster', { cluster: 'default' }, { timeoutMs: 1_000 })
-    .catch(() => undefined)
-  return answer?.groups[0]
+/** `undefined` when the name server does not answer. */
+function describe(name: ServiceClient<NameServerCalls>) {
+  return name.call('DescribeCluster', { cluster: 'default' }, { timeoutMs: 1_000 }).catch(() => undefined)
 }
 
-/** Waits until every name server knows the whole group, its leader and its topics. */
+/** What a name server says of the group; `undefined` when it does not answer or knows none. */
+async function known(name: ServiceClient<NameServerCalls>): Promise<BrokerGroup | undefined> {
+  return (await describe(name))?.groups[0]
+}
+
+/** Waits until every name server knows the whole group, its leader and its topics. `msMax` excludes its start. */
 async function allKnow(msMax: number): Promise<void> {
+  for (const name of names) await expect.poll(() => describe(name), { timeout: START_MS_MAX }).toBeDefined()
   const leader = await group.leader()
   const { term = 0 } = (await leader.admin.describeMember()) ?? {}
   for (const name of names) {
