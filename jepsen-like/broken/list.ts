@@ -194,10 +194,7 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'topics-lost',
     bug: 'a topic that was created is forgotten when members start again',
-    mutants: changes(
-      ['broker/machine/catalog/topic-lifecycle.ts', 'state.rows.touch(topic)', ''],
-      ['broker/machine/queue/send.ts', 'rows.touch(topic)', ''],
-    ),
+    mutants: changes(['broker/machine/rows/load-rows.ts', 'new Topic(id, name,', 'new Topic(id, String(id),']),
     workload: 'topics',
     nemesis: 'kill-all,kill-all',
     shows: /was created, yet/,
@@ -249,7 +246,8 @@ export const BROKEN: readonly Broken[] = [
       '',
     ]),
     workload: 'conservation',
-    nemesis: 'kill-all',
+    // The first kill can precede the flush of the parked rows, and the last one follows retention.
+    nemesis: 'kill-all,kill-all,kill-all',
     startNear: '2^31',
     shows: /lost to .*-parked: /,
   },
