@@ -7,7 +7,7 @@ import type { Signal } from '../../base/signal.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
-import type { Connection } from '../machine/amqp/amqp-rows.ts'
+import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
 import {
   type Batch,
   type Operation,
@@ -29,6 +29,8 @@ import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-p
 import { KeyedLocks } from './keyed-locks.ts'
 import { refusalOf } from './refusals.ts'
 
+/** After this many postponements a link's take waits for its turn, so that its consumer cannot starve. */
+const POSTPONED_TAKES_MAX = 3
 const NOTHING: Operation = { type: 'nothing' }
 const ENDED = refusedAs('ended', 'the connection has been ended')
 const NO_MEMORY = refusedAs(
@@ -89,9 +91,11 @@ export class AmqpLeader {
     if (batch.operations.some(({ type }) => type === 'take')) await log.waitApplied(log.commitIndex, signal)
     const destinations = new Destinations(this.#options, signal)
     await destinations.prepare(batch.operations)
-    return this.#groups.run(this.#groupsOf(batch), async () =>
-      this.#proposeNew(batch, await this.#convertFirst(batch, destinations)),
-    )
+    const { groups, postponed } = this.#scheduleTakes(batch)
+    return this.#groups.run(groups, async () => {
+      const planner = new GrantPlanner(this.#options, this.#memory, postponed)
+      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, planner))
+    })
   }
 
   /** Then `apply` ignores its operations. */
@@ -101,23 +105,32 @@ export class AmqpLeader {
     return false
   }
 
-  /** A temporary has only one reading connection, and so one member. */
-  #groupsOf({ operations }: Batch<Request>): Set<number> {
-    const { links } = this.#options.view.amqp
-    const groups = new Set<number>()
-    for (const request of operations)
-      if (request.type === 'take') groups.add(links.get(request.link)?.fields.groupId ?? 0)
-    groups.delete(0)
-    return groups
+  /** The groups to lock, and the links whose takes are postponed because the batch's sends would wait for their lock. */
+  #scheduleTakes({ operations }: Batch<Request>): { groups: Set<number>; postponed: Set<Link> } {
+    const [groups, postponed] = [new Set<number>(), new Set<Link>()]
+    const hasSends = operations.some(({ type }) => type === 'send')
+    for (const request of operations) {
+      const link = request.type === 'take' ? this.#options.view.amqp.links.get(request.link) : undefined
+      // A temporary has only one reading connection, and so one member.
+      if (link === undefined || link.fields.groupId === 0) continue
+      const mayPostpone = hasSends && this.#memory.of(link).postponedTakes < POSTPONED_TAKES_MAX
+      if (mayPostpone && this.#groups.isHeld(link.fields.groupId)) postponed.add(link)
+      else groups.add(link.fields.groupId)
+    }
+    return { groups, postponed }
   }
 
   /** The operations of the first requests, as many as one entry can apply correctly and without stalling the members. */
-  async #convertFirst(batch: Batch<Request>, destinations: Destinations): Promise<Operation[]> {
+  async #convertFirst(
+    batch: Batch<Request>,
+    destinations: Destinations,
+    planner: GrantPlanner,
+  ): Promise<Operation[]> {
     const { view, memory } = this.#options
     const conversion = {
       destinations,
       sends: new BatchSends(this.#options, destinations, batch),
-      planner: new GrantPlanner(this.#options, this.#memory),
+      planner,
       hasMemory: view.amqp.memoryBytes < (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX),
     }
     const operations: Operation[] = []

@@ -33,6 +33,8 @@ interface LinkMemory {
   /** Counts the takes, which start at the queues in turn. */
   turn: number
   inexactTakes: number
+  /** Since its last take that was planned. */
+  postponedTakes: number
 }
 
 /** What one term's leader remembers between batches. It ends with the links, groups and temporaries. */
@@ -41,7 +43,12 @@ export class PlannerMemory {
   readonly #notes = new WeakMap<object, Map<number, Map<number, ClaimNote>>>()
 
   of(link: Link): LinkMemory {
-    return getOrAdd(this.#links, link, () => ({ places: new Map(), turn: 0, inexactTakes: 0 }))
+    return getOrAdd(this.#links, link, () => ({
+      places: new Map(),
+      turn: 0,
+      inexactTakes: 0,
+      postponedTakes: 0,
+    }))
   }
 
   /** `owner` is the row of the group or the temporary. */
@@ -58,10 +65,11 @@ export interface GrantPlannerOptions {
   readonly now: () => number
 }
 
-/** Plans for one batch. Rule: until that is applied, no other batch is planned for the groups of its takes. */
+/** Plans for one batch. Rule: until that is applied, no other batch is planned for the groups of the takes that it plans. */
 export class GrantPlanner {
   readonly #options: GrantPlannerOptions
   readonly #memory: PlannerMemory
+  readonly #postponed: ReadonlySet<Link>
   /** By the row of the group or the temporary. */
   readonly #drafts = new Map<object, readonly QueueDraft[]>()
   readonly #shares = new Map<object, Map<string, number>>()
@@ -74,9 +82,11 @@ export class GrantPlanner {
   #releasesConnection = false
   #endsClaims = false
 
-  constructor(options: GrantPlannerOptions, memory: PlannerMemory) {
+  /** The takes of the `postponed` links get no messages and are not exhausted, so the links ask again. */
+  constructor(options: GrantPlannerOptions, memory: PlannerMemory, postponed: ReadonlySet<Link>) {
     this.#options = options
     this.#memory = memory
+    this.#postponed = postponed
   }
 
   /** Call it for each operation of the batch, in order. */
@@ -97,8 +107,13 @@ export class GrantPlanner {
     const empty: Grant = { type: 'grant', connection, link: id, parts: [], isExhausted: true }
     // `apply` refuses it.
     if (link?.connection.id !== connection || !link.isClaiming) return empty
-    if (!this.#isFirst && this.#needsOwnBatch(link)) return undefined
     const memory = this.#memory.of(link)
+    if (this.#postponed.has(link)) {
+      memory.postponedTakes++
+      return { ...empty, isExhausted: false }
+    }
+    if (!this.#isFirst && this.#needsOwnBatch(link)) return undefined
+    memory.postponedTakes = 0
     const isRedelivering = this.#draftsOf(link).some((draft) => draft.isRedelivering)
     // The claims of a temporary are limited by the room of its position.
     const room =

@@ -4,6 +4,10 @@ export class KeyedLocks<Key> {
   /** Resolves when the last task with the key has ended. */
   readonly #tails = new Map<Key, Promise<unknown>>()
 
+  isHeld(key: Key): boolean {
+    return this.#tails.has(key)
+  }
+
   /** A task queues for all its keys at once, so two tasks never wait for each other. */
   run<T>(keys: ReadonlySet<Key>, task: () => Promise<T>): Promise<T> {
     const earlier = [...keys].flatMap((key) => this.#tails.get(key) ?? [])

@@ -90,6 +90,28 @@ test('competing links share a backlog, in one batch and from different members',
   expect(bodies).toEqual(['012', '345', '6'])
 })
 
+test('sends do not wait for the take of another member, but their own take is postponed at most three times', async () => {
+  const world = await AmqpWorld.start()
+  const other = world.member('g/2')
+  const [rival, own, uncontended] = [
+    await world.attach(),
+    await other.attach(),
+    await other.attach({ address: 'r' }),
+  ]
+  await world.send(rival.connection, numbers(20))
+  const send = sendOf(own.connection, 'x')
+  const takes = []
+  for (let round = 0; round < 5; round++) {
+    const batches = [world.propose([takeOf(rival, 1)]), other.propose([send, takeOf(own, 1)])]
+    const [, results = []] = await world.sim.finish(Promise.all(batches))
+    const { bodies, isExhausted } = await other.taken(results[1])
+    takes.push(isExhausted ? 'exhausted' : bodies.join())
+    await other.submit(send, takeOf(uncontended))
+  }
+  expect(takes).toEqual(['', '', '', '4', ''])
+  expect((await other.taken((await other.submit(send, takeOf(own, 1)))[1])).bodies).toEqual(['6'])
+})
+
 test('a take is not exhausted if the grant before it in its batch is refused', async () => {
   const world = await AmqpWorld.start()
   const [one, two] = [await world.attach(), await world.attach()]
