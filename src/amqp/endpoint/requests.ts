@@ -52,7 +52,13 @@ export class Requests {
     this.#count++
     this.#bytes += bytes
     const settle = (result: Result): void => this.#settle(bytes, expectsEnded, result, done)
-    stream.submit({ operation: request, bytes, owner: undefined, done: settle })
+    stream.submit({
+      operation: request,
+      bytes,
+      owner: undefined,
+      recurs: request?.type === 'send',
+      done: settle,
+    })
     if (memory.acquire(bytes)) return
     // The request is in memory already, so refusing it would free nothing that pausing does not.
     memory.overdraw(bytes)

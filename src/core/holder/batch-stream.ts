@@ -12,6 +12,7 @@ import { isRetryable } from '../../routing/retry.ts'
 const BATCH_OPERATIONS_MAX = 1_024
 const BATCH_BYTES_TARGET = 1024 * 1024
 const RETRY_MS = 50
+const LINGER_MS_MAX = 5
 const RENEW_MS = HOLDER_LEASE_MS / 5
 /** After this long without a result, the connections are given up so that their clients try another member. */
 export const STALL_MS_MAX = 15_000
@@ -60,6 +61,8 @@ export interface Queued<Request, Result> {
   readonly owner: Owner | undefined
   /** Its refusal cancels the owner. The owner's later operations in the batch go through `requiring`, so that none overtakes the repeat. */
   readonly isRefusalFatal?: boolean
+  /** Its client probably waits for the result and then sends another such operation. See `#linger`. */
+  readonly recurs?: boolean
   readonly done: (result: Result) => void
 }
 
@@ -85,6 +88,7 @@ export class BatchStream<Request, Result> {
   /** Aborts the batch in flight, and is replaced when the incarnation is lost. */
   #aborter = new Aborter()
   #running: Promise<void> | undefined
+  #lingering: { missing: number; readonly end: () => void } | undefined
 
   constructor(options: BatchStreamOptions<Request, Result>) {
     this.#options = options
@@ -93,6 +97,8 @@ export class BatchStream<Request, Result> {
   /** Each `done` is called once, in the order of the calls. */
   submit(queued: Queued<Request, Result>): void {
     this.#queue.push(queued)
+    if (queued.recurs === true && this.#lingering !== undefined && --this.#lingering.missing === 0)
+      this.#lingering.end()
     this.#start()
   }
 
@@ -178,8 +184,28 @@ export class BatchStream<Request, Result> {
       if (result === undefined) break
       taken.push(result)
     }
-    for (const [at, { done }] of this.#queue.splice(0, taken.length).entries())
-      done(taken[at] ?? protocol.ended)
+    const answered = this.#queue.splice(0, taken.length)
+    const lingered = this.#linger(answered.filter(({ recurs }) => recurs).length)
+    for (const [at, { done }] of answered.entries()) done(taken[at] ?? protocol.ended)
+    await lingered
+  }
+
+  /**
+   * Delays the next batch until `count` answered clients have sent again, for at most half the time that the last batch
+   * took. Otherwise they would miss that batch, and each entry would carry only half of the clients.
+   */
+  async #linger(count: number): Promise<void> {
+    const { clock } = this.#options
+    const ms = Math.min(LINGER_MS_MAX, Math.floor((clock.mono() - this.#renewedMono) / 2))
+    if (count < 2 || ms === 0) return
+    await new Promise<void>((resolve) => {
+      const cancelTimer = clock.timer(ms, resolve)
+      const end = (): void => {
+        cancelTimer()
+        resolve()
+      }
+      this.#lingering = { missing: count, end }
+    })
   }
 
   async #send(sent: readonly Sent<Request>[], aborter: Aborter): Promise<readonly Result[]> {

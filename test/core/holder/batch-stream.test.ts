@@ -66,3 +66,33 @@ test('the operations that the leader has left out start the next batch', async (
   expect(batches).toEqual([0, 5, 3, 1])
   expect(results).toEqual([1, 2, 0, 3, 0, 4, 5].map((receipt) => [receipt, DONE]))
 })
+
+test.each([
+  { clients: 3, returning: 3, batchMs: 8, lingerMs: 0 },
+  { clients: 3, returning: 2, batchMs: 8, lingerMs: 4 },
+  { clients: 3, returning: 2, batchMs: 900, lingerMs: 5 },
+  { clients: 3, returning: 2, batchMs: 1, lingerMs: 0 },
+  { clients: 1, returning: 0, batchMs: 8, lingerMs: 0 },
+])(
+  'after a batch of $batchMs ms, the next waits $lingerMs ms if $returning of $clients clients send again',
+  async ({ clients, returning, batchMs, lingerMs }) => {
+    const batches: { size: number; startMono: number }[] = []
+    const { clock, stream } = streamOn(async ({ operations }) => {
+      if (operations.length > 0 && batches.push({ size: operations.length, startMono: clock.mono() }) === 1)
+        clock.advance(batchMs)
+      return { index: 1, results: operations.map(() => DONE) }
+    })
+    const operation = { type: 'release', connection: 1, receipt: 1 } as const
+    const submit = (recurs: boolean, done = (): void => undefined): void =>
+      stream.submit({ operation, bytes: 0, owner: undefined, recurs, done })
+    for (let n = 0; n < clients; n++) submit(true, () => void (n < returning && submit(true)))
+    submit(false, () => submit(false))
+    await settle()
+    const answeredMono = clock.mono()
+    while (batches.length < 2) {
+      clock.advance(1)
+      await settle()
+    }
+    expect(batches[1]).toEqual({ size: returning + 1, startMono: answeredMono + lingerMs })
+  },
+)
