@@ -194,7 +194,11 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'topics-lost',
     bug: 'a topic that was created is forgotten when members start again',
-    mutants: changes(['broker/machine/rows/load-rows.ts', 'new Topic(id, name,', 'new Topic(id, String(id),']),
+    mutants: changes([
+      'broker/machine/rows/load-rows.ts',
+      'new Topic(id, name,',
+      'new Topic(id, String(id),',
+    ]),
     workload: 'topics',
     nemesis: 'kill-all,kill-all',
     shows: /was created, yet/,
