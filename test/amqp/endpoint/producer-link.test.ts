@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { LINK_CREDIT } from '../../../src/amqp/endpoint/inbound-link.ts'
 import { textMessage, verdictOf } from '../../support/amqp-client.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
 import { AMQP_ALLOW_ALL, admitting, numbered, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 
 test('pipelined sends keep their order, and are answered in ranges while credit is renewed', async () => {
@@ -17,6 +18,24 @@ test('pipelined sends keep their order, and are answered in ranges while credit 
   expect(session.client.writes).toBeLessThan(50)
   expect(session.client.inbox.length).toBeLessThan(50)
   expect(await amqp.empty('orders.in')).toEqual(texts)
+})
+
+test('after two sends are answered together, the next batch waits for two more', async () => {
+  const amqp = await SimEndpoint.start()
+  // The holder's time moves only during a batch, so the wait does not run out.
+  const clock = new ManualClock()
+  amqp.addHolder({ clock }, (store) => ({
+    submit: (...call) => store.submit(...call).finally(() => clock.advance(8)),
+  }))
+  const session = await amqp.session()
+  const sender = await session.sender('q')
+  sender.transfer('a')
+  await session.outcomeOf(sender.transfer('b'))
+  sender.transfer('c')
+  await amqp.run(100)
+  expect(session.outcomes.size).toBe(2)
+  await session.outcomeOf(sender.transfer('d'))
+  expect(session.outcomes.size).toBe(4)
 })
 
 test('delivery ids wrap', async () => {

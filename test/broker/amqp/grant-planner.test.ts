@@ -4,7 +4,7 @@ import { CLAIMS_PER_CONNECTION_MAX } from '../../../src/base/amqp/amqp-limits.ts
 import { BrokerError } from '../../../src/base/errors.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import type { Receipt } from '../../../src/broker/machine/amqp/operations.ts'
+import type { Receipt, Request } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../../../src/broker/machine/index.ts'
 import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, decode, resultAs, sendOf, settleOf, takeOf, transferOf } from '../support/amqp-world.ts'
@@ -110,6 +110,51 @@ test('sends do not wait for the take of another member, but their own take is po
   }
   expect(takes).toEqual(['', '', '', '4', ''])
   expect((await other.taken((await other.submit(send, takeOf(own, 1)))[1])).bodies).toEqual(['6'])
+})
+
+test('a batch with a postponed take is answered while the other member still holds the group', async () => {
+  const world = await AmqpWorld.start()
+  const other = world.member('g/2')
+  const [rival, own] = [await world.attach(), await other.attach()]
+  vi.spyOn(world.sim.broker.log, 'propose').mockReturnValueOnce(new Promise(() => undefined))
+  void world.propose([takeOf(rival)])
+  await world.sim.run(10)
+  const answered = vi.fn<(results: unknown) => void>()
+  void other.propose([sendOf(own.connection, 'x'), takeOf(own)]).then(answered)
+  await world.sim.run(100)
+  expect(answered.mock.calls).toMatchObject([[[{ type: 'done' }, { receipts: [], isExhausted: false }]]])
+})
+
+test('a take that has waited for its turn keeps it if its batch ends before it', async () => {
+  const world = await AmqpWorld.start()
+  const other = world.member('g/2')
+  const [rival, own] = [await world.attach(), await other.attach()]
+  await world.send(rival.connection, ['a'])
+  const { receipts } = await other.take(own)
+  const contended = async (...requests: Request[]) => {
+    const batches = [world.propose([takeOf(rival)]), other.propose(requests)]
+    return (await world.sim.finish(Promise.all(batches)))[1] ?? []
+  }
+  const batch = [takeOf(own), sendOf(own.connection, 'x', 'other')]
+  await other.send(own.connection, ['x'], 'other')
+  for (const _ of [1, 2, 3]) await contended(...batch)
+  expect(await contended(settleOf(own, receipts, 'release'), ...batch)).toHaveLength(1)
+  expect((await contended(...batch))[0]).toMatchObject({ isExhausted: true })
+})
+
+test('the takes of temporary queues on different members do not postpone each other', async () => {
+  const world = await AmqpWorld.start()
+  const batches = []
+  for (const member of [world, world.member('g/2')]) {
+    const connection = await member.open()
+    const [created] = await member.submit({ type: 'createTemporary', connection, kind: 'queue' })
+    const { address } = resultAs(created, 'created')
+    const consumer = await member.attach({ address }, connection)
+    await member.send(connection, ['a'], address)
+    batches.push(() => member.propose([takeOf(consumer), sendOf(connection, 'b', address)]))
+  }
+  const results = await world.sim.finish(Promise.all(batches.map((propose) => propose())))
+  expect(results.map(([taken]) => resultAs(taken, 'taken').receipts.length)).toEqual([1, 1])
 })
 
 test('a take is not exhausted if the grant before it in its batch is refused', async () => {

@@ -72,6 +72,7 @@ test.each([
   { clients: 3, returning: 2, batchMs: 8, lingerMs: 4 },
   { clients: 3, returning: 2, batchMs: 900, lingerMs: 5 },
   { clients: 3, returning: 2, batchMs: 1, lingerMs: 0 },
+  { clients: 2, returning: 1, batchMs: 8, lingerMs: 4 },
   { clients: 1, returning: 0, batchMs: 8, lingerMs: 0 },
 ])(
   'after a batch of $batchMs ms, the next waits $lingerMs ms if $returning of $clients clients send again',
