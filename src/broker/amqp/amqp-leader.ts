@@ -107,17 +107,19 @@ export class AmqpLeader {
 
   /** The groups to lock, and the links whose takes are postponed because the batch's sends would wait for their lock. */
   #scheduleTakes({ operations }: Batch<Request>): { groups: Set<number>; postponed: Set<Link> } {
-    const [groups, postponed] = [new Set<number>(), new Set<Link>()]
-    const hasSends = operations.some(({ type }) => type === 'send')
-    for (const request of operations) {
-      const link = request.type === 'take' ? this.#options.view.amqp.links.get(request.link) : undefined
+    const links = operations
+      .flatMap(
+        (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
+      )
       // A temporary has only one reading connection, and so one member.
-      if (link === undefined || link.fields.groupId === 0) continue
-      const mayPostpone = hasSends && this.#memory.of(link).postponedTakes < POSTPONED_TAKES_MAX
-      if (mayPostpone && this.#groups.isHeld(link.fields.groupId)) postponed.add(link)
-      else groups.add(link.fields.groupId)
-    }
-    return { groups, postponed }
+      .filter(({ fields }) => fields.groupId !== 0)
+    const blocked = links.filter(({ fields }) => this.#groups.isHeld(fields.groupId))
+    const mayPostpone =
+      operations.some(({ type }) => type === 'send') &&
+      blocked.every((link) => this.#memory.of(link).postponedTakes < POSTPONED_TAKES_MAX)
+    const postponed = new Set(mayPostpone ? blocked : [])
+    const planned = links.filter((link) => !postponed.has(link))
+    return { groups: new Set(planned.map(({ fields }) => fields.groupId)), postponed }
   }
 
   /** The operations of the first requests, as many as one entry can apply correctly and without stalling the members. */

@@ -155,6 +155,7 @@ export class BatchStream<Request, Result> {
 
   async #commit(aborter: Aborter): Promise<void> {
     const { protocol } = this.#options
+    const queuedCount = this.#queue.length
     const sent: Sent<Request>[] = []
     /** For each item that is taken, its result unless the log gives it. */
     const known: (Result | undefined)[] = []
@@ -185,7 +186,8 @@ export class BatchStream<Request, Result> {
       taken.push(result)
     }
     const answered = this.#queue.splice(0, taken.length)
-    const lingered = this.#linger(answered.filter(({ recurs }) => recurs).length)
+    const isCutShort = answered.length < queuedCount
+    const lingered = this.#linger(isCutShort ? 0 : answered.filter(({ recurs }) => recurs).length)
     for (const [at, { done }] of answered.entries()) done(taken[at] ?? protocol.ended)
     await lingered
   }

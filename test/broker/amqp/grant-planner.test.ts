@@ -4,7 +4,7 @@ import { CLAIMS_PER_CONNECTION_MAX } from '../../../src/base/amqp/amqp-limits.ts
 import { BrokerError } from '../../../src/base/errors.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import type { Receipt, Request } from '../../../src/broker/machine/amqp/operations.ts'
+import type { Receipt, Request, Result } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../../../src/broker/machine/index.ts'
 import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, decode, resultAs, sendOf, settleOf, takeOf, transferOf } from '../support/amqp-world.ts'
@@ -155,6 +155,23 @@ test('the takes of temporary queues on different members do not postpone each ot
   }
   const results = await world.sim.finish(Promise.all(batches.map((propose) => propose())))
   expect(results.map(([taken]) => resultAs(taken, 'taken').receipts.length)).toEqual([1, 1])
+})
+
+test('a batch that waits for one link postpones no other', async () => {
+  const world = await AmqpWorld.start()
+  const other = world.member('g/2')
+  const [rival, early, late] = [await world.attach(), await other.attach(), await other.attach()]
+  await world.send(rival.connection, numbers(20))
+  const contend = async (...takes: Request[]): Promise<readonly Result[]> => {
+    const own = [sendOf(early.connection, 'x'), ...takes]
+    const [, results] = await world.sim.finish(
+      Promise.all([world.propose([takeOf(rival, 1)]), other.propose(own)]),
+    )
+    return results.slice(1)
+  }
+  for (let round = 0; round < 3; round++) await contend(takeOf(early, 1))
+  const results = await contend(takeOf(late, 1), takeOf(early, 1))
+  expect(results.map((result) => resultAs(result, 'taken').receipts.length)).toEqual([1, 1])
 })
 
 test('a take is not exhausted if the grant before it in its batch is refused', async () => {

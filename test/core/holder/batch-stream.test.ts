@@ -97,3 +97,17 @@ test.each([
     expect(batches[1]).toEqual({ size: returning + 1, startMono: answeredMono + lingerMs })
   },
 )
+
+test('the next batch does not wait if the last one left operations behind', async () => {
+  const startsMono: number[] = []
+  const { clock, stream } = streamOn(async ({ operations }) => {
+    if (operations.length > 0) startsMono.push(clock.mono())
+    clock.advance(10)
+    return { index: 1, results: operations.map(() => DONE) }
+  })
+  const operation = { type: 'release', connection: 1, receipt: 1 } as const
+  for (let n = 0; n < 6; n++)
+    stream.submit({ operation, bytes: 512 * 1024, owner: undefined, recurs: true, done: () => undefined })
+  await settle()
+  expect(startsMono.map((mono) => mono - (startsMono[0] ?? 0))).toEqual([0, 10, 20])
+})
