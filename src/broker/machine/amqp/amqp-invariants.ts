@@ -85,7 +85,7 @@ function checkIndexes(amqp: AmqpState, rule: Rule): void {
 
 function checkLink(state: MachineState, link: Link, rule: Rule): void {
   const { amqp, topics, groups } = state
-  const { temporary, subscription, topicId, groupId } = link.fields
+  const { temporary, subscription, topicId, groupId, isLookup } = link.fields
   if (temporary !== 0) {
     const target = amqp.temporaries.get(temporary)
     return rule(
@@ -94,7 +94,8 @@ function checkLink(state: MachineState, link: Link, rule: Rule): void {
     )
   }
   rule(topics.byId.has(topicId), 'a link has a topic')
-  rule(groupId === 0 || readsItsTopic(state, link), 'the group of a link reads its topic')
+  // A lookup reads nothing, and can find a subscription whose end a bulk operation delays.
+  rule(groupId === 0 || isLookup || readsItsTopic(state, link), 'the group of a link reads its topic')
   rule(groups.byId.get(groupId)?.fifo !== true, 'the group of a link is not FIFO')
   rule(
     subscription === 0 || amqp.subscriptions.get(subscription)?.links.has(link) === true,

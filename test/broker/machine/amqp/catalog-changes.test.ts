@@ -64,6 +64,21 @@ test('during a reset in steps nothing is granted, and a subscription ends only a
   expect(scene.machine.counts).toMatchObject({ amqpSubscriptions: 0, groups: 0 })
 })
 
+test('a lookup at any step of a topic deletion leaves no link or subscription behind', () => {
+  const { scene, connection } = subscribed(2)
+  // The claims of a second group keep the deletion going after the subscription has left the topic.
+  const queue = scene.attach(connection, sourceOf('t'))
+  scene.take(queue, 5)
+  scene.one({ type: 'deleteTopic', name: 't' })
+  for (let operation; (operation = scene.machine.bulkOperation) !== undefined; ) {
+    expect(scene.outcome({ type: 'lookup', connection, subscription: DURABLE })).toBe('attached')
+    scene.check()
+    scene.one({ type: 'bulkStep', operation, items: scene.machine.bulkItems().slice(0, 1) })
+  }
+  expect(scene.machine.counts).toMatchObject({ amqpLinks: 0, amqpSubscriptions: 0 })
+  scene.check()
+})
+
 test('a changed group policy wakes the links', () => {
   const scene = new AmqpScene()
   scene.attach(scene.open())
