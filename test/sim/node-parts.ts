@@ -1,4 +1,5 @@
 /** Helpers for node-ring members: their access to storage, loading the state machine, and observing it and the core. */
+import { types } from 'node:util'
 import type { LogIndex } from '../../src/base/brand.ts'
 import type { Kv, KvRows } from '../../src/base/ports.ts'
 import type { Input, Raft, Ready } from '../../src/raft/index.ts'
@@ -14,8 +15,11 @@ export function ownedBy<Storage extends object>(storage: Storage, isAlive: () =>
   return new Proxy(storage, {
     get: (target, key) => {
       const member: unknown = Reflect.get(target, key)
-      if (!isAlive()) throw new SimCrash()
-      return typeof member === 'function' ? member.bind(target) : member
+      if (isAlive()) return typeof member === 'function' ? member.bind(target) : member
+      // Callers rely on an asynchronous method never throwing before it returns its promise.
+      if (types.isAsyncFunction(member) && !types.isGeneratorFunction(member))
+        return () => Promise.reject(new SimCrash())
+      throw new SimCrash()
     },
   })
 }

@@ -22,6 +22,10 @@ test('a process that has ended deletes no segments of the next one', async () =>
   expect((await runOne('node', 826)).failure).toBeNull()
 })
 
+test('a process that has ended does not wait forever for a write to its tables', async () => {
+  expect((await runOne('node', 130)).failure).toBeNull()
+})
+
 test('a member whose damaged record the others have removed takes their state at its start', async () => {
   expect((await runOne('node', 804)).failure).toBeNull()
 })
