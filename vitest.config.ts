@@ -183,6 +183,7 @@ export default defineConfig({
 /** Projects with the same `groupOrder` run together, and lower groups finish first. */
 function project(name: string, groupOrder: number, maxWorkers: number | string, options: object) {
   const setupFiles = ['test/support/property-seed.ts']
+  if (groupOrder > 0) setupFiles.push('test/support/real-processes.ts')
   return { test: { ...options, name, maxWorkers, setupFiles, pool: 'forks', sequence: { groupOrder } } }
 }
 

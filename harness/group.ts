@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { stringify } from 'yaml'
 import type { Credentials } from '../src/rpc/client-security.ts'
 import type { MemberStatus } from './clients/admin.ts'
+import { keepLogs } from './kept-logs.ts'
 import { loopbackPlace, loopbackPlaces, Member, type MemberPlace } from './member.ts'
 import { freePort } from './ports.ts'
 import { PROGRAM, tailOf } from './processes.ts'
@@ -18,6 +19,9 @@ const WAIT_MS_MAX = 60_000
 const POLL_MS = 50
 const STATE_MS_MAX = 1_000
 const TAIL_LINES = 12
+
+/** The `raft` keys for an election timeout of 3 to 4 s. Followers still replace a killed leader at once. */
+export const LONG_ELECTIONS = { electionTicksMin: 120, electionTicksMax: 160 } as const
 
 /** Keys of a configuration file. A key whose value is `undefined` is omitted. */
 export type ConfigKeys = Readonly<Record<string, unknown>>
@@ -37,6 +41,8 @@ export interface GroupOptions {
   readonly config?: ConfigKeys
   /** Keys for one member. They replace those of `config`. */
   readonly memberConfig?: (id: number) => ConfigKeys
+  /** Uses `LONG_ELECTIONS`, so that a stall of the host elects no leader. Default: `Group.longElectionsByDefault`. */
+  readonly longElections?: boolean
   /** Gives each member an `mqttEndpoint`. Other keys under `mqtt` can be set beside it. */
   readonly mqtt?: boolean | undefined
   /** Gives each member an `amqpEndpoint`. Other keys under `amqp` can be set beside it. */
@@ -52,6 +58,9 @@ export interface GroupOptions {
 export class GroupTimeout extends Error {}
 
 export class Group {
+  /** Tests set this. Benchmarks and chaos runs keep the product's timeouts. */
+  static longElectionsByDefault = false
+
   readonly members: Member[]
   readonly folder: string
   readonly #options: GroupOptions
@@ -210,6 +219,7 @@ export class Group {
   async close(): Promise<void> {
     await this.killAll()
     for (const member of this.members) member.admin.close()
+    keepLogs(this.folder)
     if (this.#options.folder === undefined) rmSync(this.folder, { recursive: true, force: true })
   }
 
@@ -256,6 +266,8 @@ export class Group {
       const listen = member[`${protocol}Endpoint`]
       return listen === '' ? [] : [[protocol, { listen, ...(keys[protocol] as ConfigKeys | undefined) }]]
     })
+    if (this.#options.longElections ?? Group.longElectionsByDefault)
+      sections.push(['raft', { ...LONG_ELECTIONS, ...(keys['raft'] as ConfigKeys | undefined) }])
     writeFileSync(member.configFile, stringify({ ...defaults, ...keys, ...Object.fromEntries(sections) }))
   }
 

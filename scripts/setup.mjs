@@ -200,7 +200,7 @@ function sourcesBelow(folder) {
 }
 
 function hashOf(files) {
-  const hash = createHash('sha256').update(process.version)
+  const hash = createHash('sha256')
   for (const file of files) hash.update(`\n${file}\n`).update(readFileSync(join(ROOT, file)))
   return hash.digest('hex')
 }

@@ -1,0 +1,9 @@
+/** The setup of every test file that starts real processes. */
+import { basename, join } from 'node:path'
+import { expect } from 'vitest'
+import { Group } from '../../harness/group.ts'
+
+Group.longElectionsByDefault = true
+
+const kept = process.env['KEPT_LOGS']
+if (kept !== undefined) process.env['KEPT_LOGS'] = join(kept, basename(expect.getState().testPath ?? ''))
