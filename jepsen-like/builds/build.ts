@@ -3,8 +3,19 @@
  * the project's. Members run them with `--build` and `--upgrade-from`.
  */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
+import { projectFolder } from '../../harness/processes.ts'
 import type { RunOptions } from '../options.ts'
 import { isStream } from '../workloads/all.ts'
 import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
@@ -16,6 +27,32 @@ export const LAST_RELEASE = { commit: 'c1e02927a05f6f20ea9d34df3c2a390be24ae22b'
 /** The fault that needs an older build. */
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
+const CACHE = 'dist-releases'
+const EMIT_ONLY = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false']
+
+/**
+ * The directory of the build of a commit, branch or tag, which is compiled on first use. Concurrent callers are safe,
+ * because a build gets its final name only when it is complete. Throws if the git history lacks the commit.
+ */
+export function releaseBuild(commit: string): string {
+  const root = projectFolder()
+  const hash = /^[0-9a-f]{40}$/.test(commit)
+    ? commit
+    : git(root, 'rev-parse', '--verify', `${commit}^{commit}`)
+  const folder = join(root, CACHE, hash)
+  if (existsSync(folder)) return folder
+  mkdirSync(join(root, CACHE), { recursive: true })
+  const next = mkdtempSync(`${folder}-next-`)
+  try {
+    buildCommit(root, next, hash)
+    renameSync(next, folder)
+  } catch (error) {
+    if (!existsSync(folder)) throw error
+  } finally {
+    rmSync(next, { recursive: true, force: true })
+  }
+  return folder
+}
 
 /** Builds the sources at `root` with all these bugs applied. Throws with the compiler's output on failure. */
 export function buildBroken(root: string, folder: string, bugs: readonly SourceEdit[]): void {
@@ -56,13 +93,17 @@ export function buildCommit(root: string, folder: string, commit: string): void 
   mkdirSync(folder, { recursive: true })
   const names = ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json', ...FOLDERS]
   const archive = join(folder, 'sources.tar')
-  execFileSync('git', ['-C', root, 'archive', '-o', archive, commit, ...names])
+  git(root, 'archive', '-o', archive, commit, ...names)
   execFileSync('tar', ['-xf', archive, '-C', folder])
   finish(root, folder)
 }
 
 function finish(root: string, folder: string): void {
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  const said = compileAt(root, folder, ['--outDir', join(folder, 'dist')])
+  const said = compileAt(root, folder, EMIT_ONLY)
   if (said !== '') throw new Error(`the build in ${folder} does not compile: ${said}`)
+}
+
+function git(root: string, ...args: readonly string[]): string {
+  return execFileSync('git', ['-C', root, ...args], { encoding: 'utf8', stdio: 'pipe' }).trim()
 }
