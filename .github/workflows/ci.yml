@@ -1,0 +1,42 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  checks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests build the commits of releases.json.
+          fetch-depth: 0
+          persist-credentials: false
+      # `npm test` runs on the oldest supported Node. .ci/with-tools installs the newest one with micromamba.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+      # Network namespaces and disk images need root.
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" .ci/run
+      - if: failure()
+        run: sudo chown -R "$USER" ci-runs
+      - if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: logs
+          path: ci-runs
