@@ -16,7 +16,6 @@ const STREAM_PROTOCOLS = ['mqtt', 'amqp'] as const
 export const GROUP_NAME = 'broker-test'
 const CLUSTER_ID = 'integration-test'
 const WAIT_MS_MAX = 60_000
-const POLL_MS = 50
 const STATE_MS_MAX = 1_000
 const TAIL_LINES = 12
 
@@ -60,6 +59,8 @@ export class GroupTimeout extends Error {}
 export class Group {
   /** Tests set this. Benchmarks and chaos runs keep the product's timeouts. */
   static longElectionsByDefault = false
+  /** The pause between two polls of the members. Benchmarks time these waits, and tests poll less to save CPU. */
+  static pollMs = 50
 
   readonly members: Member[]
   readonly folder: string
@@ -146,12 +147,12 @@ export class Group {
     return this.members.filter((one) => one !== member)
   }
 
-  /** The states of the members that answer. */
-  async states(): Promise<Map<Member, MemberStatus>> {
+  /** The states of the members that answer within `msMax`. */
+  async states(msMax = STATE_MS_MAX): Promise<Map<Member, MemberStatus>> {
     const states = new Map<Member, MemberStatus>()
     await Promise.all(
       this.members.map(async (member) => {
-        const state = await member.admin.describeMember(STATE_MS_MAX)
+        const state = await member.admin.describeMember(msMax)
         if (state !== undefined) states.set(member, state)
       }),
     )
@@ -277,7 +278,7 @@ export class Group {
       const found = find(await this.states())
       if (found !== undefined) return found
       if (performance.now() > end) throw new GroupTimeout(`timed out waiting for ${what}\n${this.tails()}`)
-      await sleep(POLL_MS)
+      await sleep(Group.pollMs)
     }
   }
 }

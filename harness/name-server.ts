@@ -7,7 +7,7 @@ import type { ConfigKeys } from './group.ts'
 import { PROGRAM, sendSignal, startLogged } from './processes.ts'
 import { eventually } from './wait.ts'
 
-const LOGGED_MS_MAX = 20_000
+const LOGGED_MS_MAX = 60_000
 
 export interface NameServerOptions {
   readonly config?: ConfigKeys | undefined

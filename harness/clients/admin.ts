@@ -6,8 +6,6 @@ import { channelSecurity, type Credentials, signatureHeaders } from '../../src/r
 import { projectFolder } from '../processes.ts'
 import { securityOf } from './security.ts'
 
-const QUERY_MS_MAX = 2_000
-
 export interface MemberStatus {
   readonly id: number
   readonly role: string
@@ -64,6 +62,9 @@ export function adminOf(address: string): Admin {
 }
 
 export class Admin {
+  /** The deadline of `describeMember` and `hasTopic`. Tests raise it, so that a slow member does not pass for a dead one. */
+  static queryMsMax = 2_000
+
   /** Signs the calls. Default: the user of `securityOf`. */
   user: Credentials | undefined
   readonly #endpoint: string
@@ -80,7 +81,7 @@ export class Admin {
   }
 
   /** `undefined` if the member does not answer in time. */
-  async describeMember(msMax = QUERY_MS_MAX): Promise<MemberStatus | undefined> {
+  async describeMember(msMax = Admin.queryMsMax): Promise<MemberStatus | undefined> {
     try {
       return (await this.call('DescribeMember', {}, msMax)) as MemberStatus
     } catch {
@@ -96,7 +97,7 @@ export class Admin {
   /** Rejects if the member does not answer. */
   async hasTopic(name: string): Promise<boolean> {
     try {
-      await this.call('DescribeTopic', { name }, QUERY_MS_MAX)
+      await this.call('DescribeTopic', { name }, Admin.queryMsMax)
       return true
     } catch (error) {
       if ((error as ServiceError).code === status.NOT_FOUND) return false
