@@ -8,12 +8,13 @@ import { createServer } from 'node:net'
 const PORT_SETS = 4
 const PORTS_PER_SET = 2_000
 const PORT_SET = Number(process.env['VITEST_POOL_ID'] ?? 0) % PORT_SETS
+const SERVER_PORTS = 'VITEST_POOL_ID' in process.env ? 12_000 / PORT_SETS : 12_000
 
 /** A port that is free on loopback and was not returned recently. */
 export const freePort = allocator(12_000 + PORT_SET * PORTS_PER_SET, PORTS_PER_SET, 1, [0])
 
 /** A free port for a classic server. Its VIP port (minus 2) and replication port (plus 1) are free too. */
-export const serverPort = allocator(20_004, 12_000, 4, [-2, 0, 1])
+export const serverPort = allocator(20_004 + PORT_SET * SERVER_PORTS, SERVER_PORTS, 4, [-2, 0, 1])
 
 export function serverPorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, serverPort))
