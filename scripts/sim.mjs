@@ -5,7 +5,7 @@ import { compileTool, ROOT, setUp } from './setup.mjs'
 
 setUp()
 compileTool(
-  ['test/sim', 'test/mutants/run.ts'],
+  ['test/sim', 'test/mutants'],
   ['src', 'test/sim', 'test/mutants', 'test/support', 'jepsen-like/builds'],
   'dist-sim',
 )

@@ -1,49 +1,40 @@
-/**
- * Bugs that lose acknowledged messages or stop a group, and that the service ring of the simulator finds. Each names a
- * seed that finds it. That seed runs first; if a change of the product has altered its story, the other seeds follow.
- */
+/** Bugs that lose acknowledged messages or stop a group, and that the service ring of the simulator finds. */
 import type { Mutant } from './mutant.ts'
 
-type Bug = readonly [seed: number, file: string, bug: string, from: string, to: string]
+type Bug = readonly [file: string, bug: string, from: string, to: string]
 
 const BUGS: readonly Bug[] = [
   [
-    1,
     'dledger/log/log-index.ts',
     'searches the log of an old group with 32-bit arithmetic',
     'lastNotAbove(this.#parts.length, index,',
     'lastNotAbove(this.#parts.length, index | 0,',
   ],
   [
-    1,
     'broker/machine/dedupe/send-page.ts',
     'answers a repeated send with the low 32 bits of its offset',
     '.varint(offset)',
     '.varint(offset >>> 0)',
   ],
   [
-    1,
     'broker/dedupe/deduplicator.ts',
     'stores a retry again whose original is in the window',
     'view.mayBeStored(key) || ',
     '',
   ],
   [
-    3,
     'broker/load-machine.ts',
     'runs on tables that it found damaged at its start',
     'if (problem !== undefined) throw new TablesDamaged(problem)',
     "if (problem === '') throw new TablesDamaged(problem)",
   ],
   [
-    8,
     'dledger/tables/table-recovery.ts',
     'cannot rebuild its tables once retention has removed a segment',
     'if (index === undefined || index < baseIndex) return undefined',
     'if (index === undefined || baseIndex > 0) return undefined',
   ],
   [
-    2,
     'broker/retention/message-mover.ts',
     'trims a queue of young messages instead of moving a due message in it',
     'if (offset < (expiredEnds.get(queue) ?? 0)) continue',
@@ -51,35 +42,30 @@ const BUGS: readonly Bug[] = [
         await this.#log.propose(encodeCommand({ type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] }))`,
   ],
   [
-    2,
     'broker/machine/rows/load-rows.ts',
     'lets retention take parked messages after a restart',
     'if (lane.open.length === 0) lane.freeSince = state.ledNow',
     '',
   ],
   [
-    26,
     'broker/retention/retention-grace.ts',
     'deletes the backlog as soon as the group is back from a long outage',
     'ledNow, pausedMs) ? millis(0) : now',
     'ledNow, pausedMs) ? millis(now) : now',
   ],
   [
-    1,
     'broker/machine/catalog/catalog-commands.ts',
     'skips the first messages of a topic that was created again under its group',
     "topic.name) && group.start.from !== 'time'",
     "topic.name) && group.start.from === 'earliest'",
   ],
   [
-    1,
     'admin/backup/snapshot-save.ts',
     'ends the backup of a crashed member at its tables',
     'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
     'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
   ],
   [
-    8,
     'broker/retention/message-mover.ts',
     'deletes the delayed and transactional classic messages of a NORMAL or FIFO topic when they are due',
     'for await (const offset of late.below(queue, this.#floor)) {',
@@ -88,21 +74,18 @@ const BUGS: readonly Bug[] = [
         if (topic !== undefined && topic.messageType <= 2 && !topic.name.startsWith('%')) break`,
   ],
   [
-    9,
     'broker/queue/message-reader.ts',
     'fails every read of a message whose bytes an earlier version deleted, which stops retention',
     'this.#unreadable?.add(queue, offset)',
     "throw new BrokerError('CLOSED', String(this.#unreadable?.count))",
   ],
   [
-    1,
     'broker/machine/catalog/dangling.ts',
     'keeps the offset that a reset stored in a lite topic when its topic is deleted',
     'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',
     'if (queue < 0) forgetPullOffset(state, group, queue)',
   ],
   [
-    3,
     'base/bytes.ts',
     'drops a byte order mark each time it loads a text',
     'fatal: true, ignoreBOM: true',
@@ -110,7 +93,7 @@ const BUGS: readonly Bug[] = [
   ],
 ]
 
-export const CONSERVATION_MUTANTS: readonly Mutant[] = BUGS.map(([, file, bug, from, to]) => ({
+export const CONSERVATION_MUTANTS: readonly Mutant[] = BUGS.map(([file, bug, from, to]) => ({
   bug,
   file,
   from,
@@ -118,6 +101,3 @@ export const CONSERVATION_MUTANTS: readonly Mutant[] = BUGS.map(([, file, bug, f
   pitfall: null,
   simulated: 'service',
 }))
-
-/** The seed that finds each bug. */
-export const KILLING_SEEDS: ReadonlyMap<string, number> = new Map(BUGS.map(([seed, , bug]) => [bug, seed]))

@@ -1,8 +1,8 @@
-/** Which test file killed a mutant the last time that was noted (`killers.json`): it is asked first. */
+/** `killers.json` records the test that last killed each mutant, which runs first. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Test files by the bugs that they found. */
+/** `FILE > TEST`, or only `FILE`, by bug. */
 export type Killers = Readonly<Record<string, string>>
 
 const FILE = join('test', 'mutants', 'killers.json')

@@ -1,12 +1,12 @@
 /** The list of mutants by itself; `npm run mutants` runs the tests against each of them. */
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { mutated } from '../../jepsen-like/builds/sources.ts'
-import { filesBelow, textOf } from '../support/tree.ts'
+import { textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
-import { testPatterns } from './tests-of.ts'
+import { selectMutants } from './run.ts'
+import { formatSelection, parseSelection, selectionsOf } from './tests-of.ts'
 
 describe('the mutants', () => {
   test.each(MUTANTS.map((mutant) => [`${mutant.file} ${mutant.bug}`, mutant] as const))(
@@ -19,14 +19,21 @@ describe('the mutants', () => {
 
   test('each meet at least one test file, and the one that killed them', () => {
     const killers = readKillers('.')
-    const files = filesBelow(['test']).filter((file) => /(\.test|\/seeds)\.ts$/.test(file))
-    const known = new Set([...files, ...files.map((file) => `${dirname(file)}/*.test.ts`)])
     for (const mutant of MUTANTS) {
-      const patterns = testPatterns(mutant, killers, false).filter((pattern) => known.has(pattern))
-      expect(patterns, mutant.bug).not.toEqual([])
-      const killer = killers[mutant.bug]
-      if (killer !== undefined) expect(patterns, mutant.bug).toContain(killer)
+      const [first] = selectionsOf('.', mutant, killers, false).map(formatSelection)
+      expect(first, mutant.bug).toEqual(killers[mutant.bug] ?? expect.any(String))
     }
+  })
+
+  test('are each in exactly one shard', () => {
+    const shards = [1, 2, 3, 4, 5, 6, 7].map((part) => selectMutants([''], false, `${part}/7`))
+    expect(shards.flat()).toEqual(MUTANTS)
+  })
+
+  test('cannot be selected by a text or a shard that matches none', () => {
+    expect(selectMutants(['raft/', 'rfat/'], false, '1/1')).toBe('no mutant matches --only rfat/')
+    for (const shard of ['0/2', '3/2', '1/0', '2'])
+      expect(selectMutants([''], false, shard)).toBe(`no mutant is in --shard ${shard}`)
   })
 
   test('have names of their own', () => {
@@ -52,7 +59,9 @@ describe('the mutants', () => {
   test('are known to those tests alone that exist', () => {
     const bugs = new Set(MUTANTS.map(({ bug }) => bug))
     const killers = Object.entries(readKillers('.'))
-    expect(killers.filter(([bug, file]) => !bugs.has(bug) || !existsSync(file))).toEqual([])
+    expect(
+      killers.filter(([bug, killer]) => !bugs.has(bug) || !existsSync(parseSelection(killer).file)),
+    ).toEqual([])
     expect(killers.length).toBeGreaterThan(MUTANTS.length / 2)
   })
 })

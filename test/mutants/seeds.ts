@@ -1,21 +1,22 @@
-/** The simulator's seeds as tests that a mutant must fail. Run by test/mutants/vitest.config.ts only. */
-import { expect, test } from 'vitest'
-import { runOne } from '../sim/campaign.ts'
-import { chosenMutant } from './chosen.ts'
-import { KILLING_SEEDS } from './conservation-mutants.ts'
+/** The simulator's seeds as tests that a mutant must fail. Only `npm run mutants` runs them. */
+import { describe, expect, test } from 'vitest'
+import { type Kind, runOne } from '../sim/campaign.ts'
 
-const mutant = chosenMutant()
-const machine = mutant?.simulated ?? 'log'
-// A seed of whole members takes longer, and sees a bug of theirs soon.
-const count = machine === 'node' || machine === 'service' ? 20 : 100
-const known = KILLING_SEEDS.get(mutant?.bug ?? '')
-const SEEDS = [...(known === undefined ? [] : [known]), ...Array.from({ length: count }, (_, at) => at + 1)]
-const SERVICE_SEED_MS_MAX = 90_000
+/** A seed of the service ring takes minutes on a slow host. */
+const SEED_MS_MAX = 900_000
 
-test.each(SEEDS)(
-  `seed %i of the simulator holds with the ${machine} machine`,
-  async (seed) => {
-    expect((await runOne(machine, seed)).failure ?? 'holds').toBe('holds')
-  },
-  machine === 'service' ? SERVICE_SEED_MS_MAX : undefined,
-)
+describe.each<[Kind, number]>([
+  ['log', 100],
+  ['broker', 100],
+  ['ledger', 100],
+  ['node', 20],
+  ['service', 30],
+])('%s', (kind, count) => {
+  test.each(Array.from({ length: count }, (_, at) => at + 1))(
+    'seed %i holds',
+    { timeout: SEED_MS_MAX },
+    async (seed) => {
+      expect((await runOne(kind, seed)).failure ?? 'holds').toBe('holds')
+    },
+  )
+})

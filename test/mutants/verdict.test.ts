@@ -1,45 +1,53 @@
 import { expect, test } from 'vitest'
 import { mutated } from '../../jepsen-like/builds/sources.ts'
 import type { Mutant } from './mutant.ts'
-import { isEnough, verdictOf } from './verdict.ts'
+import { namePattern } from './tests-of.ts'
+import { type RunTests, trial } from './trial.ts'
+import { type TestResult, verdictOf } from './verdict.ts'
 
-function reportOf(status: string, message = '', failure = 'AssertionError: 2'): string {
-  const test = { fullName: 'a vote is given once', status, failureMessages: [`${failure}\n  at x`] }
-  const testResults = [{ name: '/project/test/a.test.ts', message, assertionResults: [test] }]
-  return JSON.stringify({ testResults })
+const FILE = { file: 'a.test.ts', name: '' }
+const TEST = { file: 'a.test.ts', name: 'a vote > is given once' }
+
+function run(state: TestResult['state'], error = '', errors: readonly string[] = []): RunTests {
+  return async ({ file }) => verdictOf(file, [{ name: TEST.name, state, error }], errors)
 }
 
-test('a mutant is killed by the test that failed, with the promise that it names', () => {
-  expect(verdictOf(reportOf('failed'), '/project')).toEqual({
+test('a mutant is killed by a test that fails with it and passes without it', async () => {
+  expect(await trial([FILE], run('failed', 'expected 2\nto be 1'), run('passed'))).toEqual({
     type: 'killed',
-    test: 'test/a.test.ts > a vote is given once',
-    promise: 'AssertionError: 2',
+    killer: TEST,
+    error: 'expected 2',
   })
 })
 
-test('nothing else kills: not tests that pass, nor a file that does not load, nor a run that does not end', () => {
-  expect(verdictOf(reportOf('passed'), '/project').type).toBe('passed')
-  expect(verdictOf(reportOf('skipped', 'SyntaxError'), '/project').type).toBe('broken')
-  expect(verdictOf('', '/project').type).toBe('broken')
+test.each([
+  ['a test that passes', run('passed'), run('passed')],
+  ['a file that does not load', run('skipped', '', ['SyntaxError']), run('passed')],
+  ['a run that does not finish', run('pending'), run('passed')],
+  ['a test that times out', run('failed', 'Test timed out in 20000ms.'), run('passed')],
+  ['a hook that times out', run('failed', 'Hook timed out in 5ms.'), run('passed')],
+  ['a test that always fails', run('failed'), run('failed')],
+  ['a test that did not run without the mutant', run('failed'), run('skipped')],
+])('%s kills nothing', async (_, withBug, withoutBug) => {
+  expect((await trial([TEST, FILE], withBug, withoutBug)).type).toBe('survived')
 })
 
-test.each(['Error: STACK_TRACE_ERROR', 'Error: Test timed out in 20000ms.', 'Error: Hook timed out in 5ms.'])(
-  'a test that ran out of time kills nothing: %s',
-  (failure) => {
-    expect(verdictOf(reportOf('failed', '', failure), '/project')).toEqual({
-      type: 'timedOut',
-      test: 'test/a.test.ts > a vote is given once',
-    })
-  },
-)
+test('a killer that was renamed is found in its file', async () => {
+  const withBug: RunTests = (selection) => run(selection === FILE ? 'failed' : 'skipped')(selection)
+  expect(await trial([{ ...TEST, name: 'old' }, FILE], withBug, run('passed'))).toMatchObject({
+    killer: TEST,
+  })
+})
 
-test('timeouts count against a whole run, and not against a sample that killed most', () => {
-  expect(isEnough({ begun: 20, killed: 19, timedOut: 1 }, false)).toBe(true)
-  expect(isEnough({ begun: 20, killed: 17, timedOut: 3 }, false)).toBe(false)
-  expect(isEnough({ begun: 20, killed: 17, timedOut: 3 }, true)).toBe(true)
-  expect(isEnough({ begun: 20, killed: 17, timedOut: 1 }, true)).toBe(false)
-  expect(isEnough({ begun: 20, killed: 5, timedOut: 15 }, true)).toBe(false)
-  expect(isEnough({ begun: 0, killed: 0, timedOut: 0 }, true)).toBe(false)
+test('a test that passes only after the others of its file makes the file the killer', async () => {
+  const withoutBug: RunTests = (selection) => run(selection === FILE ? 'passed' : 'failed')(selection)
+  expect(await trial([TEST, FILE], run('failed'), withoutBug)).toMatchObject({ killer: FILE })
+})
+
+test('a name selects its test literally', () => {
+  const pattern = namePattern({ ...FILE, name: 'filter > (a + b) > 1' })
+  expect('filter (a + b) > 1').toMatch(pattern)
+  expect('filter (a + b) > 10').not.toMatch(pattern)
 })
 
 test('a bug stands in one place of its file, or it is a mistake', () => {

@@ -1,66 +1,32 @@
-/** Reads what a run of the tests says about a mutant. */
-import { z } from 'zod'
+/** Decides what a run of one test file says about a mutant. */
 
-/** The tests' word on one mutant. Only a test that failed in time kills; whatever else goes wrong proves nothing. */
 export type Verdict =
-  | { readonly type: 'killed'; readonly test: string; readonly promise: string }
-  | { readonly type: 'timedOut'; readonly test: string }
+  | { readonly type: 'failed'; readonly test: string; readonly error: string }
   | { readonly type: 'passed' }
+  /** No test has the selected name. */
+  | { readonly type: 'empty' }
+  /** An error outside every test, such as a file that does not load, proves nothing. */
+  | { readonly type: 'error'; readonly reason: string }
+  /** A timeout or a crash proves nothing either, and ends the trial of the mutant. */
   | { readonly type: 'broken'; readonly reason: string }
 
-/** How many mutants were begun, and what became of them. */
-export interface Score {
-  readonly begun: number
-  readonly killed: number
-  readonly timedOut: number
+export interface TestResult {
+  readonly name: string
+  readonly state: 'passed' | 'failed' | 'skipped' | 'pending'
+  readonly error: string
 }
 
-const KILLED_SHARE_MIN = 0.95
+const TIMEOUT = /^(Test|Hook) timed out in /
 
-/** The report holds stacks, and vitest gives a timeout the stack of a stand-in error from where the test was declared. */
-const TIMEOUT = /^Error: (STACK_TRACE_ERROR$|(Test|Hook) timed out in )/
-
-const REPORT = z.object({
-  testResults: z.array(
-    z.object({
-      name: z.string(),
-      message: z.string(),
-      assertionResults: z.array(
-        z.object({
-          fullName: z.string(),
-          status: z.string(),
-          failureMessages: z.array(z.string()).nullish(),
-        }),
-      ),
-    }),
-  ),
-})
-
-/**
- * The verdict of a report in vitest's JSON format, `''` when the run left none. `root` is cut off the names of
- * test files.
- */
-export function verdictOf(report: string, root: string): Verdict {
-  if (report === '') return { type: 'broken', reason: 'the tests did not come to an end' }
-  const { testResults } = REPORT.parse(JSON.parse(report))
-  for (const { name, assertionResults } of testResults) {
-    const failed = assertionResults.find(({ status }) => status === 'failed')
-    if (failed === undefined) continue
-    const file = name.startsWith(root) ? name.slice(root.length + 1) : name
-    const [promise = ''] = (failed.failureMessages?.[0] ?? '').split('\n')
-    const test = `${file} > ${failed.fullName}`
-    return TIMEOUT.test(promise) ? { type: 'timedOut', test } : { type: 'killed', test, promise }
+/** `errors` are those that belong to no test. */
+export function verdictOf(file: string, tests: readonly TestResult[], errors: readonly string[]): Verdict {
+  const failed = tests.find(({ state }) => state === 'failed')
+  if (failed !== undefined) {
+    if (TIMEOUT.test(failed.error)) return { type: 'broken', reason: `${file} > ${failed.name}: timed out` }
+    return { type: 'failed', test: failed.name, error: failed.error.split('\n', 1).join('') }
   }
-  const broken = testResults.find(({ message }) => message !== '')
-  if (broken !== undefined) return { type: 'broken', reason: `no test ran: ${broken.message}` }
-  return { type: 'passed' }
-}
-
-/**
- * Whether 95 of 100 were killed. In a sample one or two timeouts of a busy machine would decide that, so there they are
- * excused as long as they are fewer than the kills.
- */
-export function isEnough({ begun, killed, timedOut }: Score, isSample: boolean): boolean {
-  const excused = isSample && timedOut < killed ? timedOut : 0
-  return begun > 0 && killed + excused >= begun * KILLED_SHARE_MIN
+  if (tests.some(({ state }) => state === 'pending'))
+    return { type: 'broken', reason: `${file}: the tests did not finish. ${errors.join(' ')}` }
+  if (errors.length > 0) return { type: 'error', reason: `${file}: ${errors[0]}` }
+  return { type: tests.some(({ state }) => state === 'passed') ? 'passed' : 'empty' }
 }
