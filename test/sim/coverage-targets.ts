@@ -1,7 +1,6 @@
 /**
  * The coverage targets of a campaign: seeds, simulated hours, client operations, injected faults and rare states.
- * A campaign that misses a target reports it and fails, even if every seed passes, unless more time would have met the
- * target. That applies to seeds and hours, and to rare events while there are too few seeds.
+ * A campaign that misses a target reports it and fails, even if every seed passes.
  */
 import { MARKS } from './marks.ts'
 
@@ -126,40 +125,27 @@ const REACHED: Readonly<Record<Ring, readonly string[]>> = {
   ],
 }
 
-/** A missed target. */
-export interface MissedTarget {
-  readonly text: string
-  /** A faster machine, or more time, would have met the target. */
-  readonly isForLackOfTime: boolean
-}
-
 /** The targets that a campaign has missed. */
-export function missedTargets({ rings, twice }: Sums): readonly MissedTarget[] {
+export function missedTargets({ rings, twice }: Sums): readonly string[] {
   const both = [rings.core, rings.node]
   const seeds = both.reduce((sum, ring) => sum + ring.seeds, 0)
   const countedMs = both.reduce((sum, ring) => sum + ring.countedMs, 0)
-  const missed: MissedTarget[] = []
-  const need = (what: string, is: number, least: number, isForLackOfTime = false): void => {
-    if (is < least)
-      missed.push({ text: `${what}: ${round(is)} of at least ${round(least)}`, isForLackOfTime })
+  const missed: string[] = []
+  const need = (what: string, is: number, least: number): void => {
+    if (is < least) missed.push(`${what}: ${round(is)} of at least ${round(least)}`)
   }
-  // A count that is proportional to the seeds that ran is attributed to lack of time.
-  const needInAll = (what: string, is: number, least: number): void => {
-    need(what, is, least, seeds < SEEDS_MIN && is >= Math.floor((least * seeds) / SEEDS_MIN))
-  }
-  need('seeds', seeds, SEEDS_MIN, true)
-  need('simulated hours that count', countedMs / HOUR_MS, HOURS_MIN, true)
+  need('seeds', seeds, SEEDS_MIN)
+  need('simulated hours that count', countedMs / HOUR_MS, HOURS_MIN)
   need('node-ring seeds', rings.node.seeds, Math.floor(seeds * NODE_PART_MIN))
   need('node-ring hours', rings.node.countedMs / HOUR_MS, (countedMs / HOUR_MS) * NODE_PART_MIN)
   need('seeds that ran twice', twice, Math.floor(seeds * TWICE_PART_MIN))
-  needInAll('faults', faultCount(rings), FAULTS_MIN)
+  need('faults', faultCount(rings), FAULTS_MIN)
   for (const ring of ['core', 'node'] as const) {
     const { counts } = rings[ring]
     for (const name of FAULTS[ring]) {
-      needInAll(`${ring}, ${name}`, counts[`fault: ${name}`] ?? 0, FAULTS_EACH_MIN)
+      need(`${ring}, ${name}`, counts[`fault: ${name}`] ?? 0, FAULTS_EACH_MIN)
     }
-    for (const name of REACHED[ring])
-      needInAll(`${ring}, reached ${name}`, counts[`reached: ${name}`] ?? 0, 1)
+    for (const name of REACHED[ring]) need(`${ring}, reached ${name}`, counts[`reached: ${name}`] ?? 0, 1)
   }
   return missed
 }

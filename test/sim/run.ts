@@ -24,12 +24,12 @@ const HELP = `npm run sim -- [options]
   --seeds N        how many seeds (200)
   --seconds S      as many seeds as fit this time; with --seeds, a run that does not get that far fails
   --first F        the first seed (1)
-  --aims           goes on until the run shows what it is to show (test/sim/coverage-targets.ts) or its time ends, and judges that
+  --aims           runs until the targets of test/sim/coverage-targets.ts are met; fails if --seeds or --seconds ends it first
   --short          seeds last as long as in tests: a tenth of the time, and less to do
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
                    service: whole brokers with retention, clients and the conservation check
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
-  --workers W      how many processes (one a processor)
+  --workers W      how many processes (one per processor); 1 uses one core
   --seed X         replays one seed and prints the end of its trace
   --without a,b    leaves out faults, for --seed
   --story N        how many lines of it (40)`
@@ -56,6 +56,9 @@ export async function main(args: readonly string[]): Promise<number> {
   if (values.help) {
     console.log(HELP)
     return 0
+  }
+  for (const name of ['seeds', 'first', 'seed', 'story', 'workers'] as const) {
+    if (!/^\d+$/.test(values[name] ?? '0')) throw new Error(`--${name} takes a whole number`)
   }
   const length = values.short ? 'short' : 'long'
   const kinds = kindsOf(values.ring, values.machine, length)
@@ -95,25 +98,25 @@ async function campaign(
   const failed: Job[] = []
   let seed = first
   const next = (): Job | null => {
-    if (seed >= first + count || performance.now() > end) return null
+    if (seed >= first + count || !(performance.now() < end)) return null
     if (aims && missedTargets(summary).length === 0) return null
     return { kind: kindOf(kinds, seed), seed: seed++, length }
   }
-  await runJobs(workers, next, (job, verdict) => {
+  const crashes = await runJobs(workers, next, (job, verdict) => {
     summary.add(job.kind, verdict, runsTwice(job.seed))
     console.log(line(job.kind, verdict))
     if (verdict.failure === null) return
-    console.log(`  ${verdict.failure}`)
+    console.log(`FAIL seed ${job.seed} ${job.kind}: ${verdict.failure}`)
     failed.push(job)
   })
   for (const job of failed.slice(0, 3)) await reportFailure(job)
   for (const text of summary.lines) console.log(text)
-  const isShort = Number.isFinite(count) && summary.seeds < count && !aims
-  if (isShort) console.log(`only ${summary.seeds} of ${count} seeds in ${seconds} seconds`)
-  const missed = aims ? missedTargets(summary) : []
-  for (const { text } of missed) console.log(`lacking: ${text}`)
-  console.log(`${summary.seeds - failed.length} seeds hold, ${failed.length} fail`)
-  return failed.length === 0 && !isShort && missed.every(({ isForLackOfTime }) => isForLackOfTime) ? 0 : 1
+  const shortfalls = [...crashes, ...(aims ? missedTargets(summary) : [])]
+  const seedsMin = Number.isFinite(count) && !aims ? Math.max(count, 1) : 1
+  if (summary.seeds < seedsMin) shortfalls.push(`seeds not run: ${seedsMin - summary.seeds} of ${seedsMin}`)
+  for (const text of shortfalls) console.log(`FAIL ${text}`)
+  console.log(`${summary.seeds - failed.length} passed, ${failed.length + shortfalls.length} failed`)
+  return failed.length + shortfalls.length === 0 ? 0 : 1
 }
 
 async function replay(
@@ -124,7 +127,7 @@ async function replay(
   lines: number,
 ): Promise<number> {
   let failed = false
-  for (const kind of kinds) {
+  for (const kind of new Set(kinds)) {
     const verdict = await RUNS[length](kind, seed, without, lines)
     for (const text of verdict.traceLines.slice(-lines)) console.log(text)
     console.log(line(kind, verdict))
