@@ -15,7 +15,6 @@ const STREAM_PROTOCOLS = ['mqtt', 'amqp'] as const
 /** The defaults of the configuration keys `group` and `bootstrap`. */
 export const GROUP_NAME = 'broker-test'
 const CLUSTER_ID = 'integration-test'
-const WAIT_MS_MAX = 60_000
 const STATE_MS_MAX = 1_000
 const TAIL_LINES = 12
 
@@ -61,6 +60,8 @@ export class Group {
   static longElectionsByDefault = false
   /** The pause between two polls of the members. Benchmarks time these waits, and tests poll less to save CPU. */
   static pollMs = 50
+  /** A wait for a state ends with `GroupTimeout` after this time. Tests raise it, because they share their host. */
+  static waitMsMax = 60_000
 
   readonly members: Member[]
   readonly folder: string
@@ -273,7 +274,7 @@ export class Group {
   }
 
   async #until<T>(what: string, find: (states: Map<Member, MemberStatus>) => T | undefined): Promise<T> {
-    const end = performance.now() + WAIT_MS_MAX
+    const end = performance.now() + Group.waitMsMax
     for (;;) {
       const found = find(await this.states())
       if (found !== undefined) return found

@@ -3,7 +3,7 @@
 const RETRY_MS = 250
 
 /** Options of `expect.poll` and `vi.waitFor`. The timeout only guards against a hang. */
-export const WAIT = { timeout: 60_000, interval: 200 } as const
+export const WAIT = { timeout: 100_000, interval: 200 } as const
 /** The options for a condition that starts a process each time it is checked. */
 export const SLOW_WAIT = { ...WAIT, interval: 1_500 } as const
 

@@ -6,6 +6,7 @@ import { Group } from '../../harness/group.ts'
 
 Group.longElectionsByDefault = true
 Group.pollMs = 200
+Group.waitMsMax = 180_000
 Admin.queryMsMax = 10_000
 
 const kept = process.env['KEPT_LOGS']
