@@ -13,15 +13,24 @@ import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restor
 import { GROUP_FAULTS, type GroupFault, type GroupFaultContext } from './groups/faults.ts'
 import { scheduleOf } from './groups/schedule.ts'
 import { Topology } from './groups/topology.ts'
-import { acknowledgedIn, type History, type Phase } from './history.ts'
+import { acknowledgedIn, type Phase } from './history.ts'
+import { checkLeftOut, notInjected } from './nemesis/left-out.ts'
 import { commandLineOfGroups } from './options.ts'
 import { enterRun, type RunPlace } from './place.ts'
 import { withTimelines } from './report/timeline.ts'
 import type { RunReport } from './report/text.ts'
-import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
+import {
+  CI_SHARE_MAX,
+  conclude,
+  machineOf,
+  notBegun,
+  rereadAll,
+  type Running,
+  startWorkloads,
+} from './run-parts.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
-import { type Judgement, worstVerdict } from './verdict.ts'
+import { type Judgement, mayBeBusy, worstVerdict } from './verdict.ts'
 
 const BETWEEN_FAULTS_MS = 3_000
 const DETECTION_MS = 7_000
@@ -44,7 +53,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const asked = GROUP_FAULTS.filter(({ name }) => options.faults.includes(name))
   const possible = asked.filter(({ needsHosts }) => !needsHosts || at.members !== undefined)
   const histories = running.map(({ history }) => history)
-  const cluster = await inject(at, possible, histories, {
+  const cluster = await inject(at, possible, running, {
     topology,
     pauseConsumers: (paused) => (isPaused = paused),
   })
@@ -87,22 +96,32 @@ async function run(at: RunPlace): Promise<RunReport> {
     stalls: stalls.all,
     machine,
   })
-  const known = checkKnown(events.map(changesIn), UNKNOWN_SHARE_MAX)
+  const known = checkKnown(events.map(changesIn), options.ci ? CI_SHARE_MAX : UNKNOWN_SHARE_MAX)
+  const missing = [
+    ...asked
+      .filter((fault) => !possible.includes(fault))
+      .map(({ name }) => `left out, because there are no network namespaces: ${name}`),
+    ...notInjected(
+      possible.map(({ name }) => name),
+      availability.windows,
+    ),
+  ]
   const judgements: Judgement[] = [
     cluster,
     ...ending,
     ...running.flatMap(({ name, run: one }) =>
       one
-        .judge(eventsOf(name), machine.wasStalled)
+        .judge(eventsOf(name), mayBeBusy(machine))
         .map((judgement) => withTimelines(judgement, eventsOf(name))),
     ),
     checkLanesContinue(eventsOf('fifo'), machine),
     checkFailover(beforeFinalRestore(history), {
       total,
       detectionMs: DETECTION_MS,
-      failedShareMax: FAILED_SHARE_MAX,
+      failedShareMax: options.ci ? CI_SHARE_MAX : FAILED_SHARE_MAX,
       machine,
     }),
+    checkLeftOut(missing, true),
     availability,
     known,
     { judge: 'machine', verdict: true, details: [stallSummary] },
@@ -114,9 +133,6 @@ async function run(at: RunPlace): Promise<RunReport> {
     history,
     operations: events.reduce((sum, one) => sum + acknowledgedIn(one), 0),
     known,
-    leftOut: asked
-      .filter((fault) => !possible.includes(fault))
-      .map(({ name }) => `left out, because there are no network namespaces: ${name}`),
     again: commandLineOfGroups(options),
     folder,
   }
@@ -137,7 +153,7 @@ function judgeDigests({ groups }: Topology, judge: string): Promise<Judgement[]>
 async function inject(
   { options }: RunPlace,
   faults: readonly GroupFault[],
-  histories: readonly History[],
+  running: readonly Running[],
   parts: Omit<GroupFaultContext, 'victim'>,
 ): Promise<Judgement> {
   const { topology } = parts
@@ -151,7 +167,7 @@ async function inject(
       const context = { ...parts, victim: prng.pick([...topology.groups.keys()]) }
       const about = type === 'change' || type === 'cluster' ? 'the cluster' : context.victim
       const record = (phase: Phase): void => {
-        for (const history of histories) history.nemesis(name, phase, about)
+        for (const { history } of running) history.nemesis(name, phase, about)
       }
       step = name
       console.log(`${Math.round((performance.now() - startMs) / 1_000)} s: ${name} (${about})`)
@@ -161,7 +177,7 @@ async function inject(
       await repair?.(context)
       await topology.healthy()
       record('healed')
-      await sleep(BETWEEN_FAULTS_MS)
+      await Promise.all([sleep(BETWEEN_FAULTS_MS), running[0]?.nextWrite()])
     }
     await topology.healthy()
     return { judge: 'cluster', verdict: true, details: [] }

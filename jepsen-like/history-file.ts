@@ -3,7 +3,8 @@
  * leaves the events recorded so far.
  */
 import { appendFileSync, closeSync, openSync, readSync } from 'node:fs'
-import type { EventStore, HistoryEvent } from './history.ts'
+import { GroupTimeout } from '../harness/group.ts'
+import { type EventStore, type HistoryEvent, isWrite } from './history.ts'
 
 const PERIOD_MS = 1_000
 const CHUNK_BYTES = 4 * 1024 * 1024
@@ -11,6 +12,7 @@ const NEW_LINE = 10
 
 export class HistoryFile implements EventStore {
   readonly #path: string
+  readonly #listeners = new Set<(event: HistoryEvent) => void>()
   #fresh: HistoryEvent[] = []
 
   /** Creates the file, and appends new events every second. */
@@ -22,6 +24,26 @@ export class HistoryFile implements EventStore {
 
   add(event: HistoryEvent): void {
     this.#fresh.push(event)
+    for (const listener of this.#listeners) listener(event)
+  }
+
+  /** Waits until a write that begins after this call is acknowledged. Rejects with `GroupTimeout`. */
+  nextWrite(msMax: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const writes = new Set<number>()
+      const listener = (event: HistoryEvent): void => {
+        if (event.t === 'invoke' && isWrite(event.v)) writes.add(event.i)
+        if (event.t !== 'ok' || !writes.has(event.ref)) return
+        this.#listeners.delete(listener)
+        clearTimeout(timer)
+        resolve()
+      }
+      const timer = setTimeout(() => {
+        this.#listeners.delete(listener)
+        reject(new GroupTimeout(`no write was acknowledged within ${msMax} ms`))
+      }, msMax)
+      this.#listeners.add(listener)
+    })
   }
 
   /** Appends the buffered events now, for example before the process exits. */

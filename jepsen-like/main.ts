@@ -20,8 +20,10 @@ import { removeLeftovers, startReaper } from './cleanup.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { commandLine, commandLineOfMany, commandOf, type RunOptions, USAGE } from './options.ts'
 import { endRuns } from './many/child-run.ts'
+import { failuresOf, type Outcome, resultText, withOneRepeat } from './outcome.ts'
 import type { RunPlace } from './place.ts'
 import { readNodes } from './remote.ts'
+import { readSummary } from './report/summary.ts'
 import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
 import { WORKLOADS } from './workloads/all.ts'
@@ -30,6 +32,9 @@ import { CLASSIC_ORDERLY } from './workloads/classic/orderly.ts'
 const MEMBERS = 3
 const WRONG_USAGE = 64
 const PARENT_WATCH_MS = 500
+
+/** The process of the run in progress. */
+let child: ChildProcess | undefined
 
 const command = commandOf(process.argv.slice(2))
 if (typeof command === 'string') {
@@ -56,7 +61,7 @@ function clean(): void {
   for (const name of removeLeftovers()) console.log(`removed the namespace ${name} and ended what ran in it`)
 }
 
-/** Executes many runs, each with its own supervisor. On any failure, prints the command that repeats them. */
+/** Executes many runs, each with its own supervisor. First prints the command that repeats them. */
 async function many(
   name: 'broken' | 'campaign',
   program: (folder: string, options: RunOptions) => Promise<number>,
@@ -67,19 +72,36 @@ async function many(
   markChildren()
   onEndSignal(endRuns)
   process.exitCode = 1
-  process.on('exit', (code) => {
+  process.on('exit', () => {
     removeLeftovers(process.pid)
     stopReaper()
-    if (code !== 0) console.error(`again: ${commandLineOfMany(name, options)}`)
   })
+  console.log(`again: ${commandLineOfMany(name, options)}`)
   process.exitCode = await program(newFolder(options), options)
 }
 
 async function supervise(program: string, asked: RunOptions): Promise<void> {
-  // The last release may predate the security settings, so a secure run upgrades only from an explicit build.
+  // An older build may predate the security settings, so a secure run upgrades only from an explicit build.
   const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
   // The clients' namespace cannot reach a Maven repository.
   if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
+  // Ctrl-C may also reach the child. This process exits after the child does.
+  onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
+  let attempts = 0
+  const attempt = (): Promise<Outcome> => {
+    if (attempts++ > 0) console.log('\nthe verdict is unknown, so the run is repeated once')
+    return execute(program, options)
+  }
+  // A run without faults is always unknown.
+  const outcome = await (options.faults.length === 0 ? attempt() : withOneRepeat(attempt))
+  process.exitCode = outcome.code
+  if (program === 'silent-leader') return
+  const passed = outcome.summary?.judgements.filter(({ verdict }) => verdict === true).length ?? 0
+  console.log(resultText(passed, failuresOf(outcome)))
+}
+
+/** Executes the run once, in a new directory and new namespaces, and cleans up. */
+async function execute(program: string, options: RunOptions): Promise<Outcome> {
   const isElsewhere = options.nodes !== ''
   // The mark must be set before the environment of the run is copied.
   markChildren()
@@ -91,7 +113,7 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   const folder = newFolder(options)
   const nodesFile = why === '' || isElsewhere ? join(folder, 'nodes') : ''
   const stopReaper = startReaper(isElsewhere ? nodesFile : '')
-  process.on('exit', () => {
+  const cleanUp = (): void => {
     if (isElsewhere && existsSync(nodesFile)) healNow(nodesFile)
     // The summary ends with the same line; a run that failed before has none.
     if (program === 'run' && !existsSync(join(folder, 'summary.txt'))) {
@@ -99,10 +121,8 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
     }
     removeLeftovers(process.pid)
     stopReaper()
-  })
-  // Ctrl-C may also reach the child. This process exits after the child does.
-  let child: ChildProcess | undefined
-  onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
+  }
+  process.on('exit', cleanUp)
   const spaces =
     why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : MEMBERS) : undefined
   const nodesText = remote?.text ?? spaces?.nodesText
@@ -123,7 +143,11 @@ async function supervise(program: string, asked: RunOptions): Promise<void> {
   const file = fileURLToPath(new URL(`./${program}.js`, import.meta.url))
   const line = [...(spaces?.clientPrefix ?? []), process.execPath, file, JSON.stringify(place)]
   child = spawn(line[0] ?? '', line.slice(1), { stdio: 'inherit', env: (security ?? remote)?.environment })
-  child.once('exit', (code) => (process.exitCode = code ?? 1))
+  const code = await new Promise<number | null>((resolve) => child?.once('exit', resolve))
+  child = undefined
+  process.off('exit', cleanUp)
+  cleanUp()
+  return { code: code ?? 1, summary: readSummary(folder) }
 }
 
 function refuse(error: unknown): never {

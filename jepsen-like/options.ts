@@ -16,15 +16,14 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --rate 300         sends a second of each workload
   --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32
   --secure           authentication, TLS on every port and namespace isolation; also for all runs of a campaign
-  --folder PATH      where the folder of the run is made (jepsen-runs)
+  --folder PATH      where the folder of the run is made ($KEPT_LOGS, or jepsen-runs)
   --build PATH       the members run the build of the broker in this folder
   --nodes PATH       a group that runs on other hosts: the directory of init, a profile, or the fault scripts' file
                      of hosts. Only its network is broken
   --upgrade-from REF the members begin with what this commit, branch or tag holds, or the build in this folder, for
-                     rolling-upgrade; without it with the last tag, and without a tag that fault is left out
-  --ci               for shared machines, whose disks pause by themselves: a pause of writes beyond its
-                     bound is told and counts as unknown, and unknown ends with code 0; a campaign
-                     tells numbers that it did not reach, and does not fail for them
+                     rolling-upgrade; without it with the last release in releases.json
+  --ci               for shared machines: writes must resume, but a pause beyond its bound is only reported,
+                     and so is a coverage target that a campaign misses
 npm run jepsen -- --list         the kinds of faults and the workloads
 npm run jepsen -- silent-leader [--rounds 10]
                                  how long writes pause when the leader falls silent
@@ -34,11 +33,11 @@ npm run jepsen -- groups [--members 3] [--time 60] [--nemesis all] [--once] [--s
 npm run jepsen -- broken [--only NAME,NAME]
                                  breaks builds with a known bug each, every one of which must be caught
 npm run jepsen -- campaign [--seed 7] [--runs 25] [--sample N]
-                                 many short runs, two at a time, all kinds of faults and workloads;
+                                 many short runs, all kinds of faults and workloads;
                                  --sample runs only N of them, evenly spaced, and judges no totals
 npm run jepsen -- clean          removes what killed runs left behind
 
-The exit code is 0 for true, 1 for false, 2 for unknown, 64 for wrong usage.
+The exit code is 0 for true, 1 for false, 2 for unknown, 64 for wrong usage. An unknown run is repeated once.
 `
 
 export interface RunOptions {
@@ -100,7 +99,7 @@ export function commandOf(args: readonly string[]): Command | string {
         'upgrade-from': { type: 'string', default: '' },
         'start-near': { type: 'string', default: '' },
         only: { type: 'string', default: '' },
-        folder: { type: 'string', default: 'jepsen-runs' },
+        folder: { type: 'string', default: process.env['KEPT_LOGS'] ?? 'jepsen-runs' },
         ci: { type: 'boolean', default: false },
         list: { type: 'boolean', default: false },
       },
@@ -113,6 +112,8 @@ export function commandOf(args: readonly string[]): Command | string {
     if (type === undefined) throw new Error(`there is no '${word}'`)
     if (values.secure && (values.nodes !== '' || (type !== 'run' && type !== 'campaign')))
       throw new Error('--secure is for a run or a campaign that starts its own members')
+    if (type === 'campaign' && values.nemesis.includes('+'))
+      throw new Error('faults of a campaign cannot be combined with a plus')
     if (type === 'groups') checkGroupsOptions(values)
     else if (values.members !== undefined) throw new Error('--members is for a run on several groups')
     const options: RunOptions = {
@@ -148,10 +149,15 @@ export function commandOf(args: readonly string[]): Command | string {
   }
 }
 
+/** Whether a run has `--nemesis all`, which asks for as many faults as its host and its time allow. */
+export function hasAllFaults({ faults }: RunOptions): boolean {
+  return faults.join() === FAULTS.map(({ name }) => name).join()
+}
+
 /** The command line that repeats a run. */
 export function commandLine(options: RunOptions): string {
   const { seconds, seed, faults, workloads, rate, once, build, nodes, upgradeFrom, startNear } = options
-  const nemesis = faults.length === FAULTS.length ? 'all' : faults.join(',') || 'none'
+  const nemesis = hasAllFaults(options) ? 'all' : faults.join(',') || 'none'
   const more = [
     ...(once ? ['--once'] : []),
     ...(options.secure ? ['--secure'] : []),
@@ -159,6 +165,7 @@ export function commandLine(options: RunOptions): string {
     ...(build === '' ? [] : [`--build ${build}`]),
     ...(nodes === '' ? [] : [`--nodes ${nodes}`]),
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),
+    ...(options.ci ? ['--ci'] : []),
   ]
   const line = `npm run jepsen -- --time ${seconds} --seed ${seed} --nemesis ${nemesis} --workload ${workloads.join(',')} --rate ${rate}`
   return [line, ...more].join(' ')
@@ -173,9 +180,15 @@ export function commandLineOfGroups({
   rate,
   once,
   build,
+  ci,
 }: RunOptions): string {
   const line = `npm run jepsen -- groups --members ${members} --time ${seconds} --seed ${seed} --nemesis ${faults.join(',') || 'none'} --rate ${rate}`
-  return [line, ...(once ? ['--once'] : []), ...(build === '' ? [] : [`--build ${build}`])].join(' ')
+  return [
+    line,
+    ...(once ? ['--once'] : []),
+    ...(build === '' ? [] : [`--build ${build}`]),
+    ...(ci ? ['--ci'] : []),
+  ].join(' ')
 }
 
 /** The command line that repeats `broken` or `campaign`. */
@@ -184,6 +197,8 @@ export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptio
   const own = name === 'campaign' ? [`--runs ${runs}`] : only === '' ? [] : [`--only ${only}`]
   const more = [
     ...own,
+    ...(hasAllFaults(options) ? [] : [`--nemesis ${options.faults.join(',') || 'none'}`]),
+    ...(options.build === '' ? [] : [`--build ${options.build}`]),
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),
     ...(name === 'campaign' && sample < runs ? [`--sample ${sample}`] : []),
     ...(options.secure ? ['--secure'] : []),

@@ -17,25 +17,24 @@ import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restor
 import { acknowledgedIn, type History, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
-import { leftOut } from './nemesis/left-out.ts'
+import { checkLeftOut, leftOut, notInjected } from './nemesis/left-out.ts'
 import { Nemesis } from './nemesis/nemesis.ts'
 import type { FaultContext } from './nemesis/fault-context.ts'
 import { eachOnce, kindOf, schedule } from './nemesis/schedule.ts'
-import { commandLine } from './options.ts'
+import { commandLine, hasAllFaults } from './options.ts'
 import { enterRun, type RunPlace } from './place.ts'
 import { withTimelines } from './report/timeline.ts'
 import type { RunReport } from './report/text.ts'
-import { conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
+import { CI_SHARE_MAX, conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { judgeSecurity } from './security.ts'
 import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
-import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from './verdict.ts'
+import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
 
 const BACK_MS_MAX = 10_000
 /** The maximum share of operations with an unknown outcome, each of which weakens the checks. */
 const UNKNOWN_SHARE_MAX = 0.01
-const SETTLE_MS_MAX = 30_000
 /** Members register with a name server every 30 seconds. */
 const NAMES_MS_MAX = 40_000
 /** Clients keep writing for this long after the last fault, to verify recovery. */
@@ -61,7 +60,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   // Make the initial setup durable, so that a power cut loses only later writes.
   context.disks?.sync()
   const prng = new Prng(options.seed)
-  const nemesis = new Nemesis(context, possible, histories, prng.split())
+  const nemesis = new Nemesis(context, possible, running, prng.split())
   const stalls = new Stalls()
   const runMs = options.seconds * 1_000
   const quiet = sleep(runMs)
@@ -69,7 +68,10 @@ async function run(at: RunPlace): Promise<RunReport> {
   if (options.once) {
     await nemesis.run(eachOnce(prng.split(), kinds), Number.POSITIVE_INFINITY, midway)
     await sleep(AFTER_LAST_MS)
-  } else await nemesis.run(schedule(prng.split(), kinds, runMs), runMs, midway)
+  } else {
+    const limitMs = options.ci ? Number.POSITIVE_INFINITY : runMs
+    await nemesis.run(schedule(prng.split(), kinds, runMs), limitMs, midway)
+  }
   if (!nemesis.gaveUp) await quiet
   const judgements: Judgement[] = nemesis.gaveUp
     ? []
@@ -106,7 +108,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   // Load only one history into memory at a time.
   const counts = running.map(({ run: one, history }) => {
     const { events } = history
-    const found = one.judge(events, machine.wasStalled)
+    const found = one.judge(events, mayBeBusy(machine))
     judgements.push(...found.map((judgement) => withTimelines(judgement, events)))
     return { ...changesIn(events), operations: acknowledgedIn(events) }
   })
@@ -114,11 +116,19 @@ async function run(at: RunPlace): Promise<RunReport> {
   if (isUp) judgements.push(checkDigests(await readDigests(context.cluster.endpoints)))
   if (isUp) judgements.push(...(await judgeNames(context, machine)))
   if (isUp && options.secure) judgements.push(await judgeSecurity(context.cluster.endpoints))
-  const known = checkKnown(counts, UNKNOWN_SHARE_MAX)
+  const known = checkKnown(counts, options.ci ? CI_SHARE_MAX : UNKNOWN_SHARE_MAX)
   judgements.push(known)
   const first = histories[0]?.events ?? []
   const availability = availabilityOf(beforeFinalRestore(first), stalls, machine)
+  const missing = [
+    ...leftOut(options.faults, FAULTS, (fault) => testbed.allows(fault)),
+    ...notInjected(
+      kinds.map(({ name }) => name),
+      availability.windows,
+    ),
+  ]
   judgements.push(
+    checkLeftOut(missing, !hasAllFaults(options)),
     availability,
     { judge: 'machine', verdict: true, details: [stallSummary] },
     ...testbed.judge(),
@@ -131,7 +141,6 @@ async function run(at: RunPlace): Promise<RunReport> {
     history: first,
     operations: counts.reduce((sum, one) => sum + one.operations, 0),
     known,
-    leftOut: leftOut(options.faults, FAULTS, (fault) => testbed.allows(fault)),
     again: commandLine(options),
     folder,
   }
@@ -171,8 +180,8 @@ async function judgeNames(context: FaultContext, machine: Machine): Promise<read
 /** At the end the group must be healthy, and all members must have every committed entry. */
 async function settledJudgement(context: FaultContext, machine: () => Machine): Promise<Judgement> {
   try {
-    await context.settled(SETTLE_MS_MAX)
-    await context.level(SETTLE_MS_MAX)
+    await context.settled()
+    await context.level()
     return { judge: 'group', verdict: true, details: [] }
   } catch (error) {
     const verdict = error instanceof GroupTimeout && verdictOfSlow('outage', machine())

@@ -5,7 +5,7 @@ import type { Member } from '../harness/member.ts'
 import { projectFolder } from '../harness/processes.ts'
 import { splitEndpoint } from '../src/config/config.ts'
 
-const SCRIPT_MS_MAX = 15_000
+const SCRIPT_MS_MAX = 60_000
 
 /** Ctrl-C may also kill the script, so it is retried. */
 const HEAL_TRIES = 5

@@ -7,9 +7,9 @@ import { Group } from '../harness/group.ts'
 import { loopbackPlaces } from '../harness/member.ts'
 import { NameServerProcess } from '../harness/name-server.ts'
 import { serverPort, serverPorts } from '../harness/ports.ts'
-import { isAlive, programOf, projectFolder, startLogged } from '../harness/processes.ts'
+import { isAlive, programOf, startLogged } from '../harness/processes.ts'
 import { RETENTION_HOURS_DEFAULT } from '../src/base/limits.ts'
-import { buildCommit } from './builds/build.ts'
+import { releaseBuild } from './builds/build.ts'
 import { ageMember, BOUNDARIES } from './cluster/aging.ts'
 import { ImageDisks, imagesFolder } from './cluster/image-disks.ts'
 import { SWITCH_PORT } from './cluster/namespaces.ts'
@@ -69,7 +69,7 @@ export class Testbed {
     const { members, nodesFile, clientHost, folder, options, secureConfig } = place
     if (options.nodes !== '') return Testbed.#elsewhere(place)
     const spaces = members !== undefined
-    const older = olderBuild(folder, options.upgradeFrom)
+    const older = olderBuild(options.upgradeFrom)
     const programs = new Programs(folder, options.build, older)
     const throttle = new Throttle(process.ppid)
     const disks = spaces ? new ImageDisks(join(folder, 'disks'), imagesFolder(process.ppid)) : undefined
@@ -169,12 +169,9 @@ async function age({ cluster }: FaultContext, { startNear, workloads, secure }: 
   await cluster.startAll()
 }
 
-/** The directory of the members' initial build: `from` if it is already a build, otherwise one built for this run. */
-function olderBuild(folder: string, from: string): string {
-  if (from === '' || existsSync(programOf(from))) return from
-  const own = join(folder, 'older')
-  buildCommit(projectFolder(), own, from)
-  return own
+/** The directory of the members' initial build: `from` if it is already a build, otherwise that commit's. */
+function olderBuild(from: string): string {
+  return from === '' || existsSync(programOf(from)) ? from : releaseBuild(from)
 }
 
 /** Starts the switch that carries slow and lossy traffic (scripts/slow, scripts/flaky). */

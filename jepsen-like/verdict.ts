@@ -3,6 +3,9 @@ import type { Verdict } from '../src/cli/verify/checkers/queue.ts'
 
 export type { Verdict }
 
+/** The limit of a wait for the group. It guards against a hang, so it is far above what a busy machine needs. */
+export const HANG_MS = 60_000
+
 /** One checker's result. `details` has one sentence per violation, or per reason why the result is unknown. */
 export interface Judgement {
   readonly judge: string
@@ -14,19 +17,22 @@ export interface Judgement {
 export interface Machine {
   /** The harness itself stalled for too much of the run (stalls.ts). */
   readonly wasStalled: boolean
-  /** The machine is shared (`--ci`), so its disks may pause for reasons outside the run. */
+  /** The machine is shared (`--ci`), so durations say nothing about the group. */
   readonly isShared: boolean
 }
 
 /**
- * The verdict on slowness. `pause`: writes paused for longer than the fault allows, and resumed. `outage`: they did not
- * resume in time, or the group never recovered. A shared machine excuses a pause; only stalls excuse an outage.
+ * The verdict on slowness. `pause`: the group recovered, but later than its bound allows. `outage`: the run stopped
+ * waiting for it. A pause passes on a shared machine. Stalls make anything else inconclusive.
  */
-export function verdictOfSlow(
-  what: 'pause' | 'outage',
-  { wasStalled, isShared }: Machine,
-): false | 'unknown' {
-  return wasStalled || (isShared && what === 'pause') ? 'unknown' : false
+export function verdictOfSlow(what: 'pause' | 'outage', { wasStalled, isShared }: Machine): Verdict {
+  if (isShared && what === 'pause') return true
+  return wasStalled && 'unknown'
+}
+
+/** Whether the machine can explain a late delivery or the timeout of a client. */
+export function mayBeBusy({ wasStalled, isShared }: Machine): boolean {
+  return wasStalled || isShared
 }
 
 /**

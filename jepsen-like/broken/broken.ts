@@ -1,13 +1,14 @@
 /**
  * `npm run jepsen -- broken`: runs each deliberately broken build, and reports which bugs were detected and how. The
- * same run on the correct build is the control: a violation that it also shows does not count.
+ * same run on the correct build is the control, which must pass.
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../harness/processes.ts'
 import { buildBroken } from '../builds/build.ts'
-import { type Ended, runOne, runConcurrently } from '../many/child-run.ts'
+import { type Ended, notStarted, runOne, runConcurrently } from '../many/child-run.ts'
 import type { RunOptions } from '../options.ts'
+import { reasonOf, resultText } from '../outcome.ts'
 import { page, table } from '../report/page.ts'
 import type { Summary } from '../report/summary.ts'
 import { BROKEN, type Broken } from './list.ts'
@@ -38,12 +39,18 @@ export async function breakAll(folder: string, options: RunOptions): Promise<num
   const text = tableOf(lines)
   writeFileSync(join(folder, 'summary.txt'), text)
   const caught = lines.filter((line) => line.isCaught).length
-  const hasPassed = caught === lines.length && caught > 0
+  const unmatched = options.only.split(',').filter((part) => chosenOf(part).length === 0)
+  const failures = [
+    ...unmatched.map((name) => ({ name, reason: 'not run, because no broken build has this name' })),
+    ...lines.filter(({ isCaught }) => !isCaught).map(({ name, words }) => ({ name, reason: words })),
+    ...notStarted(chosen, lines),
+  ]
+  const hasPassed = failures.length === 0
   const rows = lines.map(({ name, bug, words, isCaught, page: link }) => {
     return { verdict: isCaught, name, link, words: [bug, words] }
   })
   writeFileSync(join(folder, 'report.html'), page(hasPassed, table(rows)))
-  console.log(`${text}\n${caught} passed, ${lines.length - caught} failed`)
+  console.log(`${text}\n${resultText(caught, failures)}`)
   return hasPassed ? 0 : 1
 }
 
@@ -61,14 +68,11 @@ async function breakOne(folder: string, broken: Broken, options: RunOptions): Pr
   rmSync(build, { recursive: true, force: true })
   const caught = judge(broken, ended)
   if (!caught.isCaught) return caught
-  const control = await controlOf(folder, broken, args)
-  if (control.summary === undefined) {
-    return { ...caught, isCaught: false, words: `no verdict on the sound build: see ${control.folder}` }
-  }
-  const shown = shownBy(broken, control.summary)
-  return shown === undefined
+  // The control runs beside another run, so its pauses are not judged.
+  const reason = reasonOf(await controlOf(folder, broken, [...args, '--ci']))
+  return reason === ''
     ? caught
-    : { ...caught, isCaught: false, words: `the sound build shows it too: ${shown}` }
+    : { ...caught, isCaught: false, words: `the sound build does not pass: ${reason}` }
 }
 
 /** The arguments of the run that exposes the bug. */

@@ -2,7 +2,7 @@
  * Builds other versions of the broker, with deliberate bugs or from an older commit, each in a directory laid out like
  * the project's. Members run them with `--build` and `--upgrade-from`.
  */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -16,13 +16,11 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../harness/processes.ts'
+import { LAST_RELEASE } from '../../harness/releases.ts'
+import { partsOf } from '../nemesis/schedule.ts'
 import type { RunOptions } from '../options.ts'
 import { isStream } from '../workloads/all.ts'
 import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
-
-/** The released commits and their format levels. A group must upgrade from each of them one member at a time. */
-export const FIRST_RELEASE = { commit: 'f31595fe631f58eff3e87683b654d98d1bf2e3bb', level: 4 } as const
-export const LAST_RELEASE = { commit: 'c1e02927a05f6f20ea9d34df3c2a390be24ae22b', level: 8 } as const
 
 /** The fault that needs an older build. */
 const UPGRADE = 'rolling-upgrade'
@@ -66,35 +64,25 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
   finish(root, folder)
 }
 
-/** Defaults `upgradeFrom` to the last release if the faults include a rolling upgrade. */
+/** Defaults `upgradeFrom` to the last release if the faults include a rolling upgrade and git has that commit. */
 export function withOlder(options: RunOptions, root: string): RunOptions {
   const { faults, upgradeFrom, nodes, workloads } = options
-  if (upgradeFrom !== '' || nodes !== '' || !faults.includes(UPGRADE)) return options
+  if (upgradeFrom !== '' || nodes !== '' || !faults.flatMap(partsOf).includes(UPGRADE)) return options
   if (workloads.some(isStream)) return options
-  return { ...options, upgradeFrom: lastTag(root) }
-}
-
-/** The last tag before this commit, or empty. Only releases must interoperate with newer members. */
-function lastTag(root: string): string {
-  try {
-    const args = ['-C', root, 'describe', '--tags', '--abbrev=0', 'HEAD^']
-    return execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()
-  } catch {
-    // No repository, or no tag.
-    return ''
-  }
+  const { status } = spawnSync('git', ['-C', root, 'cat-file', '-e', LAST_RELEASE.commit])
+  return status === 0 ? { ...options, upgradeFrom: LAST_RELEASE.commit } : options
 }
 
 /**
  * Builds a commit, branch or tag of the repository against the current `node_modules`. A package that only a released
  * version needs (`selfsigned`) therefore remains a development dependency.
  */
-export function buildCommit(root: string, folder: string, commit: string): void {
-  mkdirSync(folder, { recursive: true })
+function buildCommit(root: string, folder: string, commit: string): void {
   const names = ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json', ...FOLDERS]
   const archive = join(folder, 'sources.tar')
   git(root, 'archive', '-o', archive, commit, ...names)
   execFileSync('tar', ['-xf', archive, '-C', folder])
+  rmSync(archive)
   finish(root, folder)
 }
 

@@ -1,60 +1,65 @@
 /**
- * `npm run jepsen -- campaign`: many short runs, two at a time, that cover every fault and workload, with one overall
- * verdict. The campaign fails if a run's verdict is false or, except with `--ci`, if a coverage target is missed.
+ * `npm run jepsen -- campaign`: many short runs that cover every fault and workload. The campaign passes if the host
+ * supports every requested fault, every planned run is true and, except with `--ci`, every coverage target is met.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../harness/processes.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { buildCommit, withOlder } from '../builds/build.ts'
+import { withOlder } from '../builds/build.ts'
 import { noNamespaces } from '../cluster/namespaces.ts'
-import { type Ended, lastLinesOf, runOne, runConcurrently } from '../many/child-run.ts'
+import { type Ended, lastLinesOf, notStarted, runOne, runConcurrently } from '../many/child-run.ts'
 import type { Fault } from '../nemesis/fault.ts'
 import { FAULTS } from '../nemesis/faults.ts'
-import { leftOut } from '../nemesis/left-out.ts'
+import { LEFT_OUT_JUDGE, leftOut } from '../nemesis/left-out.ts'
 import type { RunOptions } from '../options.ts'
+import { reasonOf, resultText, UNKNOWN_CODE } from '../outcome.ts'
 import { escaped, page, table } from '../report/page.ts'
 import type { Verdict } from '../verdict.ts'
 import { isStream } from '../workloads/all.ts'
 import { type CoverageTarget, coverageTargetsOf } from './coverage-targets.ts'
 import { distribute, sampleOf, secureOf, type Scenario } from './plan.ts'
 
-const CONCURRENCY = 2
-const NOT_STARTED = 2
+/** Without `--ci` pauses are judged, so each run has the machine to itself. */
+const CI_CONCURRENCY = 2
 const SECONDS_MIN = 12
-/** No run starts after this time, so that the campaign also finishes in time on a slow machine. */
-const LAST_START_MS = 10 * 60_000
 
 /** Returns the exit code. */
-export async function campaign(folder: string, requested: RunOptions): Promise<number> {
-  const started = performance.now()
-  const options = withOneBuild(folder, withOlder(requested, projectFolder()))
+export async function campaign(folder: string, requested: RunOptions, execute = runOne): Promise<number> {
+  const options = withOlder(requested, projectFolder())
   const isPossible = possibleFor(options)
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
-  const minutes = (): number => (performance.now() - started) / 60_000
   const scenarios = sampleOf(distribute(new Prng(options.seed), kinds, options.runs), options.sample)
   const secure = secureOf(scenarios, options.secure)
-  // A sample has time to run alone. Beside another run on two cores, a member can take longer to start than a run allows.
-  const concurrency = options.sample < options.runs ? 1 : CONCURRENCY
-  const runs = await runConcurrently(scenarios, concurrency, async (scenario) => {
-    if (performance.now() - started > LAST_START_MS) return undefined
-    const args = argsOf(scenario, { ...options, secure: secure.has(scenario) })
-    const name = `${secure.has(scenario) ? 'secure' : 'seed'}-${scenario.seed}`
-    const ended = await runOne(folder, { name, args })
-    console.log(lineOf(ended))
-    return ended
+  const plans = scenarios.map((scenario) => ({
+    name: `${secure.has(scenario) ? 'secure' : 'seed'}-${scenario.seed}`,
+    args: argsOf(scenario, { ...options, secure: secure.has(scenario) }),
+  }))
+  const ended = await runConcurrently(plans, options.ci ? CI_CONCURRENCY : 1, async (plan) => {
+    const run = await execute(folder, plan)
+    console.log(lineOf(run))
+    return run
   })
-  const ended = runs.filter((run) => run !== undefined)
   const summaries = ended.flatMap(({ summary }) => summary ?? [])
   const leaderKinds = kinds.filter(({ target }) => target === 'leader').map(({ name }) => name)
-  const targets =
-    options.sample < options.runs ? [] : coverageTargetsOf(summaries, options.runs, leaderKinds, minutes())
-  const text = textOf(ended, targets, leftOut(options.faults, FAULTS, isPossible))
-  writeFileSync(join(folder, 'summary.txt'), text)
-  const failed = ended.filter((run) => verdictOf(run) === false).length
+  const targets = options.sample < options.runs ? [] : coverageTargetsOf(summaries, options.runs, leaderKinds)
+  const failed = ended
+    .map((run) => ({ name: run.plan.name, reason: reasonOf(run) }))
+    .filter(({ reason }) => reason !== '')
   // Missed targets on a shared machine reflect the machine's speed, not the broker's.
-  const missed = options.ci ? 0 : targets.filter(({ isMet }) => !isMet).length
-  const hasPassed = failed + missed === 0 && ended.length > 0
+  const missed = options.ci ? [] : targets.filter(({ isMet }) => !isMet)
+  const failures = [
+    ...leftOut(options.faults, FAULTS, isPossible).map((reason) => ({ name: LEFT_OUT_JUDGE, reason })),
+    ...missed.map(({ what, value, bound }) => ({
+      name: what,
+      reason: `${value}, but the target is ${bound}`,
+    })),
+    ...failed,
+    ...notStarted(plans, ended),
+  ]
+  const text = `${textOf(ended, targets)}\n${resultText(ended.length - failed.length, failures)}`
+  writeFileSync(join(folder, 'summary.txt'), `${text}\n`)
+  const hasPassed = failures.length === 0 && ended.length > 0
   const rows = ended.map((run) => ({
     verdict: verdictOf(run),
     name: run.plan.name,
@@ -63,18 +68,8 @@ export async function campaign(folder: string, requested: RunOptions): Promise<n
   }))
   const shown = `<pre>${escaped(text)}</pre>${table(rows)}`
   writeFileSync(join(folder, 'report.html'), page(hasPassed, shown))
-  console.log(
-    `\n${text}\nall runs: ${join(folder, 'report.html')}\n${ended.length - failed} passed, ${failed + missed} failed`,
-  )
+  console.log(`\nall runs: ${join(folder, 'report.html')}\n${text}`)
   return hasPassed ? 0 : 1
-}
-
-/** Builds the older version once for all runs. */
-function withOneBuild(folder: string, options: RunOptions): RunOptions {
-  if (options.upgradeFrom === '') return options
-  const older = join(folder, 'older')
-  buildCommit(projectFolder(), older, options.upgradeFrom)
-  return { ...options, upgradeFrom: older }
 }
 
 /** Returns a predicate for the faults that this host supports. */
@@ -88,11 +83,20 @@ function possibleFor({ upgradeFrom }: RunOptions): (fault: Fault) => boolean {
 
 function argsOf(
   { seed, faults, workloads, startNear }: Scenario,
-  { rate, ci, upgradeFrom, secure }: RunOptions,
+  { rate, ci, upgradeFrom, secure, build }: RunOptions,
 ): string[] {
   const possible = workloads.filter((name) => !secure || !isStream(name))
   const what = ['--nemesis', faults.join(','), '--workload', possible.join(','), '--once']
-  const how = ['--time', String(SECONDS_MIN), '--seed', String(seed), '--rate', String(rate)]
+  const how = [
+    '--time',
+    String(SECONDS_MIN),
+    '--seed',
+    String(seed),
+    '--rate',
+    String(rate),
+    '--build',
+    build,
+  ]
   const older = faults.includes('rolling-upgrade') ? ['--upgrade-from', upgradeFrom] : []
   const aged = startNear === '' ? [] : ['--start-near', startNear]
   return [...what, ...how, ...older, ...aged, ...(secure ? ['--secure'] : []), ...(ci ? ['--ci'] : [])]
@@ -100,12 +104,13 @@ function argsOf(
 
 /** A run without a summary counts as false, or as unknown if its group never started. */
 function verdictOf({ summary, code }: Ended): Verdict {
-  return summary?.verdict ?? (code === NOT_STARTED ? 'unknown' : false)
+  return summary?.verdict ?? (code === UNKNOWN_CODE ? 'unknown' : false)
 }
 
 function lineOf(run: Ended): string {
   const head = `${String(verdictOf(run)).padEnd(8)}${run.plan.name.padEnd(14)} ${String(run.seconds).padStart(4)} s`
-  return `${head}  ${findingsOf(run).join('\n          ')}`
+  const repeated = run.whyRepeated === '' ? [] : [`repeated after ${run.whyRepeated}`]
+  return `${head}  ${[...findingsOf(run), ...repeated].join('\n          ')}`
 }
 
 /** The run's faults, and the findings of every checker that did not pass. */
@@ -120,17 +125,12 @@ function findingsOf({ summary, folder }: Ended): string[] {
   return [facts, ...details, ...(details.length > 0 ? [`again: ${summary.again}`] : [])]
 }
 
-function textOf(
-  runs: readonly Ended[],
-  targets: readonly CoverageTarget[],
-  missing: readonly string[],
-): string {
+function textOf(runs: readonly Ended[], targets: readonly CoverageTarget[]): string {
   const countOf = (verdict: Verdict): number => runs.filter((run) => verdictOf(run) === verdict).length
   const lines = [`${countOf(true)} runs true, ${countOf('unknown')} unknown, ${countOf(false)} false`, '']
   for (const { what, value, bound, isMet } of targets) {
     lines.push(`${isMet ? 'reached' : 'MISSED '}  ${what}: ${Math.round(value * 100) / 100} of ${bound}`)
   }
-  if (missing.length > 0) lines.push('', ...missing)
   const pauses = new Map<string, number>()
   for (const { name, ms } of runs.flatMap(({ summary }) => summary?.pauses ?? [])) {
     pauses.set(name, Math.max(ms, pauses.get(name) ?? 0))

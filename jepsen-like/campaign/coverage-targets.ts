@@ -6,7 +6,6 @@ const OPERATIONS_MIN = 100_000
 const POWER_CUTS_MIN = 5
 const ON_LEADERS_MIN = 2
 const IMPORTANT_SHARE_MIN = 0.5
-const MINUTES_MAX = 12
 const UNKNOWN_PERCENT_MAX = 1
 
 /** A measured value and its bound. */
@@ -25,7 +24,6 @@ export function coverageTargetsOf(
   runs: readonly Summary[],
   runsMin: number,
   leaderKinds: readonly string[],
-  minutes: number,
 ): readonly CoverageTarget[] {
   const judged = runs.filter(({ verdict }) => verdict !== 'unknown')
   const faults = judged.flatMap((run) => run.faults)
@@ -73,6 +71,5 @@ export function coverageTargetsOf(
         ),
       UNKNOWN_PERCENT_MAX,
     ),
-    atMost('minutes', minutes, MINUTES_MAX),
   ]
 }

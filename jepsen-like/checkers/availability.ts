@@ -10,7 +10,7 @@ import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from '../ve
 export interface AvailabilityRules {
   /** The longest allowed pause in milliseconds, by fault name. A fault that stops writes has no entry. */
   readonly pauseMsMax: ReadonlyMap<string, number>
-  /** A write must be acknowledged within this time after the last active fault ends. A longer pause is an outage. */
+  /** A write must be acknowledged within this time after the last active fault ends. */
   readonly backMsMax: number
   /** Periods in which the harness itself stalled, as on an overloaded machine. They do not count against the group. */
   readonly stalls: readonly Stall[]
@@ -55,9 +55,10 @@ export function checkAvailability(history: readonly HistoryEvent[], rules: Avail
     const beside = windows.filter((other) => other !== window && overlap(other, window))
     const end = Math.max(window.end, ...beside.map((other) => other.end))
     // If the clients stopped writing earlier, the wait ends with their last write.
-    const back = acks.find((time) => time >= end) ?? Math.max(end, lastWrite)
-    if (lasted(end, back, rules.stalls) > rules.backMsMax) {
-      outages.push(
+    const back = acks.find((time) => time >= end)
+    if (lasted(end, back ?? Math.max(end, lastWrite), rules.stalls) > rules.backMsMax) {
+      const list = back === undefined ? outages : pauses
+      list.push(
         `writes were not back ${rules.backMsMax} ms after the end of ${window.fault} (${window.about})`,
       )
     }
@@ -68,8 +69,7 @@ export function checkAvailability(history: readonly HistoryEvent[], rules: Avail
     const allowed = rules.pauseMsMax.get(window.fault)
     if (allowed !== undefined && pauseMs > allowed) {
       const at = Math.round(window.begin / 1_000)
-      const list = pauseMs > rules.backMsMax ? outages : pauses
-      list.push(`${window.fault} at ${at} s (${window.about}): no write was acknowledged for ${pauseMs} ms`)
+      pauses.push(`${window.fault} at ${at} s (${window.about}): no write was acknowledged for ${pauseMs} ms`)
     }
   }
   const summaries = [...kinds].map(([fault, kind]) => ({

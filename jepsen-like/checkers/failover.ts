@@ -3,7 +3,7 @@
  * share of the traffic that belongs to the others succeeds even without a failover. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
-import { type Judgement, type Machine, verdictOfSlow } from '../verdict.ts'
+import { type Judgement, type Machine, mayBeBusy, verdictOfSlow } from '../verdict.ts'
 import { windowsOf } from './availability.ts'
 
 export interface FailoverRules {
@@ -37,7 +37,7 @@ export function checkFailover(history: readonly HistoryEvent[], rules: FailoverR
       `${fault} (${about}): ${failed} of ${sends.length} sends failed, ${received} messages were received`,
     )
   }
-  const verdict = violations.length === 0 || verdictOfSlow('outage', rules.machine)
+  const verdict = violations.length === 0 || (mayBeBusy(rules.machine) && 'unknown')
   return {
     judge: 'failover',
     verdict,

@@ -1,5 +1,5 @@
 /** Checks that faults could be injected and undone, and that the group recovered after each. Pure. */
-import { type Judgement, type Machine, verdictOfSlow } from '../verdict.ts'
+import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from '../verdict.ts'
 
 /** The nemesis's findings for a run. The lists hold sentences. */
 export interface Injected {
@@ -9,15 +9,19 @@ export interface Injected {
   readonly wrong: readonly string[]
   /** The group did not recover in time, or did not accept a command that starts or ends a fault. */
   readonly slow: readonly string[]
+  /** The group recovered, but later than its bound allows. */
+  readonly late: readonly string[]
   /** Faults that failed to have their intended effect, for reasons outside the group. */
   readonly doubts: readonly string[]
 }
 
-export function checkInjected({ begun, wrong, slow, doubts }: Injected, machine: Machine): Judgement {
-  const details = [...wrong, ...slow, ...doubts]
-  if (wrong.length > 0) return { judge: 'nemesis', verdict: false, details }
-  if (slow.length > 0) return { judge: 'nemesis', verdict: verdictOfSlow('outage', machine), details }
-  if (begun === 0)
-    return { judge: 'nemesis', verdict: 'unknown', details: ['no fault was injected', ...doubts] }
-  return { judge: 'nemesis', verdict: doubts.length === 0 || 'unknown', details }
+export function checkInjected({ begun, wrong, slow, late, doubts }: Injected, machine: Machine): Judgement {
+  const unproven = begun === 0 ? ['no fault was injected', ...doubts] : doubts
+  const verdict = worstVerdict([
+    wrong.length === 0,
+    slow.length === 0 || verdictOfSlow('outage', machine),
+    late.length === 0 || verdictOfSlow('pause', machine),
+    unproven.length === 0 || 'unknown',
+  ])
+  return { judge: 'nemesis', verdict, details: [...wrong, ...slow, ...unproven, ...late] }
 }

@@ -1,9 +1,10 @@
 /** Executes runs a few at a time, each with its own processes, namespaces and directory. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { SUMMARY_FILE, type Summary } from '../report/summary.ts'
+import { type Failure, type Outcome, reasonOf, UNKNOWN_CODE } from '../outcome.ts'
+import { readSummary } from '../report/summary.ts'
 
 const OUTPUT_FILE = 'output.txt'
 const LAST_LINES = 16
@@ -17,12 +18,11 @@ export interface Plan {
   readonly args: readonly string[]
 }
 
-/** `summary` is `undefined` if the run ended without one. The run's output is in `output.txt` in `folder`. */
-export interface Ended {
+/** The outcome of a run's last attempt. The run's output is in `output.txt` in `folder`. */
+export interface Ended extends Outcome {
   readonly plan: Plan
-  /** The exit code. 2 without a summary means that the group did not start in time. */
-  readonly code: number
-  readonly summary: Summary | undefined
+  /** Why the first attempt was inconclusive, or empty if the run was not repeated. */
+  readonly whyRepeated: string
   /** Contains all files of the run. */
   readonly folder: string
   /** The path of the run's HTML report, relative to the runs' shared directory, or empty if there is none. */
@@ -44,18 +44,19 @@ export async function runOne(folder: string, plan: Plan): Promise<Ended> {
   children.add(child)
   const code = await new Promise<number>((resolve) => child.once('exit', (ended) => resolve(ended ?? 1)))
   children.delete(child)
-  const runFolder = readdirSync(own, { withFileTypes: true }).find(
-    (entry) => entry.isDirectory() && existsSync(join(own, entry.name, SUMMARY_FILE)),
-  )
-  const summary =
-    runFolder === undefined
-      ? undefined
-      : (JSON.parse(readFileSync(join(own, runFolder.name, SUMMARY_FILE), 'utf8')) as Summary)
-  const page = runFolder === undefined ? '' : join(plan.name, runFolder.name, 'report.html')
+  // The directory of each attempt is named after its start time.
+  const [last = '', first] = readdirSync(own)
+    .filter((name) => name !== OUTPUT_FILE)
+    .sort()
+    .reverse()
+  const summary = readSummary(join(own, last))
+  const page = summary === undefined ? '' : join(plan.name, last, 'report.html')
   return {
     plan,
     code,
     summary,
+    whyRepeated:
+      first === undefined ? '' : reasonOf({ code: UNKNOWN_CODE, summary: readSummary(join(own, first)) }),
     folder: own,
     page,
     seconds: Math.round((performance.now() - started) / 1_000),
@@ -83,6 +84,14 @@ export async function runConcurrently<T, Answer>(
   }
   await Promise.all(Array.from({ length: atATime }, worker))
   return answers.filter((answer) => answer !== undefined)
+}
+
+/** A failure for each planned item that has no result, because `endRuns` came first. Items start in list order. */
+export function notStarted(
+  planned: readonly { readonly name: string }[],
+  results: readonly unknown[],
+): Failure[] {
+  return planned.slice(results.length).map(({ name }) => ({ name, reason: 'not run, because of a signal' }))
 }
 
 /** Terminates the runs in progress, which clean up after themselves, and starts no more. */

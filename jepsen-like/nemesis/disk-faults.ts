@@ -5,6 +5,7 @@ import type { Prng } from '../../src/base/prng.ts'
 import { flipBits, rotSpareCopies } from '../cluster/bit-rot.ts'
 import type { ImageDisks } from '../cluster/image-disks.ts'
 import { clear, fill } from '../cluster/small-disk.ts'
+import { HANG_MS } from '../verdict.ts'
 import {
   type Begun,
   chosen,
@@ -27,7 +28,6 @@ const FLIPS = 40
 const YOUNG_BYTES = 256 * 1024
 /** The fault waits until at least this much of the log precedes that tail. */
 const OLD_BYTES_MIN = 64 * 1024
-const OLD_MS_MAX = 15_000
 const POLL_MS = 200
 
 export const DISK_FAULTS: readonly Fault[] = [
@@ -138,7 +138,7 @@ async function corruptRunning(context: FaultContext, members: readonly Member[],
 
 /** The end of the part of a member's log that is no longer being written. Waits until there is such a part. */
 async function oldEndOf(context: FaultContext, member: Member): Promise<number> {
-  const end = performance.now() + OLD_MS_MAX
+  const end = performance.now() + HANG_MS
   while (performance.now() < end) {
     const { logBytes = 0 } = (await context.stateOf(member)) ?? {}
     if (logBytes >= YOUNG_BYTES + OLD_BYTES_MIN) return logBytes - YOUNG_BYTES

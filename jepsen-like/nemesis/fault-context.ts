@@ -8,6 +8,7 @@ import type { ImageDisks } from '../cluster/image-disks.ts'
 import type { Programs } from '../cluster/programs.ts'
 import type { Throttle } from '../cluster/throttle.ts'
 import { runScript } from '../scripts.ts'
+import { HANG_MS } from '../verdict.ts'
 
 const POLL_MS = 50
 const END_MS_MAX = 10_000
@@ -59,24 +60,29 @@ export class FaultContext {
     return member.admin.describeMember()
   }
 
-  /** Waits until all follow one leader. Throws `GroupTimeout` on timeout, or `Error` if one exited, with the log tails. */
-  async settled(msMax: number): Promise<void> {
-    const end = performance.now() + msMax
+  /**
+   * Waits until all members follow one leader. Returns the milliseconds that this took after all of them answered, so
+   * that the start of a process does not count. Throws `GroupTimeout`, or `Error` if a member exited, with the log tails.
+   */
+  async settled(): Promise<number> {
+    const end = performance.now() + HANG_MS
+    let answeredMs = Number.POSITIVE_INFINITY
     for (;;) {
       const ended = this.ended().map((member) => `member ${member.id}`)
       if (ended.length > 0) throw new Error(`${ended.join(', ')} ended by itself\n${this.cluster.tails()}`)
       const states = await this.states()
+      if (!states.includes(undefined)) answeredMs = Math.min(answeredMs, performance.now())
       const leaders = new Set(states.map((state) => state?.leaderId ?? 0))
-      if (leaders.size === 1 && !leaders.has(0)) return
+      if (leaders.size === 1 && !leaders.has(0)) return Math.round(performance.now() - answeredMs)
       if (performance.now() > end)
-        throw new GroupTimeout(`the group did not settle in ${msMax} ms\n${this.cluster.tails()}`)
+        throw new GroupTimeout(`the group did not settle in ${HANG_MS} ms\n${this.cluster.tails()}`)
       await sleep(POLL_MS)
     }
   }
 
   /** Waits until all members have applied the current commit index. Throws `GroupTimeout`, naming those that lag. */
-  async level(msMax: number): Promise<void> {
-    const end = performance.now() + msMax
+  async level(): Promise<void> {
+    const end = performance.now() + HANG_MS
     const goal = Math.max(...(await this.states()).map((state) => state?.commitIndex ?? 0))
     for (;;) {
       const states = await this.states()

@@ -1,6 +1,9 @@
-/** Reports requested faults that cannot run, with their missing prerequisites. Pure. */
+/** Reports requested faults that were not injected, with the reasons. Pure. */
+import type { Judgement } from '../verdict.ts'
 import type { Fault, Need } from './fault.ts'
 import { partsOf } from './schedule.ts'
+
+export const LEFT_OUT_JUDGE = 'requested faults'
 
 const MISSING: Readonly<Record<Need, string>> = {
   nothing: 'there are no such faults',
@@ -10,7 +13,7 @@ const MISSING: Readonly<Record<Need, string>> = {
   disks: 'the members have no disks of their own',
   'control groups': 'control groups cannot slow disks here',
   'name server': 'the run has no name server',
-  'older build': 'no earlier release is tagged or the run is secure, and --upgrade-from names none',
+  'older build': 'git lacks the last release, or the run has --secure, --nodes, mqtt or jms',
 }
 
 /** A sentence for each missing prerequisite. A name may join several faults with `+`. */
@@ -28,4 +31,19 @@ export function leftOut(
     missing.set(why, (missing.get(why) ?? new Set()).add(name))
   }
   return [...missing].map(([why, left]) => `left out, because ${why}: ${[...left].join(', ')}`)
+}
+
+/** A sentence that names the possible faults that no window of the history shows, if there are any. */
+export function notInjected(
+  names: readonly string[],
+  windows: readonly { readonly fault: string }[],
+): readonly string[] {
+  const missing = new Set(names.flatMap(partsOf))
+  for (const { fault } of windows) missing.delete(fault)
+  return missing.size === 0 ? [] : [`not injected before the run ended: ${[...missing].join(', ')}`]
+}
+
+/** A run that lacks a required fault is inconclusive. `details` come from `leftOut` and `notInjected`. */
+export function checkLeftOut(details: readonly string[], areRequired: boolean): Judgement {
+  return { judge: LEFT_OUT_JUDGE, verdict: details.length === 0 || !areRequired || 'unknown', details }
 }

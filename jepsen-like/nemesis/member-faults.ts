@@ -5,6 +5,7 @@ import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { EXIT } from '../../src/cli/exit-codes.ts'
 import { rotBothCopies } from '../cluster/bit-rot.ts'
+import { HANG_MS } from '../verdict.ts'
 import {
   type Begun,
   BrokenPromise,
@@ -22,7 +23,6 @@ const CAUGHT_UP_SECONDS = 30
 /** A member that was just started may not answer yet, and a group may be without a leader. */
 const TRY_MS = 45_000
 const PAUSE_MS = 300
-const REFUSED_MS_MAX = 30_000
 
 export const MEMBER_FAULTS: readonly Fault[] = [
   {
@@ -79,7 +79,7 @@ async function corruptBothCopies(context: FaultContext, member: Member, prng: Pr
   const name = rotBothCopies(member.dataFolder, prng)
   context.restart(member)
   const { process } = member
-  await Promise.race([new Promise((resolve) => process?.once('exit', resolve)), sleep(REFUSED_MS_MAX)])
+  await Promise.race([new Promise((resolve) => process?.once('exit', resolve)), sleep(HANG_MS)])
   if (process?.exitCode !== EXIT.config) {
     const isThere = process?.exitCode !== null || (await context.stateOf(member)) !== undefined
     await member.signal('SIGKILL')

@@ -3,31 +3,31 @@ import { GroupTimeout } from '../../harness/group.ts'
 import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Injected } from '../checkers/injected.ts'
-import type { History, Phase } from '../history.ts'
+import type { Phase } from '../history.ts'
+import type { Running } from '../run-parts.ts'
 import { expectFaultsReported, expectRecoveryReported } from '../status.ts'
 import { type Begun, BrokenPromise, type Fault, NothingDone } from './fault.ts'
 import type { FaultContext } from './fault-context.ts'
 import type { FaultStep } from './schedule.ts'
 
 const SETTLE_MS_MAX = 10_000
-/** The run is aborted if the group has not recovered after this time. */
-const GIVE_UP_MS = 45_000
 
 export class Nemesis {
   readonly #context: FaultContext
   readonly #faults: ReadonlyMap<string, Fault>
-  readonly #histories: readonly History[]
+  readonly #workloads: readonly Running[]
   readonly #prng: Prng
   readonly #wrong: string[] = []
   readonly #slow: string[] = []
+  readonly #late: string[] = []
   readonly #doubts: string[] = []
   #begun = 0
   #gaveUp = false
 
-  constructor(context: FaultContext, faults: readonly Fault[], histories: readonly History[], prng: Prng) {
+  constructor(context: FaultContext, faults: readonly Fault[], workloads: readonly Running[], prng: Prng) {
     this.#context = context
     this.#faults = new Map(faults.map((fault) => [fault.name, fault]))
-    this.#histories = histories
+    this.#workloads = workloads
     this.#prng = prng
   }
 
@@ -56,7 +56,13 @@ export class Nemesis {
 
   /** The findings so far, for `checkInjected`. */
   get injected(): Injected {
-    return { begun: this.#begun, wrong: this.#wrong, slow: this.#slow, doubts: this.#doubts }
+    return {
+      begun: this.#begun,
+      wrong: this.#wrong,
+      slow: this.#slow,
+      late: this.#late,
+      doubts: this.#doubts,
+    }
   }
 
   async #step({ names, holdMs }: FaultStep): Promise<void> {
@@ -81,6 +87,9 @@ export class Nemesis {
         console.log(`${time()} status: ${report}`)
       }),
     ])
+    // Most faults are held for less than their pause bound, so their end would hide a group that never fails over.
+    if (faults.length === 1 && begun[0]?.[0].pauseMsMax !== undefined)
+      await this.#awaitWrite(`during ${active[0]}`)
     // All faults end together, because a returning member may not know yet what happened meanwhile.
     await Promise.all(
       begun.map(async ([fault, one]) => {
@@ -92,6 +101,15 @@ export class Nemesis {
     if (this.gaveUp) return
     for (const [fault, one] of begun) this.#note(fault.name, 'healed', one.about)
     await this.#checkStatus(`after ${names.join(' and ')}`, expectRecoveryReported)
+    await this.#awaitWrite(`after ${names.join(' and ')}`)
+  }
+
+  async #awaitWrite(when: string): Promise<void> {
+    try {
+      await this.#workloads[0]?.nextWrite()
+    } catch (error) {
+      this.#slow.push(`${when}: ${(error as Error).message}`)
+    }
   }
 
   /** The expectations are for groups of three. A wrong report counts as slowness, which a stalled machine excuses. */
@@ -122,21 +140,19 @@ export class Nemesis {
 
   async #settle(names: readonly string[]): Promise<void> {
     const after = `after ${names.join(' and ')}`
-    const since = performance.now()
     try {
-      await this.#context.settled(GIVE_UP_MS)
+      const ms = await this.#context.settled()
+      if (ms > SETTLE_MS_MAX) this.#late.push(`${after} the members agreed on a leader only ${ms} ms later`)
     } catch (error) {
       this.#gaveUp = true
       const list = error instanceof GroupTimeout ? this.#slow : this.#wrong
       list.push(`${after}: ${(error as Error).message}`)
     }
-    const ms = Math.round(performance.now() - since)
-    if (ms > SETTLE_MS_MAX) this.#slow.push(`${after} the members agreed on a leader only ${ms} ms later`)
   }
 
   /** Writes a step into every history. */
   #note(fault: string, phase: Phase, about: string, ts?: number): void {
-    for (const history of this.#histories) history.nemesis(fault, phase, about, ts)
+    for (const { history } of this.#workloads) history.nemesis(fault, phase, about, ts)
   }
 }
 

@@ -14,8 +14,6 @@ import {
 import type { Target, Undo } from './fault.ts'
 import type { FaultContext } from './fault-context.ts'
 
-const SETTLE_MS_MAX = 20_000
-
 export const PROCESS_FAULTS: readonly Fault[] = [
   { ...processes('kill', 'leader', kill), pauseMsMax: KILL_MS_MAX },
   { ...processes('kill', 'follower', kill), pauseMsMax: KILL_MS_MAX },
@@ -89,7 +87,7 @@ function rolling(
       await context.terminate(member)
       between(context, member)
       context.restart(member)
-      await context.settled(SETTLE_MS_MAX)
+      await context.settled()
     }
     return { about: 'one after the other', undo: nothing }
   }

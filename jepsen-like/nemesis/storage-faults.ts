@@ -12,7 +12,6 @@ import { EVERYTHING } from './schedule.ts'
 
 const STORES: readonly Store[] = ['tables', 'index']
 const FLIPS_PER_FILE = 2
-const SETTLE_MS_MAX = 45_000
 /** Each durable write needs at least one write of the device, so it takes a third of a second or more. */
 const SLOW_WRITES_PER_SECOND = 3
 const SLOW_PROGRESS_MS_MAX = 40_000
@@ -61,7 +60,7 @@ function offline(name: string, target: Target, damage: Damage): Fault {
 
 async function offerLeadership(context: FaultContext, member: Member): Promise<void> {
   try {
-    await context.settled(SETTLE_MS_MAX)
+    await context.settled()
     await transferTo((await context.leader()).endpoint, member.id)
   } catch {
     // A member that is still repairing itself may refuse. The nemesis reports a group that does not settle.

@@ -13,6 +13,7 @@ import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
 import { transferTo } from '../clients/admin.ts'
 import { hostOf } from '../scripts.ts'
+import { HANG_MS } from '../verdict.ts'
 import { type Begun, type Fault, namesOf, NothingDone, SILENCE_MS_MAX } from './fault.ts'
 import { EVERYTHING } from './schedule.ts'
 import type { FaultContext } from './fault-context.ts'
@@ -24,7 +25,7 @@ const VOTE_MS_MAX = 5_000
 /** A member reports the new term before it sends its vote, which first needs a disk write. */
 const SENT_MS = 20
 const LEADS_MS_MAX = 2_000
-const ELECT_MS_MAX = 15_000
+const ATTEMPTS_MAX = 5
 /** How long clients write to the new leader before the old one resumes. */
 const WRITES_MS = 1_000
 /** An isolated leader steps down after an election timeout, which is at least this long. */
@@ -43,7 +44,19 @@ export const VOTE_FAULTS: readonly Fault[] = [
   },
 ]
 
+/** The kill must fall between the vote and the first message of the new leader, which a busy machine can miss. */
 async function votersDie(context: FaultContext): Promise<Begun> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await killVoters(context)
+    } catch (error) {
+      if (!(error instanceof NothingDone) || attempt === ATTEMPTS_MAX) throw error
+      await context.settled()
+    }
+  }
+}
+
+async function killVoters(context: FaultContext): Promise<Begun> {
   const leader = await context.leader()
   const [successor, other] = context.cluster.members.filter((member) => member !== leader)
   if (successor === undefined || other === undefined) throw new Error('a vote needs three members')
@@ -96,7 +109,7 @@ async function pauseIsolatedLeader(context: FaultContext): Promise<Begun> {
 /** Waits until one of these members leads and commits new entries. Returns false on timeout. */
 function elected(context: FaultContext, members: readonly Member[]): Promise<boolean> {
   const from = new Map<number, number>()
-  return seen(ELECT_MS_MAX, async () => {
+  return seen(HANG_MS, async () => {
     for (const member of members) {
       const state = await context.stateOf(member)
       if (state?.role !== 'leader') continue

@@ -1,4 +1,6 @@
 /** The machine-readable result of a run: `summary.json`. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { GROUP_FAULTS } from '../groups/faults.ts'
 import { FAULTS } from '../nemesis/faults.ts'
 import type { Target } from '../nemesis/fault.ts'
@@ -52,4 +54,10 @@ export function summaryOf({
     ),
     again,
   }
+}
+
+/** The summary in a run's directory, or `undefined` if the run ended without a verdict. */
+export function readSummary(folder: string): Summary | undefined {
+  const file = join(folder, SUMMARY_FILE)
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Summary) : undefined
 }

@@ -17,15 +17,13 @@ export interface RunReport {
   /** Operations of all workloads that were acknowledged. */
   readonly operations: number
   readonly known: Known
-  /** Sentences that name the requested faults that this host does not support, and why. */
-  readonly leftOut: readonly string[]
   /** The command line that repeats the run. */
   readonly again: string
   readonly folder: string
 }
 
 export function textReport(report: RunReport): string {
-  const { verdict, judgements, availability, history, operations, leftOut, again } = report
+  const { verdict, judgements, availability, history, operations, again } = report
   const lines = [`verdict: ${String(verdict)}`, '']
   for (const { judge, verdict: one, details } of judgements) {
     lines.push(`${judge.padEnd(NAME_WIDTH - 1)} ${String(one)}`, ...details.map((detail) => `  ${detail}`))
@@ -40,7 +38,6 @@ export function textReport(report: RunReport): string {
     const bound = pauseMsMax === undefined ? 'stops writes' : `at most ${pauseMsMax} ms`
     lines.push(`  ${fault.padEnd(22)}${String(count).padStart(3)} times  ${pause.padStart(12)}  (${bound})`)
   }
-  if (leftOut.length > 0) lines.push('', ...leftOut)
   lines.push('', `again: ${again}`, '')
   return lines.join('\n')
 }

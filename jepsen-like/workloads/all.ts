@@ -35,7 +35,7 @@ export const WORKLOADS: readonly Workload[] = [
   JMS,
 ]
 
-/** Whether the named workload uses MQTT or AMQP. Its clients have no credentials, and no release serves them. */
+/** Whether the named workload uses MQTT or AMQP. Its clients have no credentials, and early releases do not serve them. */
 export function isStream(name: string): boolean {
   return name === MQTT.name || name === JMS.name
 }

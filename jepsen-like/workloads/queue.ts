@@ -96,8 +96,10 @@ class QueueRun implements RunningWorkload {
     })
   }
 
-  stopSending(): Promise<void> {
-    return this.#workers.stopSending()
+  /** On a slow machine, the senders continue until there are enough messages for a verdict. */
+  async stopSending(): Promise<void> {
+    await this.#workers.drain(() => ACKNOWLEDGED_MIN - this.#acknowledged.length)
+    await this.#workers.stopSending()
   }
 
   async drain(): Promise<void> {

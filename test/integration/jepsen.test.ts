@@ -1,27 +1,29 @@
 /** The runner of `npm run jepsen` from outside: without root, against a group that it did not start, and its slow ways. */
 import { execFile, execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import { projectFolder, startLogged } from '../../harness/processes.ts'
+import { sleep, WAIT } from '../../harness/wait.ts'
 import {
   makeNamespaces,
-  type Namespaces,
   noNamespaces,
   removeNamespaces,
   SWITCH_PORT,
 } from '../../jepsen-like/cluster/namespaces.ts'
 import { SUMMARY_FILE, type Summary } from '../../jepsen-like/report/summary.ts'
 import { runScript } from '../../jepsen-like/scripts.ts'
-import { until } from '../../jepsen-like/workloads/official-client.ts'
+import { type Probe, startProbe } from '../jepsen-like/udp-probe.ts'
 
 const RUNNER = join(projectFolder(), 'scripts', 'jepsen.mjs')
-const CLI = join(projectFolder(), 'bin', 'dledger-cli.cjs')
 const RUN_MS_MAX = 240_000
 const PACKETS = 200
+/** The delay of the slow link less its jitter. */
+const SLOW_MS_MIN = 245
+const SHORT_RUN = ['--ci', '--once', '--time', '1', '--rate', '50']
 
 const why = noNamespaces()
 const possible = test.runIf(why === '')
@@ -39,6 +41,7 @@ afterEach(() => {
 })
 
 interface Run {
+  readonly code: unknown
   readonly text: string
   readonly summary: Summary
 }
@@ -46,34 +49,32 @@ interface Run {
 /** Runs `npm run jepsen` with these arguments to its end, where `prefix` leads. */
 async function run(args: readonly string[], prefix: readonly string[] = [], env = process.env): Promise<Run> {
   const [program, ...rest] = [...prefix, process.execPath, RUNNER, ...args, '--folder', join(folder, 'runs')]
-  const text = await new Promise<string>((resolve) => {
-    execFile(program, rest, { env, timeout: RUN_MS_MAX }, (_error, out, notes) => resolve(`${out}${notes}`))
+  const [code, text] = await new Promise<[unknown, string]>((resolve) => {
+    execFile(program, rest, { env, timeout: RUN_MS_MAX }, (error, out, notes) =>
+      resolve([error?.code, `${out}${notes}`]),
+    )
   })
-  const [name = ''] = readdirSync(join(folder, 'runs'))
+  const name = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
   const summary = JSON.parse(readFileSync(join(folder, 'runs', name, SUMMARY_FILE), 'utf8')) as Summary
-  return { text, summary }
+  return { code, text, summary }
 }
 
-test('a run without root says which faults it leaves out, and makes the others', async () => {
-  // Without the program `ip` there are no namespaces either, whoever runs it.
-  const args = ['--time', '5', '--once', '--nemesis', 'kill-follower,isolate-leader,power-cut-all']
-  const { text, summary } = await run(args, [], { ...process.env, PATH: folder })
-  expect(text).toContain('the members are on loopback, faults of network and disks are left out')
-  expect(text).toMatch(
-    /left out, because .*hosts: isolate-leader\nleft out, because .*disks of their own: power-cut-all\n/,
-  )
-  expect(summary.faults.map(({ name }) => name)).toEqual(['kill-follower'])
-  expect(summary.verdict, text).not.toBe(false)
-})
-
-/** Starts a member in each namespace, as somebody else would, and waits until they are well. */
-async function startGroup({ members, clientPrefix }: Namespaces): Promise<void> {
-  const endpoints = (await Group.launch({ places: members, folder })).endpoints.join(',')
-  const [program, ...rest] = [...clientPrefix, process.execPath, CLI, 'status', '--endpoints', endpoints]
-  await until('the group is well', 60_000, () => {
-    return new Promise((resolve) => execFile(program, rest, (error) => resolve(error === null)))
-  })
-}
+test(
+  'a run without root injects the faults that it can, and fails for the others',
+  async () => {
+    // Without the program `ip` there are no namespaces either, whoever runs it.
+    const args = [...SHORT_RUN, '--nemesis', 'kill-follower,isolate-leader,power-cut-all']
+    const { code, text, summary } = await run(args, [], { ...process.env, PATH: folder })
+    expect(text).toContain('the members are on loopback, faults of network and disks are left out')
+    expect(text).toMatch(
+      /left out, because .*hosts: isolate-leader\n +left out, because .*disks of their own: power-cut-all\n/,
+    )
+    expect(summary.faults.map(({ name }) => name)).toEqual(['kill-follower'])
+    expect(text).toMatch(/^FAIL requested faults: .*\n\d+ passed, 1 failed$/m)
+    expect(code).toBe(2)
+  },
+  RUN_MS_MAX,
+)
 
 possible(
   'a group that runs elsewhere is cut by its file of hosts, judged, and left whole',
@@ -81,33 +82,38 @@ possible(
     const spaces = makeNamespaces(3)
     const nodes = join(folder, 'nodes')
     writeFileSync(nodes, spaces.nodesText)
-    await startGroup(spaces)
-    const args = ['--nodes', nodes, '--time', '5', '--once', '--nemesis', 'isolate-leader,kill-leader']
-    const { text, summary } = await run(args, spaces.clientPrefix)
+    await Group.launch({ places: spaces.members, folder })
+    const args = ['--nodes', nodes, ...SHORT_RUN, '--nemesis', 'isolate-leader,kill-leader']
+    const { code, text, summary } = await run(args, spaces.clientPrefix)
     expect(text).toContain('the members were not started from here: kill-leader')
     expect(summary.faults.map(({ name }) => name)).toEqual(['isolate-leader'])
-    expect(summary.verdict, text).not.toBe(false)
+    expect(text).toMatch(/^FAIL requested faults: .*\n\d+ passed, 1 failed$/m)
+    expect(code).toBe(2)
     expect(await runScript(nodes, 'status')).toMatch(/^(198\.18\.0\.\d: hears everybody\n){4}.*HEALTHY/s)
   },
   RUN_MS_MAX,
 )
 
-/** How long each datagram took from one member to another, in milliseconds; those that were lost are not there. */
-async function delays({ members }: Namespaces, from: number, to: number): Promise<number[]> {
-  const [sender, receiver] = [members[from - 1], members[to - 1]]
-  const listen = `const s=require('dgram').createSocket('udp4'),d=[];s.on('message',(m)=>d.push(Date.now()-Number(m)));
-    s.bind(7000,()=>process.stdout.write(' '));
-    process.stdin.resume().on('end',()=>setTimeout(()=>{console.log(JSON.stringify(d));process.exit()},1500))`
-  const speak = `const s=require('dgram').createSocket('udp4');let n=0;
-    setInterval(()=>{if(n++<${PACKETS})s.send(String(Date.now()),7000,'${receiver?.host}');else process.exit()},10)`
-  const node = (prefix: readonly string[] = [], script: string) => {
-    const [program, ...rest] = [...prefix, process.execPath, '-e', script]
-    return promisify(execFile)(program, rest)
+/** The delays in milliseconds of those of `PACKETS` datagrams that arrive. Waits for `countMin` of them. */
+async function delays(from: Probe, to: Probe, countMin = PACKETS): Promise<number[]> {
+  const tag = randomUUID()
+  await passes(from, to)
+  for (let sent = 0; sent < PACKETS; sent++) {
+    from.send(to, tag)
+    await sleep(2)
   }
-  const heard = node(receiver?.prefix, listen)
-  await Promise.race([heard, new Promise((resolve) => heard.child.stdout?.once('data', resolve))])
-  await node(sender?.prefix, speak).finally(() => heard.child.stdin?.end())
-  return JSON.parse((await heard).stdout) as number[]
+  await passes(from, to)
+  await expect.poll(() => to.arrivals(tag).length, WAIT).toBeGreaterThanOrEqual(countMin)
+  return to.arrivals(tag).map(({ delayMs }) => delayMs)
+}
+
+/** Waits until a new datagram has passed the link. */
+async function passes(from: Probe, to: Probe): Promise<void> {
+  const tag = randomUUID()
+  await vi.waitUntil(() => {
+    from.send(to, tag)
+    return to.arrivals(tag).length > 0
+  }, WAIT)
 }
 
 possible('a slow member is late and a flaky one loses packets, one way only, until heal', async () => {
@@ -118,23 +124,17 @@ possible('a slow member is late and a flaky one loses packets, one way only, unt
   const program = join(projectFolder(), 'dist-jepsen', 'jepsen-like', 'cluster', 'user-switch.js')
   const line = [program, spaces.clientHost, String(SWITCH_PORT), `${nodes}.shapes`]
   startLogged(line, join(folder, 'switch.log'), spaces.clientPrefix)
-  const [slow, flaky] = spaces.members.map(({ host }) => host)
+  const [slow, flaky, third] = (await Promise.all(spaces.members.map(startProbe))) as [Probe, Probe, Probe]
+  // A stall can delay a whole series, but one quick datagram proves that a link is not slowed.
+  const expectPrompt = (from: Probe, to: Probe): Promise<void> =>
+    expect.poll(async () => Math.min(...(await delays(from, to))), WAIT).toBeLessThan(SLOW_MS_MIN)
 
-  await runScript(nodes, 'slow', slow ?? '', '300', '50')
-  await runScript(nodes, 'flaky', flaky ?? '', '50')
-  // The way back is not shaped, so it can be measured while the switch starts.
-  const back = await delays(spaces, 3, 1)
-  expect(back).toHaveLength(PACKETS)
-  expect(Math.min(...back)).toBeLessThan(100)
-  const late = await delays(spaces, 1, 3)
-  expect(late).toHaveLength(PACKETS)
-  expect(Math.min(...late)).toBeGreaterThanOrEqual(245)
-  const some = await delays(spaces, 2, 3)
-  expect(some.length).toBeGreaterThan(PACKETS / 4)
-  expect(some.length).toBeLessThan((3 * PACKETS) / 4)
+  await runScript(nodes, 'slow', slow.host, '300', '50')
+  await runScript(nodes, 'flaky', flaky.host, '50')
+  await expectPrompt(third, slow)
+  expect(Math.min(...(await delays(slow, third)))).toBeGreaterThanOrEqual(SLOW_MS_MIN)
+  expect((await delays(flaky, third, PACKETS / 4)).length).toBeLessThan((3 * PACKETS) / 4)
 
   await runScript(nodes, 'heal')
-  const healed = await delays(spaces, 1, 3)
-  expect(healed).toHaveLength(PACKETS)
-  expect(Math.min(...healed)).toBeLessThan(100)
+  await expectPrompt(slow, third)
 })

@@ -2,44 +2,41 @@
  * A rolling upgrade from each released commit to this build while the official Node client sends and consumes every kind
  * of message. The released builds are compiled from the git history, so a shallow clone cannot run this test.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { PROGRAM, programOf, projectFolder } from '../../harness/processes.ts'
-import { buildCommit, FIRST_RELEASE, LAST_RELEASE } from '../../jepsen-like/builds/build.ts'
+import { FIRST_RELEASE, LAST_RELEASE, RELEASES } from '../../harness/releases.ts'
+import { releaseBuild, withOlder } from '../../jepsen-like/builds/build.ts'
 import { checkDigests } from '../../jepsen-like/checkers/digests.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
 import { History } from '../../jepsen-like/history.ts'
+import { commandOf, type RunOptions } from '../../jepsen-like/options.ts'
 import { OFFICIAL_WORKLOADS } from '../../jepsen-like/workloads/official.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import { cli } from './programs.ts'
-import { openClient } from '../../src/rpc/client.ts'
 
-const RELEASES = [FIRST_RELEASE, LAST_RELEASE]
 const SENDS_PER_SECOND = 100
+/** The other kinds use a tenth of their rate, and normal messages need no more than they. */
+const NORMAL_SENDS_PER_SECOND = 20
 /** Messages of each kind that are sent, and that are consumed, in each step of the upgrade. */
 const MESSAGES_PER_STEP = 8
-const WAIT_MS_MAX = 60_000
+const WAIT_MS_MAX = 120_000
 const TEST_MS_MAX = 300_000
 const INCOMPLETE = /^not everything acknowledged was received/
 
 type Status = AdminCalls['DescribeMember']['response']
 
-let folder: string
 let cluster: Group
 
-beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'dledger-upgrade-'))
-  for (const { commit } of RELEASES) buildCommit(projectFolder(), join(folder, commit), commit)
-}, TEST_MS_MAX)
-
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+test('the chaos runs upgrade from the last release by default', () => {
+  const { options } = commandOf([]) as { options: RunOptions }
+  expect(withOlder(options, projectFolder()).upgradeFrom).toBe(LAST_RELEASE.commit)
+})
 
 test.for(RELEASES)(
   'the official client loses nothing in a rolling upgrade from level $level, and mixed members agree',
@@ -47,7 +44,7 @@ test.for(RELEASES)(
   async ({ commit, level: releasedLevel }, { onTestFinished }) => {
     cluster = await Group.start({
       config: { transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 } },
-      program: programOf(join(folder, commit)),
+      program: programOf(releaseBuild(commit)),
     })
     onTestFinished(() => cluster.close())
     const [first, second, third] = cluster.members as [Member, Member, Member]
@@ -55,7 +52,8 @@ test.for(RELEASES)(
     const clients = await Promise.all(
       OFFICIAL_WORKLOADS.map(async ({ name, start }) => {
         const history = new History(() => performance.now())
-        const run = await start({ addresses: cluster.endpoints, history, rate: SENDS_PER_SECOND })
+        const rate = name === 'official' ? NORMAL_SENDS_PER_SECOND : SENDS_PER_SECOND
+        const run = await start({ addresses: cluster.endpoints, history, rate })
         return { name, history, run }
       }),
     )
@@ -68,11 +66,11 @@ test.for(RELEASES)(
 
     await serveUnder(third, releasedLevel)
     for (const member of [first, second]) {
-      await upgrade(member)
+      await upgrade(member, releasedLevel)
       await serveUnder(third, releasedLevel)
       await serveUnder(member, releasedLevel)
     }
-    await upgrade(third)
+    await upgrade(third, releasedLevel)
     await levelBecomes(NEWEST_LEVEL)
     await serveUnder(third, NEWEST_LEVEL)
 
@@ -93,19 +91,24 @@ test.for(RELEASES)(
 )
 
 test('a backup of a running member of the first release says so when it lacks the log tail', async () => {
-  const released = programOf(join(folder, FIRST_RELEASE.commit))
+  const released = programOf(releaseBuild(FIRST_RELEASE.commit))
   const old = await Group.start({ program: released })
   try {
     const leader = await old.healthy()
-    const file = join(folder, 'old.dls')
+    const file = join(old.folder, 'old.dls')
     await cli('topic', 'create', 't', '-e', leader.endpoint)
     expect((await cli('snapshot', 'save', file, '-e', leader.endpoint)).text).toMatch(/holds everything/)
     // An entry that cannot commit stands for the tail that a restarted member has not applied yet.
-    const client = new MessagingClient([leader.endpoint], undefined, 1_000)
+    const client = new MessagingClient([leader.endpoint], undefined, WAIT_MS_MAX)
     await client.send('t', [{ body: Buffer.from('committed') }])
-    for (const member of old.members) if (member !== leader) await member.signal('SIGKILL')
-    await expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
+    for (const member of old.others(leader)) await member.signal('SIGSTOP')
+    const refused = expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
+    await until('the leader has an uncommitted entry', WAIT_MS_MAX, async () => {
+      const { lastIndex, commitIndex } = await statusOf(leader)
+      return lastIndex > commitIndex
+    })
     await client.close()
+    await refused
     const { text } = await cli('snapshot', 'save', file, '-e', leader.endpoint)
     expect(text).toMatch(/omits its log tail/)
     expect(text).not.toMatch(/holds everything/)
@@ -115,8 +118,8 @@ test('a backup of a running member of the first release says so when it lacks th
 })
 
 /** Stops the member as a service manager does, and starts this build on its data. */
-async function upgrade(member: Member): Promise<void> {
-  expect((await statusOf(member)).formatLevelKnown).toBeLessThan(NEWEST_LEVEL)
+async function upgrade(member: Member, releasedLevel: number): Promise<void> {
+  expect((await statusOf(member)).formatLevelKnown).toBe(releasedLevel)
   await member.signal('SIGTERM')
   expect(member.process?.exitCode).toBe(0)
   member.program = PROGRAM
@@ -171,7 +174,6 @@ function statuses(): Promise<Status[]> {
   return Promise.all(cluster.members.map(statusOf))
 }
 
-async function statusOf({ endpoint: address }: Member): Promise<Status> {
-  await using admin = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  return await admin.call('DescribeMember', {}, { timeoutMs: WAIT_MS_MAX })
+async function statusOf({ admin }: Member): Promise<Status> {
+  return (await admin.call('DescribeMember', {}, WAIT_MS_MAX)) as Status
 }

@@ -99,14 +99,11 @@ test('a shared machine excuses a pause, and not that writes did not come back', 
     .acks(1_500)
     .fault('healed', 1_600)
     .acks(1_700)
-  expect(checkAvailability(paused.history.events, { ...RULES, machine }).verdict).toBe('unknown')
-  const away = new HistoryBuilder()
-    .acks(0)
-    .fault('begin', 10)
-    .fault('end', 1_000)
-    .fault('healed', 7_000)
-    .acks(7_100)
+  expect(checkAvailability(paused.history.events, { ...RULES, machine }).verdict).toBe(true)
+  const away = new HistoryBuilder().acks(0).fault('begin', 10).fault('end', 1_000).fault('healed', 7_000)
+  away.history.invoke(1, { f: 'send', key: 'unanswered' })
   expect(checkAvailability(away.history.events, { ...RULES, machine }).verdict).toBe(false)
+  expect(checkAvailability(away.acks(7_100).history.events, { ...RULES, machine }).verdict).toBe(true)
 })
 
 test('when clients stopped writing with the last fault, nobody waited in vain', () => {

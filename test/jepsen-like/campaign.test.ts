@@ -30,7 +30,7 @@ function summariesOf(seed: number): Summary[] {
 
 test('whatever the seed, the faults of 25 runs reach every number', () => {
   for (let seed = 1; seed < 20; seed++) {
-    const missed = coverageTargetsOf(summariesOf(seed), RUNS, LEADER_KINDS, 10).filter(({ isMet }) => !isMet)
+    const missed = coverageTargetsOf(summariesOf(seed), RUNS, LEADER_KINDS).filter(({ isMet }) => !isMet)
     expect(missed).toEqual([])
   }
 })
@@ -44,10 +44,10 @@ test('a sample is a fixed part of the plan with one storage scenario', () => {
   expect(sampleOf(plan, RUNS + 1)).toEqual(plan)
 })
 
-test('a run that is missing, too few operations and too long a time are told', () => {
-  const targets = coverageTargetsOf(summariesOf(1).slice(1), RUNS, LEADER_KINDS, 13)
+test('a run that is missing and too few operations are told', () => {
+  const targets = coverageTargetsOf(summariesOf(1).slice(1), RUNS, LEADER_KINDS)
   expect(targets.filter(({ isMet }) => !isMet).map(({ what }) => what)).toEqual(
-    expect.arrayContaining(['runs that were judged', 'operations acknowledged', 'minutes']),
+    expect.arrayContaining(['runs that were judged', 'operations acknowledged']),
   )
 })
 
@@ -55,7 +55,7 @@ test('what a run of unknown verdict did does not count', () => {
   const runs = summariesOf(1)
   const doubtful = runs.map((run): Summary => ({ ...run, verdict: 'unknown' }))
   const valueOf = (of: readonly Summary[], what: string): number | undefined =>
-    coverageTargetsOf(of, RUNS, LEADER_KINDS, 10).find((aim) => aim.what === what)?.value
+    coverageTargetsOf(of, RUNS, LEADER_KINDS).find((aim) => aim.what === what)?.value
   for (const what of [
     'runs that were judged',
     'faults',

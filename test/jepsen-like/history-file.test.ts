@@ -29,3 +29,18 @@ test('a history in a file is one event a line, and comes back as it was, long ev
   kept.info(3, kept.invoke(3, { f: 'receive' }), 'later')
   expect(kept.events).toHaveLength(7)
 })
+
+test('only the acknowledgement of a new write shows that writes have resumed', async () => {
+  const file = new HistoryFile(join(folder, 'history.ndjson'))
+  const history = new History(() => 0, file)
+  const earlier = history.invoke(1, { f: 'send', key: 'a' })
+  const refused = file.nextWrite(0)
+  history.ok(1, earlier)
+  history.ok(2, history.invoke(2, { f: 'receive' }))
+  history.fail(1, history.invoke(1, { f: 'send', key: 'b' }), 'no leader')
+  await expect(refused).rejects.toThrow('no write was acknowledged')
+  const resumed = file.nextWrite(0)
+  history.ok(1, history.invoke(1, { f: 'send', key: 'c' }))
+  await resumed
+  file.write()
+})

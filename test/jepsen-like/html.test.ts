@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { checkAvailability } from '../../jepsen-like/checkers/availability.ts'
 import { changesIn, checkKnown } from '../../jepsen-like/checkers/known.ts'
+import { checkLeftOut } from '../../jepsen-like/nemesis/left-out.ts'
 import { htmlReport } from '../../jepsen-like/report/html.ts'
 import { type RunReport, textReport } from '../../jepsen-like/report/text.ts'
 import { HistoryBuilder } from './history-builder.ts'
@@ -16,12 +17,11 @@ function reportOf(sends: readonly number[]): RunReport {
   const availability = checkAvailability(history, rules)
   return {
     verdict: availability.verdict,
-    judgements: [availability],
+    judgements: [checkLeftOut(['left out, because of that: power-cut-all'], false), availability],
     availability,
     history,
     operations: sends.length,
     known: checkKnown([changesIn(history)], 0.01),
-    leftOut: ['left out, because of that: power-cut-all'],
     again: 'npm run jepsen -- --seed 7',
     folder: '',
   }

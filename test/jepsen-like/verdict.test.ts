@@ -6,13 +6,13 @@ import { HistoryBuilder } from './history-builder.ts'
 
 const STEADY = { wasStalled: false, isShared: false }
 const SHARED = { wasStalled: false, isShared: true }
-const STALLED = { wasStalled: true, isShared: true }
-const INJECTED = { begun: 3, wrong: [], slow: [], doubts: [] }
+const STALLED = { wasStalled: true, isShared: false }
+const INJECTED = { begun: 3, wrong: [], slow: [], late: [], doubts: [] }
 
 test('a shared machine excuses a pause and no outage, one that stood still excuses both', () => {
   expect([STEADY, SHARED, STALLED].map((machine) => verdictOfSlow('pause', machine))).toEqual([
     false,
-    'unknown',
+    true,
     'unknown',
   ])
   expect([STEADY, SHARED, STALLED].map((machine) => verdictOfSlow('outage', machine))).toEqual([
@@ -20,6 +20,16 @@ test('a shared machine excuses a pause and no outage, one that stood still excus
     false,
     'unknown',
   ])
+})
+
+test('a late recovery is reported on a shared machine, and fails elsewhere', () => {
+  const late = ['after kill-follower the members agreed on a leader only 10400 ms later']
+  for (const wasStalled of [false, true])
+    expect(checkInjected({ ...INJECTED, late }, { ...SHARED, wasStalled })).toMatchObject({
+      verdict: true,
+      details: late,
+    })
+  expect(checkInjected({ ...INJECTED, late }, STEADY).verdict).toBe(false)
 })
 
 test('a group that never got a leader again is false on a shared machine too', () => {
