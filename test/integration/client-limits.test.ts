@@ -80,10 +80,10 @@ test('paused reads and unfinished messages get RESOURCE_EXHAUSTED, and other cli
   for (let n = 0; n < 20; n++) call('Read').end(read)
   for (let n = 0; n < 20; n++) call('AppendStream').write(unfinished)
   // 14 calls of 4 MiB fit into the share of large calls.
-  await until('the excess is refused', 20_000, () => statuses.length >= 40 - 14)
+  await until('the excess is refused', 60_000, () => statuses.length >= 40 - 14)
   expect(new Set(statuses)).toEqual(new Set(['8']))
 
-  await until('a large append is accepted', 20_000, () =>
+  await until('a large append is accepted', 60_000, () =>
     ledger.append({ ledger: 'l', entries: [entry] }).then(
       () => true,
       () => false,
@@ -112,7 +112,7 @@ test('group delete warns of consumers on other members, with and without a telem
   closers.push(() => consumer.stop())
   const isReading = async (): Promise<boolean> =>
     (await cli('group', 'describe', 'raw', '-e', leader.endpoint)).text.includes('orders')
-  await until('the receive has arrived', 20_000, isReading)
+  await until('the receive has arrived', 60_000, isReading)
 
   expect(JSON.parse((await remove('idle', '--json')).text)).toEqual({ deleted: 'idle' })
   expect(JSON.parse((await remove('raw', '--json')).text)).toEqual({

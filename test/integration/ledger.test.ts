@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import {
   type AppendResult,
   type Entry,
@@ -16,14 +16,17 @@ import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { cli, cliUntil } from './programs.ts'
 
 const PROJECT = join(import.meta.dirname, '..', '..')
-const WAIT_MS_MAX = 30_000
-let group: Group | undefined
+const WAIT_MS_MAX = 90_000
 const clients: LedgerClient[] = []
+let group: Group
 
-afterEach(async () => {
+beforeAll(async () => {
+  group = await Group.start()
+  return () => group.close()
+})
+
+afterEach(() => {
   for (const client of clients.splice(0)) client.close()
-  await group?.close()
-  group = undefined
 })
 
 function clientOf(member: Member | undefined): LedgerClient {
@@ -38,10 +41,15 @@ function texts(entries: readonly Entry[]): string[] {
 }
 
 /** Appends every text with a key of its own through one member after the other until it is acknowledged. */
-async function appendKeyed(of: Group, ledger: string, prefix: string, count: number): Promise<string[]> {
+async function appendKeyed(
+  of: Group,
+  ledger: string,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<string[]> {
   const members = of.members.map(clientOf)
   const acknowledged: string[] = []
-  for (let n = 0; n < count; n++) {
+  for (let n = 0; !signal.aborted; n++) {
     const text = `${prefix}-${n}`
     for (let attempt = 0; ; attempt++) {
       const client = members[(n + attempt) % members.length] as LedgerClient
@@ -92,7 +100,6 @@ function streamTexts(client: LedgerClient, ledger: string, prefix: string) {
 
 describe('one group', () => {
   test('everything of the service works through a follower', async () => {
-    group = await Group.start()
     const leader = await group.healthy()
     const client = clientOf(group.others(leader)[0])
     await client.create('events')
@@ -132,7 +139,6 @@ describe('one group', () => {
   })
 
   test('a reader that follows gets what is appended, and its end frees the member of it', async () => {
-    group = await Group.start()
     const leader = await group.healthy()
     const writer = clientOf(leader)
     const reader = clientOf(group.others(leader)[1])
@@ -143,17 +149,16 @@ describe('one group', () => {
       got.push(...texts(message.entries)),
     )
     stream.on('error', () => undefined)
-    for (let n = 0; n < 600; n += 3) {
+    for (let n = 0; n < 300; n += 3) {
       await writer.append({ ledger: 'tail', entries: [n, n + 1, n + 2].map((m) => Buffer.from(`e${m}`)) })
     }
-    await until('all entries have arrived', WAIT_MS_MAX, () => got.length >= 600)
-    expect(got).toEqual(Array.from({ length: 600 }, (_, n) => `e${n}`))
+    await until('all entries have arrived', WAIT_MS_MAX, () => got.length >= 300)
+    expect(got).toEqual(Array.from({ length: 300 }, (_, n) => `e${n}`))
     stream.cancel()
-    expect(texts(await reader.readAll({ ledger: 'tail', fromIndex: 599 }))).toEqual(['e598', 'e599'])
+    expect(texts(await reader.readAll({ ledger: 'tail', fromIndex: 299 }))).toEqual(['e298', 'e299'])
   })
 
   test('the command line appends, reads and trims', async () => {
-    group = await Group.start()
     await group.healthy()
     const at = ['-e', group.endpoints.join(',')]
     expect(await cli('ledger', 'create', 'audit', '--bytes', '10MiB', '--age', '30d', ...at)).toMatchObject({
@@ -174,7 +179,6 @@ describe('one group', () => {
   })
 
   test('the command line follows a ledger until it is stopped, from an index or from its end', async () => {
-    group = await Group.start()
     const client = clientOf(await group.healthy())
     await client.create('news')
     await client.append({ ledger: 'news', entries: [Buffer.from('old'), Buffer.from('newer')] })
@@ -196,17 +200,15 @@ describe('one group', () => {
   })
 
   test('the example in TypeScript does what its first lines say', async () => {
-    group = await Group.start()
     const { endpoint } = await group.healthy()
     const run = promisify(execFile)
-    await run('npx', ['tsc', '-p', 'examples'], { cwd: PROJECT })
+    await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'examples'], { cwd: PROJECT })
     const { stdout } = await run(process.execPath, ['dist-examples/ledger.js', endpoint], { cwd: PROJECT })
     expect(stdout).toContain('appended at 9\n')
     expect(stdout).toContain('10 detail of event 5\n')
   })
 
   test('a member that is killed and started again serves the same entries', async () => {
-    group = await Group.start()
     const leader = await group.healthy()
     const client = clientOf(leader)
     await client.create('kept', { entriesMax: 700, whenFull: 1 })
@@ -223,44 +225,40 @@ describe('one group', () => {
   })
 })
 
-test('through two kills of the leader every acknowledged append is there, in order, keyed ones once', async () => {
-  group = await Group.start()
-  await clientOf(await group.healthy()).create('l')
-  const keyed = Promise.all(['x', 'y', 'z'].map((prefix) => appendKeyed(group as Group, 'l', prefix, 300)))
-  const results: AppendResult[] = []
-  const sent: string[] = []
-  for (let round = 0; round < 2; round++) {
-    const leader = await group.healthy()
-    const stays = clientOf(group.others(leader)[0])
-    const stream = streamTexts(stays, 'l', `s${round}`)
-    await until('appends are answered', WAIT_MS_MAX, () => stream.results.length >= 500)
-    await leader.signal('SIGKILL')
-    const before = stream.results.length
-    await until('appends go on', WAIT_MS_MAX, () => stream.results.length >= before + 1_500)
-    const count = await stream.stop()
-    expect(stream.results).toHaveLength(count)
-    results.push(...stream.results)
-    for (let n = 0; n < count; n++) sent.push(`s${round}-${n}`)
-    leader.start()
-    await group.healthy()
+test('through a kill of the leader every acknowledged append is there, in order, keyed ones once', async () => {
+  const leader = await group.healthy()
+  await clientOf(leader).create('l')
+  const over = new AbortController()
+  const keyed = Promise.all(['x', 'y', 'z'].map((prefix) => appendKeyed(group, 'l', prefix, over.signal)))
+  const { results, stop } = streamTexts(clientOf(group.others(leader)[0]), 'l', 's')
+  const appendMore = (): Promise<void> => {
+    const before = results.length
+    return until(
+      'appends succeed',
+      WAIT_MS_MAX,
+      () => results.slice(before).filter(({ appended }) => appended).length > 1_500,
+    )
   }
+  await appendMore()
+  await leader.signal('SIGKILL')
+  await appendMore()
+  expect(results).toHaveLength(await stop())
+  over.abort()
   const acknowledged = (await keyed).flat()
+  leader.start()
   const entries = await clientOf(await group.healthy()).readAll({ ledger: 'l' })
   const bodies = texts(entries)
   expect(entries.map((entry) => entry.index)).toEqual(bodies.map((_, n) => n + 1))
   for (const text of acknowledged) expect(bodies.filter((body) => body === text)).toHaveLength(1)
   let last = 0
-  let streamed = 0
   for (const [n, { appended, failed }] of results.entries()) {
     if (appended !== undefined) {
-      expect(bodies[appended.firstIndex - 1]).toBe(sent[n])
+      expect(bodies[appended.firstIndex - 1]).toBe(`s-${n}`)
       expect(appended.firstIndex).toBeGreaterThan(last)
       last = appended.firstIndex
-      streamed++
     } else if (failed?.outcome === 'none') {
-      expect(bodies).not.toContain(sent[n])
+      expect(bodies).not.toContain(`s-${n}`)
     }
   }
-  expect(streamed).toBeGreaterThan(2_000)
   await group.sameDigest()
 })

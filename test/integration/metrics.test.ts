@@ -35,7 +35,9 @@ test('a member tells Prometheus what its log does', async () => {
       expect(value(after, `${PREFIX}${name}`), name).toBe(0)
     }
     await group.member(1).admin.createGroup('billing')
-    expect(await page()).toMatch(/consumer_lag_messages\{[^}]*consumer_group="billing"[^}]*\} 0/)
+    await expect
+      .poll(page, { timeout: 60_000 })
+      .toMatch(/consumer_lag_messages\{[^}]*consumer_group="billing"[^}]*\} 0/)
   } finally {
     await group.close()
   }

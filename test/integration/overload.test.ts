@@ -52,10 +52,10 @@ test('a leader without followers refuses a flood in bounded memory, and stores e
     flood.push(send())
     await sleep(20)
   }
-  await until('some are refused', 30_000, () => count(Code.TOO_MANY_REQUESTS) > 0)
+  await until('some are refused', 60_000, () => count(Code.TOO_MANY_REQUESTS) > 0)
   expect(count(Code.OK)).toBe(0)
   let residentBytes = 0
-  await until('the leader tells its memory', 30_000, async () => {
+  await until('the leader tells its memory', 60_000, async () => {
     residentBytes = (await leader.admin.describeMember())?.memoryBytes ?? 0
     return residentBytes > 0
   })

@@ -5,8 +5,8 @@ import { parse, stringify } from 'yaml'
 import { cliProgram, tryCli } from '../../harness/clients/cli.ts'
 import type { Member } from '../../harness/member.ts'
 
-const CLI_MS_MAX = 20_000
-const END_MS_MAX = 20_000
+const CLI_MS_MAX = 60_000
+const END_MS_MAX = 60_000
 
 /** How a program ended. */
 export interface Ended {

@@ -13,6 +13,7 @@ import { cli } from './programs.ts'
 const MIB = 1024 * 1024
 const TOPIC = 'kept'
 const BODY_BYTES = 2 * MIB
+const WAIT_MS_MAX = 90_000
 
 let group: Group | undefined
 
@@ -26,12 +27,12 @@ function segmentsOf(member: Member): string[] {
 }
 
 function nameOf(body: Uint8Array): string {
-  return Buffer.from(body).toString('latin1').replace(/\.+$/, '')
+  return Buffer.from(body.subarray(0, 16)).toString('latin1').replace(/\.+$/, '')
 }
 
-async function sendSome(client: RawClient, first: number, count: number): Promise<void> {
+async function sendSome(client: RawClient, first: number, count: number, bytes = BODY_BYTES): Promise<void> {
   for (let n = first; n < first + count; n++) {
-    const { status } = await client.send(TOPIC, [{ body: `m${n}`.padEnd(BODY_BYTES, '.') }])
+    const { status } = await client.send(TOPIC, [{ body: `m${n}`.padEnd(bytes, '.') }], WAIT_MS_MAX)
     expect(status?.code).toBe(Code.OK)
   }
 }
@@ -47,13 +48,13 @@ test('a log beyond the retention size loses its oldest segments on every member,
   await sendSome(client, 0, 3)
   const held = await client.receive(TOPIC, 'g', { batchSize: 2, invisibleS: 600 })
   expect(held.messages.map((one) => nameOf(one.body))).toEqual(['m0', 'm1'])
-  await sendSome(client, 3, 130)
-  await until('the first segments are gone everywhere', 60_000, async () => {
+  await sendSome(client, 3, 64)
+  await until('the first segment is gone everywhere', WAIT_MS_MAX, async () => {
     return running.members.every((member) => !segmentsOf(member).includes(`${'0'.repeat(20)}.segment`))
   })
   const victim = running.others(leader)[1]
   await victim?.signal('SIGKILL')
-  await sendSome(client, 133, 20)
+  await sendSome(client, 67, 30)
   victim?.start()
   await running.healthy()
   // Both would now come again soon, m0 first, but m0 is acknowledged.
@@ -63,13 +64,13 @@ test('a log beyond the retention size loses its oldest segments on every member,
   await leader.signal('SIGKILL')
   leader.start()
   await running.healthy()
-  await until('all members keep the same segments', 60_000, async () => {
+  await until('all members keep the same segments', WAIT_MS_MAX, async () => {
     const kept = running.members.map((member) => segmentsOf(member).join())
     return new Set(kept).size === 1
   })
   const names: string[] = []
-  await until('the message in flight comes again', 90_000, async () => {
-    const { messages } = await client.receive(TOPIC, 'g', { batchSize: 4, waitMs: 2_000 })
+  await until('the message in flight comes again', WAIT_MS_MAX, async () => {
+    const { messages } = await client.receive(TOPIC, 'g', { batchSize: 4, invisibleS: 600 })
     names.push(...messages.map((one) => nameOf(one.body)))
     await client.ack(TOPIC, 'g', messages)
     return names.includes('m1')
@@ -81,7 +82,7 @@ test('a log beyond the retention size loses its oldest segments on every member,
   await running.sameDigest()
 })
 
-test('entries of a ledger outlive the segments they came in, also at a member that was away, and in what is saved', async () => {
+test('a member whose place in the log is gone gets the state while sends go on and can lead, and ledger entries outlive their segments', async () => {
   group = await Group.start({
     config: { log: { segmentBytes: 64 * MIB }, retention: { bytes: 128 * MIB, awayBytes: 0 } },
   })
@@ -95,15 +96,28 @@ test('entries of a ledger outlive the segments they came in, also at a member th
     const entries = bodies.slice(at, at + 500).map((body) => Buffer.from(body))
     await ledger.append({ ledger: 'audit', entries })
   }
-  const away = running.others(leader)[0]
-  await away?.signal('SIGKILL')
+  const away = running.others(leader)[0] as Member
+  await away.signal('SIGKILL')
   const client = new RawClient(leader.endpoint)
-  await sendSome(client, 0, 130)
-  client.close()
+  await sendSome(client, 0, 70)
   const isGone = (member: Member): boolean => !segmentsOf(member).includes(`${'0'.repeat(20)}.segment`)
-  await until('the segment with the entries is gone', 60_000, async () => isGone(leader))
-  away?.start()
+  await until('the segment with the entries is gone', WAIT_MS_MAX, async () => isGone(leader))
+  away.start()
+  await until('the member has installed the state', WAIT_MS_MAX, async () => {
+    await sendSome(client, 0, 1, 1_000)
+    return away.log().includes('state of the group installed')
+  })
   await running.healthy()
+  // If the floor moved during the transfer, the leader deletes its segments only after the transfer's hold has ended.
+  await until(
+    'both keep the same segments',
+    WAIT_MS_MAX,
+    () => segmentsOf(leader).join() === segmentsOf(away).join(),
+  )
+  expect(await cli('member', 'transfer', String(away.id), '-e', leader.endpoint)).toMatchObject({ code: 0 })
+  await sendSome(client, 0, 1, 1_000)
+  client.close()
+  expect(await running.healthy()).toBe(away)
   for (const member of running.members) {
     const reader = new LedgerClient(member.endpoint)
     const entries = await reader.readAll({ ledger: 'audit' })

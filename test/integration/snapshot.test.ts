@@ -69,7 +69,7 @@ test('a group that was saved from one stopped member is a new group with all tha
     member.start()
   }
   await group.healthy()
-  const [state] = [...(await group.states()).values()]
+  const state = await group.member(1).admin.describeMember()
   expect(state?.problems).toEqual([])
   const client = new RawClient(group.member(2).endpoint)
   const got = (await client.drain(TOPIC, 'g', names.length)).map((message) => message.body.toString())

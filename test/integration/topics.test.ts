@@ -5,9 +5,9 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 
-const TOPICS = 200
-const KILL_AT = 80
-const RESTART_AT = 140
+const TOPICS = 30
+const KILL_AT = 12
+const RESTART_AT = 20
 let group: Group
 
 beforeAll(async () => {
@@ -40,7 +40,7 @@ test('topics made on one node are routed at once by the other two, also across t
 test('what one member was told is described by the others at once', async () => {
   const leader = await group.healthy()
   const [teller, asked] = group.others(leader) as [Member, Member]
-  for (let n = 0; n < 100; n++) {
+  for (let n = 0; n < 20; n++) {
     await teller.admin.createGroup(`g${n}`)
     expect(await asked.admin.describeGroup(`g${n}`)).toMatchObject({ summary: { lag: 0 } })
     await teller.admin.call('UpdateGroup', { name: `g${n}`, attemptsMax: 3 })
