@@ -95,6 +95,31 @@ test('an un-acked message comes again when its invisible time is over, an acked 
   expect(sim.clock.mono() - before).toBeLessThan(10_200)
 })
 
+test('1,000 messages whose invisible time ends come again within 200 ms, and none early', async () => {
+  const firstMs = new Map<string, number>()
+  const lateMs: number[] = []
+  const pollUntilMono = sim.clock.mono() + 18_000
+  const receivers = Array.from({ length: 8 }, async () => {
+    while (sim.clock.mono() < pollUntilMono) {
+      for (const one of await sim.receive({ pollUntilMono })) {
+        if (one.attempt === 1) firstMs.set(bodyText(one), sim.clock.mono())
+        else lateMs.push(sim.clock.mono() - (firstMs.get(bodyText(one)) ?? Number.NaN) - 10_000)
+      }
+    }
+  })
+  for (let sent = 0; sent < 1_000; sent += 20) {
+    await sim.send(
+      't',
+      Array.from({ length: 20 }, (_, n) => `m${sent + n}`),
+    )
+    await sim.run(70)
+  }
+  await sim.finish(Promise.all(receivers))
+  expect(lateMs).toHaveLength(1_000)
+  expect(Math.min(...lateMs)).toBeGreaterThanOrEqual(0)
+  expect(Math.max(...lateMs)).toBeLessThan(200)
+})
+
 test('a receive whose client is gone gives its claims back without counting an attempt', async () => {
   await sim.send('t', ['a'])
   const gone = new AbortController()
@@ -193,7 +218,7 @@ test('messages far behind the newest page are found through the tables', async (
     for (const one of await sim.finish(sim.receive())) got.add(bodyText(one))
   }
   expect(got.size).toBe(bodies.length)
-}, 60_000)
+})
 
 test('log time stands still without entries of a leader and claims do not end meanwhile', () => {
   expect(sim.broker.machine.now).toBeLessThanOrEqual(sim.broker.now())
