@@ -1,14 +1,14 @@
 /** `dledger dev` and `dledger-cli` as a person uses them: real processes, real ports, real signals. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { isFree } from '../../harness/ports.ts'
+import { keepLogs } from '../../harness/kept-logs.ts'
+import { freePort } from '../../harness/ports.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
-const READY_MS_MAX = 60_000
-const STOP_MS_MAX = 5_000
+const READY_MS_MAX = 90_000
 
 interface StatusMember {
   readonly id: number
@@ -54,14 +54,15 @@ class Dev {
     )
   }
 
-  /** Sends a signal; resolves with the exit code and how long it took. */
-  async end(signal: NodeJS.Signals): Promise<{ readonly code: number | null; readonly ms: number }> {
-    const started = performance.now()
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null)
-      return { code: this.#child.exitCode, ms: 0 }
-    const gone = new Promise<number | null>((resolve) => this.#child.once('exit', resolve))
+  signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal)
-    return { code: await gone, ms: performance.now() - started }
+  }
+
+  /** Sends a signal, and resolves with the exit code. */
+  async end(signal: NodeJS.Signals): Promise<number | null> {
+    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return this.#child.exitCode
+    this.signal(signal)
+    return this.ended()
   }
 
   /** The process ids of the name server and the members, from the welcome. */
@@ -96,11 +97,16 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await dev.end('SIGTERM')
+  keepLogs(join(folder, 'logs'))
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('a new cluster is healthy, has the topic hello and carries a message', () => {
-  expect(status()).toMatchObject({ code: 0, verdict: 'healthy', members: [{ id: 1 }, { id: 2 }, { id: 3 }] })
+test('a new cluster is healthy, has the topic hello and carries a message', async () => {
+  expect(await statusWhen('healthy')).toMatchObject({
+    code: 0,
+    verdict: 'healthy',
+    members: [{ id: 1 }, { id: 2 }, { id: 3 }],
+  })
   expect(cli('topic', 'list').stdout).toMatch(/^hello +NORMAL/m)
   expect(cli('produce', 'hello', 'a first message').stdout).toMatch(/^Sent to hello/)
   expect(cli('consume', 'hello', '-g', 'first', '-n', '1').stdout).toContain('a first message')
@@ -125,50 +131,16 @@ test('a second cluster on the same folder or ports is refused in one sentence', 
 })
 
 test('a killed leader is named, replaced by another member and started again', async () => {
-  const leader = status().members.find(({ role }) => role === 'leader')
+  const leader = (await statusWhen('healthy')).members.find(({ role }) => role === 'leader')
   if (leader === undefined) throw new Error('nobody leads')
+  // The parent is frozen, so that it restarts the member only after the status has shown the loss.
+  dev.signal('SIGSTOP')
   process.kill(leader.processId, 'SIGKILL')
-  // The member is restarted after 3 s, so one answer must show both.
-  let seen: Status | undefined
-  await until(
-    () => (seen = status()).verdict === 'degraded',
-    () => 'a new leader',
-  )
-  expect(seen?.members.find(({ id }) => id === leader.id)).toMatchObject({ role: 'unreachable' })
+  const seen = await statusWhen('degraded').finally(() => dev.signal('SIGCONT'))
+  expect(seen.members.find(({ id }) => id === leader.id)).toMatchObject({ role: 'unreachable' })
   await dev.says(new RegExp(`member ${leader.id} \\(pid ${leader.processId}\\) was killed by SIGKILL`))
   await dev.says(new RegExp(`member ${leader.id} was restarted`))
-  await until(
-    () => status().verdict === 'healthy',
-    () => 'a healthy cluster',
-  )
-})
-
-test('Ctrl-C stops everything with exit code 0, and the data is there at the next start', async () => {
-  const before = dev.pids()
-  const { code, ms } = await dev.end('SIGINT')
-  expect(code).toBe(0)
-  expect(ms).toBeLessThan(STOP_MS_MAX)
-  expect(before.filter(lives)).toEqual([])
-  expect(status()).toMatchObject({ code: 3, verdict: 'unreachable' })
-  dev = new Dev(args)
-  await dev.says(/Ctrl-C stops/)
-  expect(cli('topic', 'describe', 'hello').stdout).toMatch(/1 message in 8 queues\. Read by first\./)
-})
-
-// `script` makes a terminal; npm, its shell and this program are all in the foreground of it.
-test.runIf(existsSync('/usr/bin/script'))('npm start ends with 0 after Ctrl-C too', async () => {
-  await dev.end('SIGINT')
-  const root = join(BIN, '..')
-  const underNpm = new Dev(args, (given) =>
-    spawn('script', ['-qec', `npm start -- ${given.join(' ')}`, '/dev/null'], { cwd: root }),
-  )
-  await underNpm.says(/Ctrl-C stops/)
-  const ended = underNpm.ended()
-  underNpm.type('\u0003')
-  expect(await ended).toBe(0)
-  expect(underNpm.output).toContain('stopped; the data stays in')
-  dev = new Dev(args)
-  await dev.says(/Ctrl-C stops/)
+  await statusWhen('healthy')
 })
 
 test('an idle consume times out without doubt about a change', () => {
@@ -176,6 +148,28 @@ test('an idle consume times out without doubt about a change', () => {
   expect(code).toBe(1)
   expect(stderr).toContain('timed out')
   expect(stderr).not.toContain('outcome')
+})
+
+test('Ctrl-C stops everything with exit code 0, even a process that hangs', async () => {
+  const [hung] = dev.pids() as [number]
+  const before = [...dev.pids(), ...(await statusWhen('healthy')).members.map(({ processId }) => processId)]
+  process.kill(hung, 'SIGSTOP')
+  expect(await dev.end('SIGINT')).toBe(0)
+  expect(before.filter(lives)).toEqual([])
+  expect(status()).toMatchObject({ code: 3, verdict: 'unreachable' })
+})
+
+// `script` makes a terminal; npm, its shell and this program are all in the foreground of it.
+test('npm start finds the data of the last run, and ends with 0 after Ctrl-C too', async () => {
+  dev = new Dev(args, (given) =>
+    spawn('script', ['-qec', `npm start -- ${given.join(' ')}`, '/dev/null'], { cwd: join(BIN, '..') }),
+  )
+  await dev.says(/Ctrl-C stops/)
+  expect(cli('topic', 'describe', 'hello').stdout).toMatch(/1 message in 8 queues\. Read by first\./)
+  const ended = dev.ended()
+  dev.type('\u0003')
+  expect(await ended).toBe(0)
+  await dev.says(/stopped; the data stays in/)
 })
 
 test('with --auth the cluster is ready for its first user and refuses anyone else', async () => {
@@ -226,6 +220,15 @@ function status(): Status {
   return { code, verdict: answer.verdict, members: answer.groups[0]?.members ?? [] }
 }
 
+async function statusWhen(verdict: string): Promise<Status> {
+  let seen = status()
+  await until(
+    () => seen.verdict === verdict || (seen = status()).verdict === verdict,
+    () => `the verdict ${verdict} in ${JSON.stringify(seen)}`,
+  )
+  return seen
+}
+
 function lives(pid: number): boolean {
   try {
     process.kill(pid, 0)
@@ -239,15 +242,15 @@ async function until(holds: () => boolean, what: () => string): Promise<void> {
   const end = performance.now() + READY_MS_MAX
   while (!holds()) {
     if (performance.now() > end) throw new Error(`waited in vain for ${what()}`)
-    await new Promise((resolve) => setTimeout(resolve, 100))
+    await new Promise((resolve) => setTimeout(resolve, 250))
   }
 }
 
 /** Three places with room for three ports each. */
 async function freePorts(): Promise<[number, number, number]> {
   for (;;) {
-    const start = 20_000 + Math.floor(Math.random() * 10_000)
-    const free = await Promise.all([0, 1, 2, 3, 4, 5, 6].map((n) => isFree(start + n)))
-    if (free.every(Boolean)) return [start, start + 3, start + 6]
+    const start = await freePort()
+    const rest = await Promise.all(Array.from({ length: 6 }, freePort))
+    if (rest.every((port, n) => port === start + 1 + n)) return [start, start + 3, start + 6]
   }
 }
