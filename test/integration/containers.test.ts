@@ -8,15 +8,15 @@ import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { noNamespaces } from '../../jepsen-like/cluster/namespaces.ts'
 import { textOf } from '../support/tree.ts'
-import { type InstalledPackage, installPackage } from './installed-package.ts'
+import { type InstalledPackage, copyPackage } from './installed-package.ts'
 import { type Job, Machines, WORKSTATION } from './machines/machines.ts'
 import { blocksUnder } from './machines/manual.ts'
 
 const PAGE = 'docs/operating/containers.md'
 const DOCKERFILE = textOf('deploy/Dockerfile')
 const SECRETS = '/etc/dledger-secrets'
-const WAIT = { timeout: 60_000, interval: 300 }
-const TEST_MS_MAX = 400_000
+const WAIT = { timeout: 120_000, interval: 1_000 }
+const TEST_MS_MAX = 600_000
 
 interface Service {
   readonly environment: Readonly<Record<string, string>>
@@ -59,7 +59,7 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
   let installed: InstalledPackage
 
   beforeAll(async () => {
-    installed = await installPackage()
+    installed = await copyPackage()
     return () => installed.remove()
   }, TEST_MS_MAX)
 

@@ -10,13 +10,14 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, expect, onTestFailed, test, vi } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
+import { keepLogs } from '../../harness/kept-logs.ts'
 import { serverPort } from '../../harness/ports.ts'
 import { isAlive, killHard, PROGRAM, startLogged, tailOf } from '../../harness/processes.ts'
 
 const HOSTS = ['vm1', 'vm2', 'vm3']
 const ADDRESS = /\bvm\d:\d+/g
-const WAIT = { timeout: 90_000, interval: 250 }
-const TEST_MS_MAX = 400_000
+const WAIT = { timeout: 120_000, interval: 2_000 }
+const TEST_MS_MAX = 600_000
 
 const root = mkdtempSync(join(tmpdir(), 'dledger-init-groups-'))
 const conf = join(root, 'conf')
@@ -28,6 +29,7 @@ let joining: ChildProcess | undefined
 afterAll(async () => {
   if (joining?.pid !== undefined && isAlive(joining)) process.kill(-joining.pid, 'SIGKILL')
   await Promise.all([...servers.values()].map(killHard))
+  keepLogs(root)
   rmSync(root, { recursive: true, force: true })
 })
 

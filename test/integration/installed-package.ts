@@ -1,13 +1,24 @@
 /** The package as a user gets it: packed and installed by npm, outside the checkout. npm downloads its dependencies. */
 import { execFile } from 'node:child_process'
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { basename, delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 
 /** The checkout under test. */
 export const CHECKOUT = join(import.meta.dirname, '..', '..')
 
+const exec = promisify(execFile)
 const NOBODY = 65_534
 const NPM_MS_MAX = 400_000
 
@@ -40,9 +51,34 @@ export async function installPackage(tarball?: string): Promise<InstalledPackage
   return installation(prefix, join(prefix, 'bin'), join(prefix, 'lib', 'node_modules', 'dledger'))
 }
 
+/**
+ * Copies the built checkout into the layout of a global installation, which costs far less than npm does.
+ * package.test.ts checks that npm installs every file that the copy can load.
+ */
+export async function copyPackage(): Promise<InstalledPackage> {
+  const prefix = publicDirectory()
+  const [bin, root] = [join(prefix, 'bin'), join(prefix, 'lib', 'node_modules', 'dledger')]
+  for (const directory of [bin, root]) mkdirSync(directory, { recursive: true })
+  const read = (file: string): unknown => JSON.parse(readFileSync(join(CHECKOUT, file), 'utf8'))
+  const manifest = read('package.json') as { files: string[]; bin: Record<string, string> }
+  const { packages } = read('package-lock.json') as { packages: Record<string, { dev?: true }> }
+  const dependencies = Object.keys(packages).filter(
+    (path) =>
+      path.lastIndexOf('node_modules/') === 0 && !packages[path]?.dev && existsSync(join(CHECKOUT, path)),
+  )
+  const paths = ['package.json', ...manifest.files, ...dependencies]
+  await exec('cp', ['-R', '--parents', ...paths, root], { cwd: CHECKOUT })
+  for (const [name, script] of Object.entries(manifest.bin)) {
+    chmodSync(join(root, script), 0o755)
+    symlinkSync(join(root, script), join(bin, name))
+  }
+  await exec('chmod', ['-R', 'a+rX', prefix])
+  return installation(prefix, bin, root)
+}
+
 /** Describes an installation in `directory`, and adds a copy of Node, whose own path may be private to this user. */
 export function installation(directory: string, bin: string, root: string): InstalledPackage {
-  copyFileSync(process.execPath, join(bin, 'node'))
+  copyNode(bin)
   return {
     bin,
     root,
@@ -62,7 +98,7 @@ export async function pack(source: string, parent: string, ...flags: readonly st
 /** Runs npm as from a shell. Rejects with its output if it fails. */
 export async function npm(cwd: string, ...args: readonly string[]): Promise<void> {
   const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']
-  await promisify(execFile)('npm', [...args, ...flags], { cwd, env: shellEnvironment(), timeout: NPM_MS_MAX })
+  await exec('npm', [...args, ...flags], { cwd, env: shellEnvironment(), timeout: NPM_MS_MAX })
 }
 
 /** Creates a temporary directory that every user can read. */
@@ -70,6 +106,17 @@ export function publicDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-package-'))
   chmodSync(directory, 0o755)
   return directory
+}
+
+/** A build from conda-forge also needs the shared libraries that it finds in `../lib`. */
+function copyNode(bin: string): void {
+  copyFileSync(process.execPath, join(bin, 'node'))
+  const lib = join(bin, '..', 'lib')
+  const { sharedObjects } = process.report.getReport() as { sharedObjects: string[] }
+  for (const path of sharedObjects.filter((one) => one.startsWith(`${dirname(process.execPath)}/../lib/`))) {
+    mkdirSync(lib, { recursive: true })
+    copyFileSync(path, join(lib, basename(path)))
+  }
 }
 
 /** This environment without the variables that tie a process to the npm script that runs the tests. */

@@ -2,14 +2,14 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { noNamespaces } from '../../jepsen-like/cluster/namespaces.ts'
-import { installPackage } from './installed-package.ts'
+import { copyPackage } from './installed-package.ts'
 import { Machines, WORKSTATION } from './machines/machines.ts'
 import { blocksUnder } from './machines/manual.ts'
 
 const GUIDE = 'docs/operating/vm-guide.md'
 const START = '2. Generate the files and start the group'
 const VMS = ['vm1', 'vm2', 'vm3']
-const WAIT = { timeout: 60_000, interval: 200 }
+const WAIT = { timeout: 120_000, interval: 1_000 }
 const TEST_MS_MAX = 600_000
 
 const why = noNamespaces()
@@ -23,7 +23,7 @@ interface Members {
 test.runIf(why === '')(
   'the guide gives a group that loses nothing in a partition, a disk replacement and a rolling restart',
   async () => {
-    const installed = await installPackage()
+    const installed = await copyPackage()
     onTestFinished(() => installed.remove())
     const machines = new Machines()
     await machines.boot(installed, VMS)

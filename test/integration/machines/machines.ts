@@ -16,6 +16,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
+import { keepLogs } from '../../../harness/kept-logs.ts'
 import { makeNamespaces, removeNamespaces } from '../../../jepsen-like/cluster/namespaces.ts'
 import { type InstalledPackage, publicDirectory } from '../installed-package.ts'
 
@@ -53,6 +54,7 @@ export class Machines {
     onTestFinished(({ task }) => {
       if (task.result?.state === 'fail') console.error(this.#logs())
       removeNamespaces(process.pid)
+      for (const machine of readdirSync(this.#root)) keepLogs(join(this.#root, machine))
       rmSync(this.#root, { recursive: true, force: true })
     })
   }
