@@ -29,9 +29,22 @@ export async function mavenJars(pom: string, name: string): Promise<string> {
   console.log(`fetching the jars of ${pom} with Maven into ${directory}`)
   const partial = `${directory}-${process.pid}`
   const goal = ['dependency:copy-dependencies', '-DincludeScope=runtime', `-DoutputDirectory=${partial}`]
-  await runTool('mvn', ['-q', '-B', '-ntp', '-f', pom, ...goal])
+  await runTool('flock', [buildLockFile(), 'mvn', '-q', '-B', '-ntp', '-f', pom, ...goal])
   if (!existsSync(directory)) renameSync(partial, directory)
   return directory
+}
+
+/** The file that builds of clients lock, because runs share the build directories and Maven's repository. */
+export function buildLockFile(): string {
+  const folder = join(projectFolder(), '.interop')
+  mkdirSync(folder, { recursive: true })
+  return join(folder, 'lock')
+}
+
+/** The environment of Maven and `javac`, which exit before an optimizing compiler would pay off. */
+export function toolEnvironment(): NodeJS.ProcessEnv {
+  const options = `${SMALL_JVM.join(' ')} ${process.env['JAVA_TOOL_OPTIONS'] ?? ''}`
+  return { ...process.env, JAVA_TOOL_OPTIONS: options }
 }
 
 /** Compiles `sources` into `folder`, and returns the class path that runs them. */
@@ -39,22 +52,14 @@ export async function compileJava(jars: string, sources: readonly string[], fold
   const classes = join(folder, 'classes')
   mkdirSync(classes, { recursive: true })
   const classPath = `${classes}:${join(jars, '*')}`
-  await runTool('javac', [
-    '-J-XX:TieredStopAtLevel=1',
-    '-proc:none',
-    '-cp',
-    classPath,
-    '-d',
-    classes,
-    ...sources,
-  ])
+  await runTool('javac', ['-proc:none', '-cp', classPath, '-d', classes, ...sources])
   return classPath
 }
 
 /** Runs a program to its end. Rejects with its output if it fails, and with its name if it is not installed. */
 export async function runTool(program: string, args: readonly string[]): Promise<void> {
   try {
-    await promisify(execFile)(program, args)
+    await promisify(execFile)(program, args, { env: toolEnvironment() })
   } catch (error) {
     const { code, stdout = '', stderr = '' } = error as { code?: unknown; stdout?: string; stderr?: string }
     const reason = code === 'ENOENT' ? 'is required, and is not on the PATH' : `failed:\n${stdout}${stderr}`

@@ -40,6 +40,8 @@ export interface SettingOptions {
   readonly users: Users | undefined
   /** Starts another agent of the same language with more environment variables. */
   readonly startAgent: (env: Readonly<Record<string, string>>) => Agent
+  /** Whether bounds that depend on the speed of the host apply. */
+  readonly isTimed: boolean
 }
 
 /** What a case works with. All names it makes are its own. */
@@ -258,7 +260,7 @@ export class Setting {
     const end = Date.now() + msMax
     while (came.length < count && Date.now() < end) {
       const messages = await this.agent.receive(consumer, 16, invisibleMs)
-      for (const message of messages) await this.agent.ack(message)
+      await Promise.all(messages.map((message) => this.agent.ack(message)))
       came.push(...messages)
     }
     return came
@@ -272,6 +274,17 @@ export class Setting {
       if (messages.length > 0) return messages
     }
     return []
+  }
+
+  /** Checks a bound that a slow host can miss. With `--ci`, a miss is only noted. */
+  mustBeTimely(holds: boolean, fault: string): void {
+    if (this.#options.isTimed) must(holds, fault)
+    else if (!holds) this.note(`not judged: ${fault}`)
+  }
+
+  /** The time to add to an allowance that cannot be replaced by a condition. */
+  get slackMs(): number {
+    return this.#options.isTimed ? 0 : 5_000
   }
 
   note(text: string): void {

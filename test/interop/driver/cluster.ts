@@ -53,7 +53,11 @@ export class Cluster {
   }
 
   /** With `enforces`, every call needs credentials. With a `layout`, there are two groups. */
-  static async start(enforces: boolean, layout: Layout | undefined): Promise<Cluster> {
+  static async start(
+    enforces: boolean,
+    layout: Layout | undefined,
+    longElections: boolean,
+  ): Promise<Cluster> {
     const folder = mkdtempSync(join(tmpdir(), 'dledger-interop-'))
     const { caPath } = await loadOrCreateCertificate(folder, [GROUP_NAME, ...HOSTS], Date.now())
     const port = await portOnAll()
@@ -65,6 +69,7 @@ export class Cluster {
       group: (index) => ({
         count: HOSTS.length,
         user,
+        longElections,
         ...(index === 0 && { clientAddress: (id: number) => `${HOSTS[id - 1]}:${port}` }),
         config: {
           tls: { cert: join(folder, 'server.crt'), key: join(folder, 'server.key') },

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { TOPIC_TYPES, type TopicKind } from './case.ts'
 import type { LanguageName } from './languages.ts'
+import { EXAMPLES_CASE } from './options.ts'
 import type { Run } from './run.ts'
 
 const EXAMPLE_MS_MAX = 150_000
@@ -62,7 +63,7 @@ async function runExample({ cluster, results, programs }: Run, example: Example)
   const lines = text.trim().split('\n')
   results.add({
     language: name,
-    name: `example ${file}${cluster.suffix}`,
+    name: `${EXAMPLES_CASE} ${file}${cluster.suffix}`,
     outcome: code === 0 ? 'passed' : 'failed',
     text: code === 0 ? (lines.at(-1) ?? '') : `ended with ${code}: ${lines.slice(-5).join(' | ')}`,
     seconds: (performance.now() - started) / 1_000,

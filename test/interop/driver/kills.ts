@@ -5,7 +5,7 @@ import { Agent } from './agent.ts'
 import { pause, Setting } from './case.ts'
 import type { Language, LanguageName } from './languages.ts'
 import type { Kill } from './options.ts'
-import type { Run } from './run.ts'
+import { agentEnvironment, type Run } from './run.ts'
 import { Steady } from './steady.ts'
 
 const DOWN_MS = 3_000
@@ -43,7 +43,7 @@ async function leaderKilled(run: Run, languages: readonly Language[]): Promise<v
     Promise.all(
       clients
         .filter((one) => !faults.has(one))
-        .map((one) => work(one).catch((error: Error) => faults.set(one, error.message))),
+        .map((one) => work(one).catch((error: unknown) => faults.set(one, String(error)))),
     )
   await each(async (one) => {
     const ofLite = one.setting.has('lite') ? [await Steady.startLite(one.setting)] : []
@@ -86,7 +86,7 @@ async function nodeKilled(run: Run, language: Language): Promise<void> {
     await cluster.group.healthy()
     await steady.judge(killedAt)
   } catch (error) {
-    fault = (error as Error).message
+    fault = String(error)
   }
   if (one === undefined) {
     const result = {
@@ -114,7 +114,7 @@ function client(
 ): Client {
   const folder = join(run.folder, `${language.name}-${kill}`)
   const command = [...before, ...(run.programs.get(language) ?? [])]
-  const env = language.env(folder, run.cluster.caPath)
+  const env = agentEnvironment(run, language, folder)
   const startAgent = (more: Readonly<Record<string, string>>): Agent =>
     new Agent({ language: language.name, command, endpoints, tls: false, env: { ...env, ...more }, folder })
   const agent = startAgent({})
@@ -131,6 +131,7 @@ function client(
       topicGroups: run.cluster.topicGroups,
       users: run.cluster.users,
       startAgent,
+      isTimed: !run.options.ci,
     }),
     steadies: [],
   }

@@ -1,8 +1,19 @@
 /** The five languages: what each needs on the machine, how its program is built, and how it is given addresses. */
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
+import { buildLockFile, toolEnvironment } from '../../../harness/java.ts'
 
 export type LanguageName = 'node' | 'java' | 'go' | 'python' | 'rust'
 
@@ -50,7 +61,18 @@ export const LANGUAGES: readonly Language[] = [
     library: 'rocketmq-client-java 5.2.0',
     tools: ['java', 'javac', 'mvn'],
     steps: () => [
-      ['mvn', '-q', '-B', '-ntp', 'compile', 'dependency:build-classpath', '-Dmdep.outputFile=classpath.txt'],
+      ['mvn', '-q', '-B', '-ntp', 'dependency:build-classpath', '-Dmdep.outputFile=classpath.txt'],
+      [
+        'javac',
+        '-proc:none',
+        '-encoding',
+        'UTF-8',
+        '-d',
+        'target/classes',
+        '-cp',
+        '@classpath.txt',
+        'src/main/java/Agent.java',
+      ],
     ],
     command: (folder) => [
       'java',
@@ -107,12 +129,21 @@ export function build(language: Program): readonly string[] {
   const folder = join(BUILDS, language.paths?.build ?? language.name)
   const mark = join(folder, '.built')
   const wanted = hashOf(source)
-  if (!existsSync(mark) || readFileSync(mark, 'utf8') !== wanted) {
-    mkdirSync(folder, { recursive: true })
-    rmSync(mark, { force: true })
-    cpSync(source, folder, { recursive: true })
-    for (const step of language.steps(folder)) run(step, folder)
-    writeFileSync(mark, wanted)
+  const isStale = (): boolean => !existsSync(mark) || readFileSync(mark, 'utf8') !== wanted
+  if (language.steps(folder).length === 0 || !isStale()) return language.command(folder)
+  const lock = openSync(buildLockFile(), 'a')
+  try {
+    // The lock belongs to the open file, so this process holds it after `flock` has exited.
+    execFileSync('flock', ['0'], { stdio: [lock] })
+    if (isStale()) {
+      mkdirSync(folder, { recursive: true })
+      rmSync(mark, { force: true })
+      cpSync(source, folder, { recursive: true })
+      for (const step of language.steps(folder)) run(step, folder)
+      writeFileSync(mark, wanted)
+    }
+  } finally {
+    closeSync(lock)
   }
   return language.command(folder)
 }
@@ -120,6 +151,7 @@ export function build(language: Program): readonly string[] {
 function run(step: readonly string[], folder: string): void {
   const { status, stdout, stderr, error } = spawnSync(step[0] ?? '', step.slice(1), {
     cwd: folder,
+    env: toolEnvironment(),
     encoding: 'utf8',
     timeout: BUILD_MS_MAX,
   })

@@ -1,6 +1,7 @@
 /** `npm run interop`: a group, the programs of five languages, the cases, a table. */
-import { mkdirSync, mkdtempSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { exitOnSignals } from '../../../harness/processes.ts'
 import { Agent } from './agent.ts'
 import { type Case, Setting } from './case.ts'
 import { ACCESS_CASES, CASES, GROUP_CASES } from './cases.ts'
@@ -9,13 +10,15 @@ import { runExamples } from './examples.ts'
 import { lackOf } from './features.ts'
 import { runKills } from './kills.ts'
 import { type Language, LANGUAGES } from './languages.ts'
-import { EXAMPLES_CASE, type Layout, optionsOf, type RunOptions, USAGE } from './options.ts'
+import { EXAMPLES_CASE, KILLS, type Layout, optionsOf, type RunOptions, USAGE } from './options.ts'
 import { Results, tables } from './results.ts'
-import type { Run } from './run.ts'
-import { buildAll, inTurn } from './steps.ts'
+import { agentEnvironment, type Run } from './run.ts'
+import { buildAll, createLogFolder, inTurn } from './steps.ts'
 
 /** Cases of a language that run beside each other: they mostly wait. */
 const CASES_AT_ONCE = 5
+/** Without bounds on lateness, cases may slow each other down. */
+const CASES_AT_ONCE_IN_CI = 10
 const LANGUAGES_AT_ONCE = 2
 /** In CI TLS is tried with these. */
 const TLS_CASES_OF_CI = ['normal', 'push']
@@ -28,20 +31,25 @@ if (typeof options === 'string') {
   console.error(`${options}\n\n${USAGE}`)
   process.exitCode = WRONG_USAGE
 } else if (options.list) console.log(tables())
-else process.exitCode = await main(options)
-
-async function main(options: RunOptions): Promise<number> {
+else {
+  // Exit handlers stop the members, and the agents end with their standard input.
+  exitOnSignals()
   const results = new Results()
+  process.exit(await results.conclude(main(options, results), options.named))
+}
+
+async function main(options: RunOptions, results: Results): Promise<void> {
   const programs = buildAll(
     LANGUAGES.filter(({ name }) => options.languages.includes(name)),
     results,
   )
-  mkdirSync('interop-runs', { recursive: true })
-  const folder = resolve(mkdtempSync(join('interop-runs', 'run-')))
+  if (programs.size === 0) return
+  const folder = createLogFolder('run')
   for (const { layout, pass } of layoutsOf(options)) {
     const logs = join(folder, `${pass.auth ? 'auth' : 'open'}${layout === undefined ? '' : `-${layout}`}`)
     mkdirSync(logs)
-    const cluster = await Cluster.start(pass.auth, layout)
+    const longElections = pass.ci || !KILLS.some((kill) => pass.cases.includes(kill))
+    const cluster = await Cluster.start(pass.auth, layout, longElections)
     try {
       const run: Run = { options: pass, cluster, results, folder: logs, programs }
       await inTurn([...programs.keys()], LANGUAGES_AT_ONCE, (language) => runCases(run, language))
@@ -51,10 +59,6 @@ async function main(options: RunOptions): Promise<number> {
       await cluster.close(logs)
     }
   }
-  results.tell()
-  console.log(`logs: ${folder}`)
-  const missing = options.named ? results.count('no toolchain') : 0
-  return results.count('failed') + missing === 0 ? 0 : 1
 }
 
 /** The passes of each topic layout. Cases that place their own topics run in the first layout only. */
@@ -107,11 +111,12 @@ async function runCases(run: Run, language: Language): Promise<void> {
     const { endpoints, before } = cluster.all(language, cluster.group.others(leader)[0] ?? leader)
     const logs = join(folder, `${language.name}${tls ? '-tls' : ''}`)
     const command = [...before, ...(programs.get(language) ?? [])]
-    const env = language.env(logs, cluster.caPath)
+    const env = agentEnvironment(run, language, logs)
     const startAgent = (more: Readonly<Record<string, string>>): Agent =>
       new Agent({ language: language.name, command, endpoints, tls, env: { ...env, ...more }, folder: logs })
     const agent = startAgent({})
-    await inTurn(able, CASES_AT_ONCE, (one) => {
+    const closing: Promise<void>[] = []
+    await inTurn(able, options.ci ? CASES_AT_ONCE_IN_CI : CASES_AT_ONCE, async (one) => {
       const prefix = `${language.name}-${one.name}${tls ? '-tls' : ''}`
       const setting = new Setting({
         agent,
@@ -121,9 +126,13 @@ async function runCases(run: Run, language: Language): Promise<void> {
         topicGroups: cluster.topicGroups,
         users: cluster.users,
         startAgent,
+        isTimed: !options.ci,
       })
-      return runOne(results, language.name, one.name + suffix, one, setting)
+      await runOne(results, language.name, one.name + suffix, one, setting)
+      // A library stops a consumer only after its long poll, which the next case need not wait for.
+      closing.push(setting.close())
     })
+    await Promise.all(closing)
     await agent.end()
   }
 }
@@ -140,10 +149,9 @@ async function runOne(
   try {
     await one.run(setting)
   } catch (error) {
-    fault = (error as Error).message
+    fault = String(error)
   }
   const seconds = (performance.now() - started) / 1_000
   const text = fault === '' ? setting.notes.join('; ') : fault
   results.add({ language, name, outcome: fault === '' ? 'passed' : 'failed', text, seconds })
-  await setting.close()
 }

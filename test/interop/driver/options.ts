@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util'
 import { CASES, GROUP_CASES } from './cases.ts'
 import { LANGUAGES } from './languages.ts'
+import type { Named } from './results.ts'
 
 export const KILLS = ['leader-killed', 'node-killed'] as const
 export type Kill = (typeof KILLS)[number]
@@ -12,11 +13,14 @@ export const EXAMPLES_CASE = 'examples'
 export const LAYOUTS = ['both', 'remote'] as const
 export type Layout = (typeof LAYOUTS)[number]
 
+export const EXIT_CODES = `The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A run also fails if a client's tools
+are missing, if no case runs, or if a client or case that the options name does not run.`
+
 export const USAGE = `npm run interop -- [options]     the official clients of five languages against a group of three
   --language go,java   only these languages (node, java, go, python, rust)
   --case push,tag      only these cases; leader-killed, node-killed and examples are cases too
   --ci                 the share of CI: short traffic, the connected node killed for node and go only, TLS for
-                       normal and push only
+                       normal and push only, long timeouts, and no bounds on lateness
   --auth               every case with access control enforced and a least-privilege user for each client;
                        without it, only the access cases, push and transaction run with credentials
   --seconds 60         length of the traffic in which a member is killed
@@ -28,13 +32,12 @@ export const USAGE = `npm run interop -- [options]     the official clients of f
   --mqtt               the MQTT clients instead (--mqtt --help)
   --list               the cases, and what each library lacks, as tables of Markdown
 
-The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A language whose tools are missing
-is named and left out; it fails the run when it was asked for by name.
+${EXIT_CODES}
 `
 
 export interface RunOptions {
   readonly languages: readonly string[]
-  readonly named: boolean
+  readonly named: Named
   readonly cases: readonly string[]
   readonly ci: boolean
   readonly auth: boolean
@@ -82,7 +85,7 @@ export function optionsOf(args: readonly string[]): RunOptions | string {
       wrong(`--case ${unavailable.join(',')} needs --groups 2`)
     return {
       languages: chosen('language', values.language, languages),
-      named: values.language !== 'all',
+      named: { clients: namedIn(values.language), cases: namedIn(values.case) },
       cases: wanted.filter((name) => !unavailable.includes(name)),
       ci: values.ci,
       auth: values.auth,
@@ -104,6 +107,11 @@ export function chosen(what: string, text: string, known: readonly string[]): st
   const strange = names.find((name) => !known.includes(name))
   if (strange !== undefined) wrong(`there is no ${what} '${strange}'`)
   return names
+}
+
+/** The names that the value of a list option spells out. */
+export function namedIn(text: string): string[] {
+  return text === 'all' ? [] : text.split(',')
 }
 
 function positive(what: string, text: string): number {

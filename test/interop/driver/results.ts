@@ -1,10 +1,11 @@
 /** What came of the cases, and how it is told. */
+import { inspect } from 'node:util'
 import type { Case } from './case.ts'
 import { ACCESS_CASES, CASES, GROUP_CASES } from './cases.ts'
 import { LACKS } from './features.ts'
 import { LANGUAGES } from './languages.ts'
 
-export type Outcome = 'passed' | 'failed' | 'lacking' | 'no toolchain'
+export type Outcome = 'passed' | 'failed' | 'lacking'
 
 export interface Result {
   readonly language: string
@@ -13,6 +14,15 @@ export interface Result {
   /** Why it failed or is not there, or what was measured. */
   readonly text: string
   readonly seconds: number
+}
+
+/** The name of the result of a client's build, which is not a case. */
+export const BUILD = 'build'
+
+/** The clients and cases that the command line names. Each must take part in the run. */
+export interface Named {
+  readonly clients?: readonly string[]
+  readonly cases?: readonly string[]
 }
 
 export class Results {
@@ -37,15 +47,35 @@ export class Results {
     this.add({ language, name, outcome: text === '' ? 'passed' : 'failed', text, seconds })
   }
 
-  count(outcome: Outcome): number {
+  /** Awaits the run, prints the table, and returns the exit code. A run without any case fails. */
+  async conclude(run: Promise<void>, { clients = [], cases = [] }: Named): Promise<number> {
+    const fail = (language: string, name: string, text: string): void =>
+      this.add({ language, name, outcome: 'failed', text, seconds: 0 })
+    await run.catch((error: unknown) => fail('driver', 'remaining cases', `not run: ${inspect(error)}`))
+    const ran = this.#all.filter(
+      ({ name, outcome }) => outcome === 'failed' || (outcome === 'passed' && name !== BUILD),
+    )
+    const reason = 'not run with these options'
+    for (const client of clients) {
+      if (!ran.some(({ language }) => language === client)) fail(client, 'all cases', reason)
+    }
+    for (const wanted of cases) {
+      if (!ran.some(({ name }) => name.split(' ')[0] === wanted)) fail('driver', wanted, reason)
+    }
+    if (ran.length === 0 && this.#count('failed') === 0) fail('driver', 'all cases', reason)
+    this.#print()
+    return this.#count('failed') === 0 ? 0 : 1
+  }
+
+  #count(outcome: Outcome): number {
     return this.#all.filter((result) => result.outcome === outcome).length
   }
 
   /** A row for each case, a column for each language, the reasons below. */
-  tell(): void {
+  #print(): void {
     const languages = [...new Set(this.#all.map((result) => result.language))]
     const names = [...new Set(this.#all.map((result) => result.name))]
-    const words = { passed: 'ok', failed: 'FAILED', lacking: 'lacks', 'no toolchain': 'no tools' }
+    const words = { passed: 'ok', failed: 'FAILED', lacking: 'lacks' }
     console.log(`\n${'case'.padEnd(44)}${languages.map((language) => language.padEnd(10)).join('')}`)
     for (const name of names) {
       const cells = languages.map((language) => {
@@ -56,14 +86,14 @@ export class Results {
     }
     const reasons = new Set(
       this.#all
-        .filter((result) => result.outcome === 'lacking' || result.outcome === 'no toolchain')
+        .filter((result) => result.outcome === 'lacking')
         .map((result) => `${result.language}: ${result.text}`),
     )
     for (const reason of reasons) console.log(reason)
     for (const { language, name, text } of this.#all.filter((result) => result.outcome === 'failed')) {
-      console.log(`FAILED ${language} ${name}: ${text}`)
+      console.log(`FAIL ${language} ${name}: ${text}`)
     }
-    console.log(`\n${this.count('passed')} passed, ${this.count('failed')} failed`)
+    console.log(`\n${this.#count('passed')} passed, ${this.#count('failed')} failed`)
   }
 }
 

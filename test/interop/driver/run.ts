@@ -13,3 +13,12 @@ export interface Run {
   /** The languages that could be built, and what runs them. */
   readonly programs: ReadonlyMap<Language, readonly string[]>
 }
+
+/** With `--ci`, the Node and Java agents raise their libraries' request timeout of 3 s, which a busy host can exceed. */
+export function agentEnvironment(
+  { options, cluster }: Run,
+  language: Language,
+  logs: string,
+): Record<string, string> {
+  return { ...language.env(logs, cluster.caPath), ...(options.ci && { REQUEST_TIMEOUT_MS: '15000' }) }
+}

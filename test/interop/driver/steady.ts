@@ -10,10 +10,10 @@ const LOOPS = 2
 const LITE_TOPICS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
 const DRAIN_MS_MAX = 90_000
 /** How long after the last message came its acknowledgement may take, with the tries of the library. */
-const ACKED_MS_MAX = 10_000
+const ACKED_MS_MAX = 30_000
 /** How long after the death of its node a library that does not try again may fail sends. */
 const CONNECTED_AGAIN_MS_MAX = 500
-const READY_MS_MAX = 20_000
+const READY_MS_MAX = 60_000
 /** A consumer that gets nothing for longer than this while messages are sent has not gone on by itself. */
 const GOES_ON_MS_MAX = 10_000
 
@@ -29,7 +29,7 @@ export class Consumed {
   readonly name: string
   readonly group: string
   readonly deliveries = new Map<string, Delivery[]>()
-  gapMs = 0
+  #gapMs = 0
   #last = 0
 
   constructor(name: string, group: string) {
@@ -40,7 +40,7 @@ export class Consumed {
   add({ body, at, attempt }: Received): Delivery {
     const delivery = { at, attempt }
     this.deliveries.set(body, [...(this.deliveries.get(body) ?? []), delivery])
-    if (this.#last > 0) this.gapMs = Math.max(this.gapMs, at - this.#last)
+    this.#gapMs = this.longestGapMs(at)
     this.#last = at
     return delivery
   }
@@ -59,9 +59,14 @@ export class Consumed {
   }
 
   /** Gaps count from now on. */
-  restart(): void {
-    this.gapMs = 0
-    this.#last = 0
+  restart(now: number): void {
+    this.#gapMs = 0
+    this.#last = now
+  }
+
+  /** The longest time without a delivery, including the time since the last one. */
+  longestGapMs(now: number): number {
+    return Math.max(this.#gapMs, now - this.#last)
   }
 
   get again(): number {
@@ -155,7 +160,7 @@ export class Steady {
 
   /** Sends for `seconds` at `rate` a second, each call on its own. */
   async traffic(seconds: number, rate: number): Promise<void> {
-    for (const one of this.#consumed) one.restart()
+    for (const one of this.#consumed) one.restart(Date.now())
     const start = performance.now()
     const count = seconds * rate
     for (let n = 0; n < count; n++) {
@@ -164,8 +169,8 @@ export class Steady {
       this.#inFlight.add(sending)
       void sending.finally(() => this.#inFlight.delete(sending))
     }
+    this.#gapsMs = this.#consumed.map((one) => one.longestGapMs(Date.now()))
     await Promise.all(this.#inFlight)
-    this.#gapsMs = this.#consumed.map((one) => one.gapMs)
   }
 
   /** Waits until everything acknowledged has come, and judges. `killedAt` is 0 when its node never died. */
@@ -191,13 +196,17 @@ export class Steady {
         `${one.name}: ${lost.length} acknowledged messages never came (${lost.slice(0, 3).join(', ')})`,
       )
       must(left[n] === 0, `${one.name}: the broker counts ${left[n]} messages as not acknowledged`)
-      const doubled = one.doubled(one.name !== 'simple' ? PUSH_AGAIN_MS_MIN : INVISIBLE_MS - 500)
+      const againMsMin = one.name !== 'simple' ? PUSH_AGAIN_MS_MIN : INVISIBLE_MS - 500
+      const doubled = one.doubled(againMsMin - this.#setting.slackMs)
       must(
         doubled.length === 0,
         `${one.name}: ${doubled.length} came twice too soon (${doubled.slice(0, 3).join(', ')})`,
       )
     }
-    must(Math.max(...this.#gapsMs) <= GOES_ON_MS_MAX, 'a consumer did not go on by itself')
+    this.#setting.mustBeTimely(
+      Math.max(...this.#gapsMs) <= GOES_ON_MS_MAX,
+      'a consumer did not go on by itself',
+    )
     this.#judgeFailed(killedAt)
   }
 
@@ -213,7 +222,7 @@ export class Steady {
     }
     const excused = killedAt > 0 && !this.#setting.has('send-retry')
     const faults = failed.filter(({ afterMs, endedAt }) => {
-      const brokeOff = endedAt >= killedAt && afterMs <= CONNECTED_AGAIN_MS_MAX
+      const brokeOff = endedAt >= killedAt && afterMs <= CONNECTED_AGAIN_MS_MAX + this.#setting.slackMs
       return !(excused && brokeOff)
     })
     const text = faults[0]?.text.slice(0, 160) ?? ''

@@ -1,8 +1,10 @@
-/** The steps that the gRPC run and the classic run share. */
+/** The steps that all drivers share. */
+import { mkdirSync, mkdtempSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { build, missingTools, type Program } from './languages.ts'
-import type { Results } from './results.ts'
+import { BUILD, type Results } from './results.ts'
 
-/** Builds each agent whose tools are installed, and returns the commands that start them. */
+/** Builds the agents, and returns the commands that start them. A missing tool fails the build. */
 export function buildAll<P extends Program & { readonly library: string }>(
   wanted: readonly P[],
   results: Results,
@@ -10,13 +12,13 @@ export function buildAll<P extends Program & { readonly library: string }>(
   const programs = new Map<P, readonly string[]>()
   for (const language of wanted) {
     const started = performance.now()
-    const add = (outcome: 'passed' | 'failed' | 'no toolchain', text: string): void => {
+    const add = (outcome: 'passed' | 'failed', text: string): void => {
       const seconds = (performance.now() - started) / 1_000
-      results.add({ language: language.name, name: 'build', outcome, text, seconds })
+      results.add({ language: language.name, name: BUILD, outcome, text, seconds })
     }
     const missing = missingTools(language)
     if (missing.length > 0) {
-      add('no toolchain', `${missing.join(', ')} is not on this machine`)
+      add('failed', `${missing.join(', ')} is not on this machine`)
       continue
     }
     try {
@@ -27,6 +29,15 @@ export function buildAll<P extends Program & { readonly library: string }>(
     }
   }
   return programs
+}
+
+/** Creates a directory for the logs of members and clients, where `.ci/run` keeps it after a failure. */
+export function createLogFolder(prefix: string): string {
+  const parent = resolve(process.env['KEPT_LOGS'] ?? '.', 'interop-runs')
+  mkdirSync(parent, { recursive: true })
+  const folder = mkdtempSync(join(parent, `${prefix}-`))
+  console.log(`logs: ${folder}`)
+  return folder
 }
 
 /** Does the work for each of the list, `most` at once. */

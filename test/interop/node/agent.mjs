@@ -22,6 +22,7 @@ const RESOLUTIONS = {
 }
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 const BASE = { endpoints, namespace: '', sslEnabled: tls === 'on', logger: SILENT }
+if (process.env.REQUEST_TIMEOUT_MS) BASE.requestTimeout = Number(process.env.REQUEST_TIMEOUT_MS)
 
 const clients = new Map()
 const messages = new Map()

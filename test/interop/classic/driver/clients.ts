@@ -109,16 +109,7 @@ function java(
         'dependency:build-classpath',
         '-Dmdep.outputFile=classpath.txt',
       ],
-      [
-        'javac',
-        '-J-XX:TieredStopAtLevel=1',
-        '-proc:none',
-        '-d',
-        'classes',
-        '-cp',
-        '@classpath.txt',
-        ...sources,
-      ],
+      ['javac', '-proc:none', '-d', 'classes', '-cp', '@classpath.txt', ...sources],
     ],
     command: (folder) => [
       'java',

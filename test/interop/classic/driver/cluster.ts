@@ -6,8 +6,9 @@ import { stringify } from 'yaml'
 import { groupName, JoinedGroups } from '../../../../harness/joined-groups.ts'
 import { NameServerProcess } from '../../../../harness/name-server.ts'
 import { freePort } from '../../../../harness/ports.ts'
-import { PROGRAM, programOf, projectFolder } from '../../../../harness/processes.ts'
-import { buildCommit, LAST_RELEASE } from '../../../../jepsen-like/builds/build.ts'
+import { PROGRAM, programOf } from '../../../../harness/processes.ts'
+import { LAST_RELEASE } from '../../../../harness/releases.ts'
+import { releaseBuild } from '../../../../jepsen-like/builds/build.ts'
 import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/catalog/topics.ts'
 import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { Caller } from '../../../integration/calls/caller.ts'
@@ -39,7 +40,7 @@ export interface ClusterOptions {
 export async function startCluster(options: ClusterOptions, logs: string): Promise<Cluster> {
   const { groups: groupCount, auth } = options
   const directory = mkdtempSync(join(tmpdir(), 'dledger-classic-'))
-  const program = options.upgrade ? buildLastRelease(join(directory, 'release')) : PROGRAM
+  const program = options.upgrade ? programOf(releaseBuild(LAST_RELEASE.commit)) : PROGRAM
   await loadOrCreateCertificate(directory, ['127.0.0.1'], Date.now())
   const tls = { cert: join(directory, 'server.crt'), key: join(directory, 'server.key') }
   const nameServer = `127.0.0.1:${await freePort()}`
@@ -58,7 +59,7 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
   }
   const groups = await JoinedGroups.start({
     groups: groupCount,
-    group: () => ({ count: 3, user, config, program }),
+    group: () => ({ count: 3, user, config, program, longElections: true }),
   })
   const users = user && new Users(groups.member(0).endpoint, user)
   await users?.ready()
@@ -90,9 +91,4 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
       rmSync(directory, { recursive: true, force: true })
     },
   }
-}
-
-function buildLastRelease(directory: string): string {
-  buildCommit(projectFolder(), directory, LAST_RELEASE.commit)
-  return programOf(directory)
 }

@@ -1,11 +1,9 @@
 /** `npm run interop -- --classic`: the published classic clients against real broker groups. */
-import { mkdirSync, mkdtempSync } from 'node:fs'
-import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { exitOnSignals } from '../../../../harness/processes.ts'
-import { chosen } from '../../driver/options.ts'
+import { chosen, EXIT_CODES, namedIn } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
-import { buildAll, inTurn } from '../../driver/steps.ts'
+import { buildAll, createLogFolder, inTurn } from '../../driver/steps.ts'
 import { CASES } from './cases.ts'
 import { ROLLING_UPGRADE } from './cases/upgrade.ts'
 import { type Client, CLIENTS } from './clients.ts'
@@ -27,14 +25,13 @@ const USAGE = `npm run interop -- --classic [options]     the classic Remoting c
   --tls off|on|both    which connections the cases use (off)
   --list               print the cases as a Markdown table
 
-The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A client whose tools are missing
-is named and left out; it fails the run when it was asked for by name.`
+${EXIT_CODES}`
 
 type Options = ReturnType<typeof parseOptions>
 
 // Exit handlers stop the servers, and the agents end with their standard input.
 exitOnSignals()
-process.exitCode = await main(process.argv.slice(2))
+process.exit(await main(process.argv.slice(2)))
 
 async function main(args: string[]): Promise<number> {
   let options: Options
@@ -53,7 +50,10 @@ async function main(args: string[]): Promise<number> {
         ...CASES.map(({ name, about }) => `| \`${name}\` | ${about} |`),
       ].join('\n'),
     )
-  else return run(options)
+  else {
+    const results = new Results()
+    return results.conclude(run(options, results), options.named)
+  }
   return 0
 }
 
@@ -95,6 +95,7 @@ function parseOptions(args: string[]) {
   if (cases.length === 0) throw new Error(`these cases run only ${values.auth ? 'without' : 'with'} --auth`)
   return {
     ...values,
+    named: { clients: namedIn(values.client), cases: namedIn(values.case ?? 'all') },
     clients: CLIENTS.filter(({ name }) => clients.includes(name)),
     cases,
     tls,
@@ -102,16 +103,13 @@ function parseOptions(args: string[]) {
   }
 }
 
-async function run(options: Options): Promise<number> {
-  const results = new Results()
+async function run(options: Options, results: Results): Promise<void> {
   const programs = [...buildAll(options.clients, results)]
+  if (programs.length === 0) return
   // A cluster can be upgraded only once.
   for (const sharing of options.upgrade ? programs.map((one) => [one]) : [programs]) {
     await runOnNewCluster(options, sharing, results)
   }
-  results.tell()
-  const missing = options.client === 'all' ? 0 : results.count('no toolchain')
-  return results.count('failed') + missing === 0 ? 0 : 1
 }
 
 async function runOnNewCluster(
@@ -119,8 +117,7 @@ async function runOnNewCluster(
   programs: readonly (readonly [Client, readonly string[]])[],
   results: Results,
 ): Promise<void> {
-  mkdirSync('interop-runs', { recursive: true })
-  const logs = resolve(mkdtempSync(join('interop-runs', 'classic-')))
+  const logs = createLogFolder('classic')
   const cluster = await startCluster(options, logs)
   try {
     for (const tls of options.tls) {
@@ -141,5 +138,4 @@ async function runOnNewCluster(
   } finally {
     await cluster.close()
   }
-  console.log(`logs: ${logs}`)
 }

@@ -5,7 +5,7 @@ import { LANGUAGES } from '../../driver/languages.ts'
 import type { Results } from '../../driver/results.ts'
 import { inTurn } from '../../driver/steps.ts'
 import { eventually, mustReceive } from './checks.ts'
-import { type Client, environment } from './clients.ts'
+import { type Client, environment, type Feature } from './clients.ts'
 import type { Cluster } from './cluster.ts'
 import { type Case, Scenario } from './scenario.ts'
 
@@ -29,8 +29,19 @@ export async function runClient(
 ): Promise<void> {
   const { cluster, results, tls } = pass
   const supported = cases.filter(({ needs }) => needs.every((feature) => client.features.includes(feature)))
-  if (supported.length === 0 || (tls && !client.features.includes('tls'))) return
-  if (cluster.users !== undefined && !client.features.includes('acl')) return
+  if (supported.length === 0) return
+  const needed: Feature[] = [...(tls ? ['tls' as const] : []), ...(cluster.users ? ['acl' as const] : [])]
+  const lack = needed.find((feature) => !client.features.includes(feature))
+  if (lack !== undefined) {
+    const text = `${client.library} lacks ${lack}`
+    return results.add({
+      language: client.name,
+      name: `cases${pass.suffix}`,
+      outcome: 'lacking',
+      text,
+      seconds: 0,
+    })
+  }
   const label = `${client.name}${tls ? '-tls' : ''}`
   const folder = join(pass.logs, label)
   const agent = new Agent({
@@ -49,16 +60,7 @@ export async function runClient(
   // mqadmin runs one command at a time.
   await inTurn(supported, client.features.includes('admin') ? 1 : CASES_AT_ONCE, async (one) => {
     const scenario = new Scenario({ client, agent, cluster, prefix: `${label}-${one.name}`, grpcAgent })
-    const started = performance.now()
-    const text = await one.run(scenario).then(() => '', String)
-    const seconds = (performance.now() - started) / 1_000
-    results.add({
-      language: client.name,
-      name: one.name + pass.suffix,
-      outcome: text === '' ? 'passed' : 'failed',
-      text,
-      seconds,
-    })
+    await results.record(client.name, one.name + pass.suffix, () => one.run(scenario))
     await scenario.close()
   })
   await Promise.all([agent.end(), grpc.agent?.end()])

@@ -1,15 +1,15 @@
 /** `npm run interop -- --failover`: how long stock classic clients pause when the member that they use fails. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { exitOnSignals, tailOf, track } from '../../../../harness/processes.ts'
 import { chosen } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
-import { buildAll } from '../../driver/steps.ts'
+import { buildAll, createLogFolder } from '../../driver/steps.ts'
 import { CLIENTS } from '../driver/clients.ts'
 import { BATCHES, type ClientResult, type Row, type RowPlan, type RowResult } from './rows.ts'
 
@@ -30,7 +30,7 @@ A row fails if an acknowledged message is lost, or if a client pauses for ${PAUS
 without overload. ".ci/with-tools failover COMMAND" supplies ${PROGRAMS.slice(2).join(', ')}.`
 
 exitOnSignals()
-process.exitCode = await main(process.argv.slice(2))
+process.exit(await main(process.argv.slice(2)))
 
 async function main(args: string[]): Promise<number> {
   let options: ReturnType<typeof parseOptions>
@@ -46,10 +46,11 @@ async function main(args: string[]): Promise<number> {
   }
   const missing = PROGRAMS.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0)
   if (process.getuid?.() !== 0 || missing.length > 0) {
-    console.error(`The failover lab needs ${missing.join(', ') || 'root'}.\n\n${USAGE}`)
+    console.error(`FAIL failover: the lab needs ${missing.join(', ') || 'root'}.\n\n${USAGE}`)
     return UNAVAILABLE
   }
-  return run(options.clients, options.rows)
+  const results = new Results()
+  return results.conclude(run(options.clients, options.rows, results), { cases: options.rows })
 }
 
 function parseOptions(args: string[]) {
@@ -62,16 +63,14 @@ function parseOptions(args: string[]) {
   }
 }
 
-async function run(clients: readonly string[], rows: readonly string[]): Promise<number> {
-  const results = new Results()
+async function run(clients: readonly string[], rows: readonly string[], results: Results): Promise<void> {
   const built = buildAll(
     CLIENTS.filter(({ name }) => clients.includes(name)),
     results,
   )
-  if (built.size < clients.length) return 1
+  if (built.size < clients.length) return
   const agents = Array.from(built, ([{ name }, command]) => [name, command] as const)
-  mkdirSync('interop-runs', { recursive: true })
-  const logs = resolve(mkdtempSync(join('interop-runs', 'failover-')))
+  const logs = createLogFolder('failover')
   const table = [
     '| Row | Client | Plain send | Selector send | Concurrent consumer | Orderly consumer | Failed sends | Duplicates | Lost |',
     '|---|---|---|---|---|---|---|---|---|',
@@ -105,9 +104,7 @@ async function run(clients: readonly string[], rows: readonly string[]): Promise
       })
     table.push(...(await Promise.all(lines)).flat())
   }
-  console.log(`\nThe longest pauses:\n\n${table.join('\n')}\n\nlogs: ${logs}`)
-  console.log(`${results.count('passed')} passed, ${results.count('failed')} failed`)
-  return results.count('failed') === 0 ? 0 : 1
+  console.log(`\nThe longest pauses:\n\n${table.join('\n')}`)
 }
 
 async function runRow(plan: RowPlan): Promise<RowResult> {

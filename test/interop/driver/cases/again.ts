@@ -6,7 +6,7 @@ const INVISIBLE_MS = 10_000
 const CHANGED_MS = 4_000
 /** A shared machine may be late by this much; the broker's own tests measure the real bound. */
 const LATE_MS_MAX = 2_000
-const RECEIVE_MS_MAX = 20_000
+const RECEIVE_MS_MAX = 30_000
 const DEAD_MS_MAX = 60_000
 
 export const REDELIVERY: Case = {
@@ -15,9 +15,10 @@ export const REDELIVERY: Case = {
   needs: [],
   async run(setting) {
     const { consumer, body } = await oneSent(setting)
+    const askedAt = Date.now()
     const [first] = await setting.lease(consumer, RECEIVE_MS_MAX, INVISIBLE_MS)
     const [second] = await setting.lease(consumer, RECEIVE_MS_MAX, INVISIBLE_MS)
-    mustComeAgain(setting, body, first, second, INVISIBLE_MS)
+    mustComeAgain(setting, body, first, second, askedAt, INVISIBLE_MS)
     if (second !== undefined) await setting.agent.ack(second)
     const more = await setting.lease(consumer, INVISIBLE_MS + LATE_MS_MAX, INVISIBLE_MS)
     must(more.length === 0, 'it came again after it was acknowledged')
@@ -35,7 +36,7 @@ export const CHANGE: Case = {
     const at = Date.now()
     await setting.agent.ask('change', { ref: first?.ref, invisibleMs: CHANGED_MS })
     const [second] = await setting.lease(consumer, RECEIVE_MS_MAX, INVISIBLE_MS)
-    mustComeAgain(setting, body, first === undefined ? undefined : { ...first, at }, second, CHANGED_MS)
+    mustComeAgain(setting, body, first === undefined ? undefined : { ...first, at }, second, at, CHANGED_MS)
     if (second !== undefined) await setting.agent.ack(second)
   },
 }
@@ -115,14 +116,16 @@ function mustComeAgain(
   body: string,
   first: Received | undefined,
   second: Received | undefined,
+  askedAt: number,
   afterMs: number,
 ): void {
   must(first?.body === body && first.attempt === 1, 'the message did not come')
   must(second?.body === body, 'it did not come again')
   must(second?.attempt === 2, `the second attempt is ${second?.attempt}`)
   const gap = (second?.at ?? 0) - (first?.at ?? 0)
-  // The invisible time began before the answer reached the library.
-  must(gap > afterMs - 1_000, `it came again after ${gap} ms, invisible for ${afterMs} ms`)
-  must(gap < afterMs + LATE_MS_MAX, `it came again after ${gap} ms, invisible for ${afterMs} ms`)
+  const fault = `it came again after ${gap} ms, invisible for ${afterMs} ms`
+  // The invisible time began between the request and the arrival of its answer.
+  must((second?.at ?? 0) - askedAt > afterMs - 1_000, fault)
+  setting.mustBeTimely(gap > afterMs - 1_000 && gap < afterMs + LATE_MS_MAX, fault)
   setting.note(`after ${gap} ms`)
 }

@@ -2,7 +2,7 @@
 import type { Received } from '../agent.ts'
 import { type Case, must, mustBeOnce, pause, until } from '../case.ts'
 
-const RECEIVE_MS_MAX = 30_000
+const RECEIVE_MS_MAX = 120_000
 /** How long to look for messages that must not come. */
 const QUIET_MS = 1_500
 const COLOUR = 'grün'

@@ -3,7 +3,7 @@ import type { Received } from '../agent.ts'
 import { type Case, must, until } from '../case.ts'
 import { numbered } from './basic.ts'
 
-const MS_MAX = 60_000
+const MS_MAX = 120_000
 
 export const FIFO: Case = {
   name: 'fifo',

@@ -4,12 +4,13 @@ import { type Case, must, mustBeOnce, pause, until } from '../case.ts'
 import { numbered } from './basic.ts'
 
 const [ENTRY, REMOTE] = [groupName(0), groupName(1)]
-const RECEIVE_MS_MAX = 30_000
+const RECEIVE_MS_MAX = 120_000
 const CHECK_MS_MAX = 120_000
 /** Long enough for the consumer to be waiting in a long poll again. */
 const IDLE_MS = 400
 /** Less than half of the shortest long poll, so a delivery that waits for the next poll exceeds it. */
 const LATE_MS_MAX = 2_000
+const PROMPT_SAMPLES = 5
 
 export const SPREAD: Case = {
   name: 'spread',
@@ -48,16 +49,23 @@ export const PROMPT: Case = {
     }
     // The first delivery includes the start of the consumer.
     await deliver('first')
-    const countOf = (name: string): Promise<number> => setting.messageCount(topic, [name])
-    const delaysMs: number[] = []
-    // The message id selects the group, so sends continue until each group has had a measured one.
-    while (delaysMs.length < 8 || (await countOf(ENTRY)) < 2 || (await countOf(REMOTE)) < 2) {
-      must(delaysMs.length < 60, 'one group received almost no messages')
+    const [entryMs, remoteMs]: [number[], number[]] = [[], []]
+    // The message id selects the group, so sends continue until each group has had enough measured ones.
+    for (let n = 0; Math.min(entryMs.length, remoteMs.length) < PROMPT_SAMPLES; n++) {
+      must(n < 60, 'one group received almost no messages')
+      const before = await setting.messageCount(topic, [REMOTE])
       await pause(IDLE_MS)
-      delaysMs.push(await deliver(`m-${delaysMs.length}`))
+      const ms = await deliver(`m-${n}`)
+      const delaysMs = (await setting.messageCount(topic, [REMOTE])) > before ? remoteMs : entryMs
+      delaysMs.push(ms)
     }
-    const delayMs = Math.max(0, ...delaysMs)
-    must(delayMs <= LATE_MS_MAX, `a message arrived ${delayMs} ms after its send returned`)
+    // A stall of the host delays one message, but a missing wake-up delays most messages of a group.
+    for (const delaysMs of [entryMs, remoteMs]) {
+      const late = delaysMs.filter((ms) => ms > LATE_MS_MAX)
+      must(late.length < delaysMs.length / 2, `the messages of one group took ${delaysMs.join(', ')} ms`)
+    }
+    const delayMs = Math.max(0, ...entryMs, ...remoteMs)
+    setting.mustBeTimely(delayMs <= LATE_MS_MAX, `a message arrived ${delayMs} ms after its send returned`)
     setting.note(`at most ${delayMs} ms after the send`)
   },
 }

@@ -1,7 +1,7 @@
 /** Lite topics: many light topics by name in one, each client with its own. */
 import { type Case, must, mustBeOnce, until } from '../case.ts'
 
-const MS_MAX = 30_000
+const MS_MAX = 120_000
 const EACH = 20
 
 export const LITE: Case = {

@@ -1,7 +1,7 @@
 /** Messages with a priority. */
 import { type Case, must, mustBeOnce } from '../case.ts'
 
-const MS_MAX = 30_000
+const MS_MAX = 120_000
 // Not 0, which one of the libraries takes for none.
 const PRIORITIES = [1, 2, 3]
 

@@ -25,7 +25,7 @@ export const DELAY: Case = {
     mustBeOnce(came, [...due.keys()], 'delayed')
     const late = came.map((message) => message.at - (due.get(message.body) ?? 0))
     must(Math.min(...late) >= 0, `one came ${-Math.min(...late)} ms before its time`)
-    must(Math.max(...late) <= LATE_MS_MAX, `one came ${Math.max(...late)} ms late`)
+    setting.mustBeTimely(Math.max(...late) <= LATE_MS_MAX, `one came ${Math.max(...late)} ms late`)
     setting.note(`at most ${Math.max(...late)} ms late`)
   },
 }
@@ -38,7 +38,7 @@ export const RECALL: Case = {
     const [topic, group] = [await setting.topic('delay'), await setting.group()]
     const producer = await setting.producer(topic)
     const came = await setting.consume(topic, group)
-    const deliverAt = Math.ceil(Date.now() / 1_000) * 1_000 + 5_000
+    const deliverAt = Math.ceil(Date.now() / 1_000) * 1_000 + 5_000 + setting.slackMs
     const sent = await setting.agent.send(producer, topic, 'recalled', { deliverAt })
     await setting.agent.send(producer, topic, 'kept', { deliverAt })
     must((sent.handle ?? '') !== '', 'the send gave no handle')

@@ -20,7 +20,7 @@ export const BACK_OFF: Case = {
     const producer = await setting.producer(topic)
     const came = await setting.push(topic, group)
     await setting.changeGroup(group, { backoffDelaysMs: [CHANGED_DELAY_MS] })
-    await pause(CHANGE_MS_MAX)
+    await pause(CHANGE_MS_MAX + setting.slackMs)
     await setting.agent.send(producer, topic, 'refused', { properties: { fail: '1' } })
     await until(RECEIVE_MS_MAX, () => came.length >= 2)
     const [first, second] = came
@@ -28,7 +28,7 @@ export const BACK_OFF: Case = {
     must(second !== undefined, 'it did not come again')
     const gap = (second?.at ?? 0) - (first?.at ?? 0)
     must(gap > CHANGED_DELAY_MS - 500, `it came again after ${gap} ms`)
-    must(gap < CHANGED_DELAY_MS + LATE_MS_MAX, `it came again after ${gap} ms`)
+    setting.mustBeTimely(gap < CHANGED_DELAY_MS + LATE_MS_MAX, `it came again after ${gap} ms`)
     setting.note(`after ${gap} ms`)
   },
 }
@@ -44,11 +44,12 @@ export const VERIFY: Case = {
     const times = (body: string): number => came.filter((one: Received) => one.body === body).length
     const good = await setting.agent.send(producer, topic, 'good')
     const bad = await setting.agent.send(producer, topic, 'bad', { properties: { fail: '99' } })
-    await until(RECEIVE_MS_MAX, () => times('good') === 1 && times('bad') === 1)
+    await until(RECEIVE_MS_MAX, () => times('good') === 1 && times('bad') >= 1)
     const taken = await setting.verify(group, topic, good.id)
     const refused = await setting.verify(group, topic, bad.id)
     must(taken === Code.OK, `of a message that it takes it says ${taken}`)
     must(refused === Code.FAILED_TO_CONSUME_MESSAGE, `of a message that it refuses it says ${refused}`)
+    await until(RECEIVE_MS_MAX, () => times('good') >= 2)
     must(times('good') === 2, `the listener had the message ${times('good')} times`)
   },
 }

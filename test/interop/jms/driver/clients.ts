@@ -53,7 +53,7 @@ function java(name: string, library: string, source: string, main: string): Clie
     tools: ['java', 'javac', 'mvn'],
     steps: () => [
       ['mvn', '-q', '-B', '-ntp', 'dependency:build-classpath', '-Dmdep.outputFile=classpath.txt'],
-      ['sh', '-c', 'javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 -d . -cp @classpath.txt *.java'],
+      ['sh', '-c', 'javac -proc:none -encoding UTF-8 -d . -cp @classpath.txt *.java'],
     ],
     command: (folder) => {
       const jars = readFileSync(join(folder, 'classpath.txt'), 'utf8').trim()

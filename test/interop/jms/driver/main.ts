@@ -1,6 +1,6 @@
 /** `npm run interop -- --jms`: stock JMS and AMQP 1.0 clients against groups of three. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Group, type GroupOptions } from '../../../../harness/group.ts'
 import { exitOnSignals } from '../../../../harness/processes.ts'
@@ -9,7 +9,7 @@ import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { TOPIC_TYPES } from '../../driver/case.ts'
 import { chosen } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
-import { buildAll } from '../../driver/steps.ts'
+import { buildAll, createLogFolder } from '../../driver/steps.ts'
 import { Users } from '../../driver/users.ts'
 import { JAVA_CLIENTS } from './clients.ts'
 import { runJoram, runQpid, runRhea, runSpring } from './runner.ts'
@@ -24,7 +24,7 @@ The exit code is 0 if nothing failed, 1 if something did or Java or Maven is mis
 
 // Exit handlers stop the members and the clients.
 exitOnSignals()
-process.exitCode = await main(process.argv.slice(2))
+process.exit(await main(process.argv.slice(2)))
 
 async function main(args: string[]): Promise<number> {
   const flag = { type: 'boolean', default: false } as const
@@ -41,28 +41,28 @@ async function main(args: string[]): Promise<number> {
     console.error(`${(error as Error).message}\n\n${USAGE}`)
     return WRONG_USAGE
   }
-  return runClients(names)
+  const results = new Results()
+  return results.conclude(runClients(names, results), { clients: names })
 }
 
-async function runClients(names: readonly string[]): Promise<number> {
-  const results = new Results()
+async function runClients(names: readonly string[], results: Results): Promise<void> {
   const wanted = JAVA_CLIENTS.filter(({ name }) => names.includes(name))
   const commands = new Map(Array.from(buildAll(wanted, results), ([{ name }, command]) => [name, command]))
   const [joram, qpid, spring] = ['joram', 'qpid', 'spring'].map((name) => commands.get(name))
-  mkdirSync('interop-runs', { recursive: true })
-  const logs = resolve(mkdtempSync(join('interop-runs', 'jms-')))
+  const logs = createLogFolder('jms')
   await withGroup({ folder: join(logs, 'open') }, async (group) => {
     const run = { group, results }
     await group.member(1).admin.createTopic('priority', 10, TOPIC_TYPES.priority)
-    if (names.includes('rhea')) await runRhea(run)
-    if (spring) await runSpring(run, spring)
-    await Promise.all([joram && runJoram(run, joram), qpid && runQpid(run, qpid, 'Messaging')])
+    const runOthers = async (): Promise<void> => {
+      if (names.includes('rhea')) await runRhea(run)
+      if (spring) await runSpring(run, spring)
+      if (qpid) await runQpid(run, qpid, 'Messaging')
+      if (qpid) await runSecurity(join(logs, 'secure'), results, qpid)
+    }
+    // JORAM spends most of its time waiting for messages that must not arrive.
+    await Promise.all([joram && runJoram(run, joram), runOthers()])
     if (qpid) await runQpid(run, qpid, 'Failover')
   })
-  if (qpid) await runSecurity(join(logs, 'secure'), results, qpid)
-  console.log(`logs: ${logs}`)
-  results.tell()
-  return results.count('failed') + results.count('no toolchain') === 0 ? 0 : 1
 }
 
 /** Sets up what `Security.java` expects. */
@@ -83,7 +83,7 @@ async function runSecurity(folder: string, results: Results, qpid: readonly stri
 
 async function withGroup(options: GroupOptions, use: (group: Group) => Promise<void>): Promise<void> {
   const config = { topics: { autoCreate: true }, ...options.config }
-  const group = await Group.start({ ...options, amqp: true, config })
+  const group = await Group.start({ ...options, amqp: true, longElections: true, config })
   try {
     await use(group)
   } finally {

@@ -49,10 +49,12 @@ export async function runQpid(
   }
   const servers = [leader, ...group.others(leader)].map(({ amqpEndpoint }) => amqpEndpoint)
   const logFile = join(group.folder, `${cases}.log`)
-  await runJava({ command: [...command, cases, servers.join()], logFile, env, onLine }).catch(
-    (error: unknown) =>
-      results.add({ language: 'qpid', name: cases, outcome: 'failed', text: String(error), seconds: 0 }),
-  )
+  try {
+    const output = await runJava({ command: [...command, cases, servers.join()], logFile, env, onLine })
+    match(output, /^result\t/m, 'no case ran')
+  } catch (error) {
+    results.add({ language: 'qpid', name: cases, outcome: 'failed', text: String(error), seconds: 0 })
+  }
 }
 
 export async function runRhea({ group, results }: Run): Promise<void> {

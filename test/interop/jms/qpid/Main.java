@@ -31,7 +31,7 @@ public class Main {
     String failure = "";
     try (Scenario scenario = new Scenario(method.getName(), servers)) {
       method.invoke(null, scenario);
-    } catch (Exception thrown) {
+    } catch (Throwable thrown) {
       Throwable error = thrown instanceof InvocationTargetException ? thrown.getCause() : thrown;
       error.printStackTrace();
       var places = Arrays.stream(error.getStackTrace()).filter(frame -> frame.getMethodName().equals(method.getName()));

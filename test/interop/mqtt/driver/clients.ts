@@ -39,17 +39,7 @@ export const CLIENTS: readonly Client[] = [
     tools: ['java', 'javac', 'mvn'],
     steps: () => [
       ['mvn', '-q', '-B', '-ntp', 'dependency:build-classpath', '-Dmdep.outputFile=classpath.txt'],
-      [
-        'javac',
-        '-J-XX:TieredStopAtLevel=1',
-        '-d',
-        'classes',
-        '-cp',
-        '@classpath.txt',
-        'Agent.java',
-        'Paho3.java',
-        'Paho5.java',
-      ],
+      ['javac', '-d', 'classes', '-cp', '@classpath.txt', 'Agent.java', 'Paho3.java', 'Paho5.java'],
     ],
     command: (folder) => [
       'java',

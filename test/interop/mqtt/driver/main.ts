@@ -1,13 +1,13 @@
 /** `npm run interop -- --mqtt`: stock MQTT clients against one group of three. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Group } from '../../../../harness/group.ts'
 import { exitOnSignals } from '../../../../harness/processes.ts'
 import { Agent } from '../../driver/agent.ts'
-import { chosen } from '../../driver/options.ts'
+import { chosen, EXIT_CODES, namedIn } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
-import { buildAll } from '../../driver/steps.ts'
+import { buildAll, createLogFolder } from '../../driver/steps.ts'
 import { CASES } from './cases.ts'
 import { CLIENTS } from './clients.ts'
 import type { Message } from './device.ts'
@@ -25,14 +25,13 @@ const USAGE = `npm run interop -- --mqtt [options]     stock MQTT clients, with 
   --ci                 every case but ${SLOW_CASE}
   --list               print the cases as a Markdown table
 
-The exit code is 0 if nothing failed, 1 if something did, 64 for wrong usage. A client whose tools are missing
-is named and left out; it fails the run when it was asked for by name.`
+${EXIT_CODES}`
 
 type Options = ReturnType<typeof parseOptions>
 
 // Exit handlers stop the members, and the agents end with their standard input.
 exitOnSignals()
-process.exitCode = await main(process.argv.slice(2))
+process.exit(await main(process.argv.slice(2)))
 
 async function main(args: string[]): Promise<number> {
   let options: Options
@@ -45,7 +44,10 @@ async function main(args: string[]): Promise<number> {
   const rows = CASES.map(({ name, about }) => `| \`${name}\` | ${about} |`)
   if (options.help) console.log(USAGE)
   else if (options.list) console.log(['| Case | Checks |', '|---|---|', ...rows].join('\n'))
-  else return run(options)
+  else {
+    const results = new Results()
+    return results.conclude(run(options, results), options.named)
+  }
   return 0
 }
 
@@ -63,17 +65,16 @@ function parseOptions(args: string[]) {
   )
   return {
     ...values,
+    named: { clients: namedIn(values.client), cases: namedIn(values.case) },
     clients: CLIENTS.filter(({ name }) => clients.includes(name)),
     names: chosen('case', values.case, NAMES).filter((name) => !values.ci || name !== SLOW_CASE),
   }
 }
 
-async function run({ client: wanted, clients, names }: Options): Promise<number> {
-  const results = new Results()
+async function run({ clients, names }: Options, results: Results): Promise<void> {
   const programs = buildAll(clients, results)
-  mkdirSync('interop-runs', { recursive: true })
-  const logs = resolve(mkdtempSync(join('interop-runs', 'mqtt-')))
-  const group = await Group.start({ mqtt: true, folder: logs })
+  const logs = createLogFolder('mqtt')
+  const group = await Group.start({ mqtt: true, folder: logs, longElections: true })
   const agents = new Map(
     Array.from(programs, ([client, command]) => {
       const folder = join(logs, client.name)
@@ -92,8 +93,4 @@ async function run({ client: wanted, clients, names }: Options): Promise<number>
     await group.close()
     for (const { dataFolder } of group.members) rmSync(dataFolder, { recursive: true })
   }
-  console.log(`logs: ${logs}`)
-  results.tell()
-  const missing = wanted === 'all' ? 0 : results.count('no toolchain')
-  return results.count('failed') + missing === 0 ? 0 : 1
 }

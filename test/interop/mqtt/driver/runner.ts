@@ -68,7 +68,7 @@ export async function runCases({ group, agents, results }: Run, cases: readonly 
 
 /** Runs it as its opening comment says. */
 export function runExample(group: Group, results: Results): Promise<void> {
-  return results.record('node', EXAMPLE, async () => {
+  return results.record('node', `example ${EXAMPLE}`, async () => {
     await group.createTopic('sensors')
     const args = [
       EXAMPLE,

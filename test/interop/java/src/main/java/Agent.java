@@ -149,6 +149,8 @@ public final class Agent {
 
   private static ClientConfiguration configuration(JsonObject r) {
     var builder = ClientConfiguration.newBuilder().setEndpoints(endpoints).enableSsl(tls);
+    String timeoutMs = System.getenv("REQUEST_TIMEOUT_MS");
+    if (timeoutMs != null) builder.setRequestTimeout(Duration.ofMillis(Long.parseLong(timeoutMs)));
     if (r.has("accessKey")) {
       builder.setCredentialProvider(new StaticSessionCredentialsProvider(text(r, "accessKey"), text(r, "secretKey")));
     }
