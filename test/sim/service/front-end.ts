@@ -79,9 +79,12 @@ export class FrontEnd {
     this.#calls.add(call)
     const reply = await call.finally(() => this.#calls.delete(call))
     if (method.type === 'unary') return [reply]
-    if (!signal.aborted) return reply.items
-    reply.onLost?.(0)
-    return []
+    if (signal.aborted) {
+      reply.onLost?.(0)
+      return []
+    }
+    reply.onDelivered?.()
+    return reply.items
   }
 
   /** A planned stop, in the order of `Member.close`. */

@@ -1,0 +1,110 @@
+/** A message that a client of a follower holds is renewed while that client lives, also through the death of the leader. */
+import { expect, test } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
+import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
+import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import { draftMessage, sendBytes, v2 } from '../../proxy/support/facade-world.ts'
+import { readItems, receiveBytes } from '../../proxy/support/receive-world.ts'
+import { Trace } from '../trace.ts'
+import { Cluster } from './cluster.ts'
+import { FrontEnd } from './front-end.ts'
+import { initialFrames } from './initial-state.ts'
+import { drawServiceSettings, SERVICE_FAULTS } from './settings.ts'
+import { statusOf } from './status.ts'
+
+const topic = { name: 'long' }
+const group = { name: 'workers' }
+const NEVER = new AbortController().signal
+/** A client counts as alive for 60 s after its last call, and a claim is renewed for 60 s. */
+const SILENT_MS_MAX = 120_000
+const SILENT_MS_MIN = 60_000
+
+test('a client keeps its message while it sends heartbeats, though the leader dies meanwhile', () =>
+  simulate(async (cluster) => {
+    const { leader, receiptHandle, ask, redeliveries } = await holdMessage(cluster)
+    // The handler outlasts what the grace period of the new leader would renew without any heartbeat.
+    for (let seconds = 10; seconds <= 160; seconds += 10) {
+      await cluster.sleep(10_000)
+      expect(await ask('Heartbeat', { group, clientType: 3 })).toBe(Code.OK)
+      if (seconds === 30) await cluster.during('a kill', async () => leader.stop(false))
+      if (seconds === 40) leader.start()
+    }
+    expect(await ask('AckMessage', { group, topic, entries: [{ receiptHandle }] })).toBe(Code.OK)
+    expect(redeliveries).toEqual([])
+  }))
+
+test('a silent client loses its message within 120 s of its last call', () =>
+  simulate(async (cluster) => {
+    const { redeliveries } = await holdMessage(cluster)
+    await cluster.sleep(SILENT_MS_MIN)
+    expect(redeliveries).toEqual([])
+    await cluster.until('the message returns', SILENT_MS_MAX - SILENT_MS_MIN, () => redeliveries.length > 0)
+    expect(redeliveries).toEqual([2])
+  }))
+
+/** Runs a scenario on a healthy group, which must be healthy again afterwards. That includes equal digests. */
+async function simulate(scenario: (cluster: Cluster) => Promise<void>): Promise<void> {
+  const cluster = new Cluster(
+    { ...drawServiceSettings(1, SERVICE_FAULTS), priorities: new Map() },
+    new Trace(0),
+  )
+  const healthy = (): Promise<void> =>
+    cluster.until('the group is healthy', 60_000, () => statusOf(cluster).verdict === 'healthy')
+  const progress = { isDone: false }
+  const run = async (): Promise<void> => {
+    await cluster.restore(initialFrames(cluster.settings))
+    for (const member of cluster.members) member.start()
+    await healthy()
+    await scenario(cluster)
+    await healthy()
+    progress.isDone = true
+  }
+  cluster.spawn(run())
+  while (!progress.isDone) await cluster.scheduler.runTo(cluster.scheduler.now + 100_000)
+}
+
+/** Receives a message through a follower. `redeliveries` collects the attempts that another client gets from then on. */
+async function holdMessage(cluster: Cluster) {
+  const [leader] = cluster.leaders
+  await leader.service.admin.createTopic(topic.name, MESSAGE_TYPE_NORMAL, 1)
+  await leader.service.broker.operations.contact(group.name, [topic.name], 'client')
+  const world = { cluster, prng: new Prng(1), frontEnds: new Map() }
+  for (const member of cluster.members) world.frontEnds.set(member.id, new FrontEnd(world, member))
+  const follower = (): FrontEnd =>
+    world.frontEnds.get(cluster.members.find((member) => member !== leader && !member.server.leading)?.id)
+  await follower().call('SendMessage', sendBytes(draftMessage({ topic })), NEVER)
+  const receive = receiveBytes({ group, messageQueue: { topic }, autoRenew: true })
+  const held = readItems(await follower().call('ReceiveMessage', receive, NEVER)).flatMap(
+    ({ message }) => message ?? [],
+  )
+  expect(held).toHaveLength(1)
+  const ask = async (name: string, request: object): Promise<number> => {
+    const [reply] = await follower().call(name, v2(`${name}Request`).encode(request), NEVER)
+    return v2<{ status: Status }>(`${name}Response`).decode(reply).status.code
+  }
+  const redeliveries: number[] = []
+  cluster.spawn(watch(cluster, redeliveries))
+  return { leader, receiptHandle: held[0].systemProperties.receiptHandle, ask, redeliveries }
+}
+
+async function watch(cluster: Cluster, attempts: number[]): Promise<void> {
+  for (;;) {
+    const messages = await cluster.retryOnLeader(({ broker, clock }) =>
+      broker.operations.receive({
+        requestKey: cluster.newRequestKey(),
+        clientId: 'watcher',
+        group: group.name,
+        topic: topic.name,
+        filter: ALL_MESSAGES,
+        messagesMax: 1,
+        invisibleMs: 600_000,
+        autoRenew: false,
+        pollUntilMono: clock.mono() + 5_000,
+        signal: NEVER,
+      }),
+    )
+    attempts.push(...messages.map(({ attempt }) => attempt))
+  }
+}
