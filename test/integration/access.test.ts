@@ -6,11 +6,11 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import type { Credentials } from '../../src/rpc/client-security.ts'
 import { DEFINITIONS, type MethodCase, methodCases } from '../auth/support/methods.ts'
 import { type Outcome, SignedCaller } from './signed-caller.ts'
 
-const WAIT = { timeout: 30_000, interval: 50 }
 const ACCESS = '/dledger.v1.Access'
 const ADMIN = '/dledger.v1.Admin'
 const LEDGER = '/dledger.v1.Ledger'

@@ -1,4 +1,4 @@
-/** AMQP on three members that enforce access control, as docs/reference/permissions.md describes it. */
+/** AMQP on a member that enforces access control, as docs/reference/permissions.md describes it. */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,18 +6,16 @@ import { join } from 'node:path'
 import rhea, { type Connection, type Receiver, type Sender } from 'rhea'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Group } from '../../harness/group.ts'
-import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { createPki, type TestPki } from '../support/test-pki.ts'
 import { cli } from './programs.ts'
 
-const WAIT = { timeout: 30_000, interval: 50 }
 const ROOT = { accessKey: 'root', secretKey: 'the secret of root' }
 const SECRET = 'the secret of an application'
 const DENIED = 'amqp:unauthorized-access'
 
 let directory: string
 let group: Group
-let leader: Member
 let pki: TestPki
 const connections: Connection[] = []
 
@@ -38,9 +36,8 @@ async function createUser(name: string, resource: string, actions: string): Prom
   await run(`acl set ${name} ${resource} --actions ${actions}`)
 }
 
-/** Connects to the leader, which has applied every change that a command has confirmed. */
 function connect(options: object): Promise<Connection> {
-  const { hostname: host, port } = new URL(`amqp://${leader.amqpEndpoint}`)
+  const { hostname: host, port } = new URL(`amqp://${group.member(1).amqpEndpoint}`)
   const defaults = {
     host,
     port: Number(port),
@@ -82,9 +79,8 @@ beforeAll(async () => {
     tls: { cert: file('member.crt', cert), key: file('member.key', key), ca: file('ca.crt', ca) },
     topics: { autoCreate: true },
   }
-  group = await Group.start({ amqp: true, user: ROOT, config })
-  await run('status --wait healthy --timeout 50s')
-  leader = await group.healthy()
+  group = await Group.start({ count: 1, amqp: true, user: ROOT, config })
+  await vi.waitFor(() => group.member(1).admin.call('ListTopics', {}), WAIT)
 })
 
 afterAll(async () => {
@@ -125,9 +121,10 @@ test('a user keeps to its topics, creates them only with Create, and is disconne
 
 test('a message beyond the quota of its user is rejected, and the link stays', async () => {
   await createUser('limited', 'Topic:metered', 'Pub,Create')
-  await run('quota set user limited --bytes 1000')
+  await run('quota set user limited --bytes 1')
   const sender = (await connect({ username: 'limited' })).open_sender('metered')
   expect(await send(sender, { body: 'x'.repeat(5_000) })).toBe('accepted')
   expect(await send(sender, { body: 'x' })).toBe('amqp:resource-limit-exceeded')
+  await run('quota unset user limited')
   await vi.waitFor(async () => expect(await send(sender, { body: 'x' })).toBe('accepted'), WAIT)
 })

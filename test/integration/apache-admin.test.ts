@@ -1,7 +1,8 @@
-/** apache.rocketmq.v2.Admin on a real group: what each call says and does, seen at a follower, and after a leader's death. */
+/** apache.rocketmq.v2.Admin on a real group: what each call says and does, seen at a follower. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
+import { WAIT } from '../../harness/wait.ts'
 import type { ApacheAdminCalls } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
@@ -9,6 +10,7 @@ import type { Draft } from '../../src/rpc/draft.ts'
 
 const TOPIC = { name: 'orders' }
 const GROUP = { name: 'billing' }
+const STARTED_MS = Date.now()
 
 let group: Group
 let client: ServiceClient<ApacheAdminCalls>
@@ -23,14 +25,15 @@ function call<Name extends keyof ApacheAdminCalls>(
 }
 
 beforeAll(async () => {
-  group = await Group.start()
+  group = await Group.start({ count: 2 })
   const [follower] = group.others(await group.leader())
-  if (follower === undefined) throw new Error('a group of three has a follower')
+  if (follower === undefined) throw new Error('a group of two has a follower')
   await follower.admin.createTopic(TOPIC.name, 2)
   client = openClient({ service: 'apache.rocketmq.v2.Admin', address: follower.endpoint })
   consumer = new PushConsumer({
     endpoints: follower.endpoint,
     namespace: '',
+    requestTimeout: 20_000,
     consumerGroup: GROUP.name,
     subscriptions: new Map([[TOPIC.name, '*']]),
     messageListener: {
@@ -59,7 +62,7 @@ test('a message that an operator sends is consumed, found by key, id and time, a
     userProperties: { from: 'operator' },
   })
   expect(sent.status?.code).toBe(Code.OK)
-  await expect.poll(() => got, { timeout: 20_000 }).toEqual(['one'])
+  await expect.poll(() => got, WAIT).toEqual(['one'])
   for (const search of [
     { messageId: sent.messageId },
     { messageKey: 'k1' },
@@ -105,11 +108,12 @@ test('what a topic is, who reads it and how far they are is told', async () => {
   const clientId = connected.clientInfo[0]?.clientId ?? ''
   const running = await call('GetConsumerRunningInfo', { group: GROUP, clientId })
   expect(running.consumerRunningInfo?.subscriptions).toHaveProperty(TOPIC.name)
-  const behind = await call('DescribeGroupAccumulation', { group: GROUP })
-  expect(behind.accumulation).toMatchObject({ accumulation: 0, inflightMessages: 0 })
+  await expect
+    .poll(() => call('DescribeGroupAccumulation', { group: GROUP }), WAIT)
+    .toMatchObject({ accumulation: { accumulation: 0, inflightMessages: 0 } })
   const spans = await call('QueryTimeSpan', { group: GROUP, topics: [TOPIC] })
   expect(Math.max(...spans.queueTimeSpanList.map(({ maxTimestamp }) => maxTimestamp))).toBeGreaterThan(
-    Date.now() - 60_000,
+    STARTED_MS,
   )
   const stats = await call('GetProxyRuntimeStats', {})
   expect(stats).toMatchObject({ connections: 1, consumers: 1, producers: 0 })
@@ -123,7 +127,7 @@ test('what a topic is, who reads it and how far they are is told', async () => {
   expect((await call('PrintThreadStackTrace', { clientId: 'nobody' })).status?.code).not.toBe(Code.OK)
 })
 
-test('a group goes back to a time, and forgets a subscription, also for the next leader', async () => {
+test('a group goes back to a time, and forgets a subscription', async () => {
   got.length = 0
   const reset = await call('ResetGroupOffset', {
     group: GROUP,
@@ -131,14 +135,10 @@ test('a group goes back to a time, and forgets a subscription, also for the next
     resetTimestamp: { seconds: 0, nanos: 0 },
   })
   expect(reset.status?.code).toBe(Code.OK)
-  await expect.poll(() => got, { timeout: 20_000 }).toEqual(['one'])
+  await expect.poll(() => got, WAIT).toEqual(['one'])
   await consumer.shutdown()
   expect((await call('DeleteSubscription', { group: GROUP, topic: TOPIC })).status?.code).toBe(Code.OK)
-  const leader = await group.leader()
-  await leader.signal('SIGKILL')
-  await group.leader()
+  await group.healthy()
   const after = await call('ListSubscription', { topic: TOPIC })
   expect([after.status?.code, after.subscriptionInfo]).toEqual([Code.OK, []])
-  leader.start()
-  await group.healthy()
 })

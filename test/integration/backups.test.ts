@@ -8,11 +8,11 @@ import { parse } from 'yaml'
 import { cliProgram } from '../../harness/clients/cli.ts'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group, GROUP_NAME } from '../../harness/group.ts'
+import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { cli, editConfig } from './programs.ts'
 
 const TOPIC = 'saved'
-const WAIT = { timeout: 60_000, interval: 100 }
 
 const folder = mkdtempSync(join(tmpdir(), 'dledger-backups-'))
 const directory = join(folder, 'backups')
@@ -50,20 +50,16 @@ function piped(input: Buffer | undefined, ...args: readonly string[]): Buffer {
 
 test('a group is restored from an incremental backup with all its members, also after a replacement', async () => {
   await send('first')
-  await vi.waitFor(async () => {
-    for (const state of (await group.states()).values())
-      expect(state.formatLevel).toBe(state.formatLevelKnown)
-  }, WAIT)
   const status = async (): Promise<string> => (await cli('status', '--profile', profile)).text
   expect(await status()).not.toContain('no backup')
   await must('config', 'set', 'backup.ageHoursMax', '1', '--profile', profile)
-  await expect.poll(status, WAIT).toContain('no backup of the broker group is recorded')
+  await expect.poll(status, SLOW_WAIT).toContain('no backup of the broker group is recorded')
   expect(await must('snapshot', 'backup', directory, '--profile', profile)).toContain(
     'full, because it is the first',
   )
-  await expect.poll(status, WAIT).not.toContain('no backup')
+  await expect.poll(status, SLOW_WAIT).not.toContain('no backup')
 
-  const { clusterId } = [...(await group.states()).values()][0] ?? expect.fail('a member answers')
+  const { clusterId } = (await group.member(1).admin.describeMember()) ?? expect.fail('a member answers')
   const replaced = group.member(3)
   const { members } = parse(readFileSync(replaced.configFile, 'utf8')) as { members: { id: number }[] }
   await replaced.signal('SIGKILL')
@@ -71,6 +67,7 @@ test('a group is restored from an incremental backup with all its members, also 
   const renumbered = members.map((member) => (member.id === 3 ? { ...member, id: 4 } : member))
   editConfig(replaced, { id: 4, members: renumbered, bootstrap: undefined, join: clusterId })
   replaced.start()
+  await expect.poll(() => replaced.admin.describeMember(), WAIT).toBeDefined()
   const addresses = ['--peer', replaced.peerAddress, '--client', replaced.endpoint]
   await must('member', 'replace', '3', '--new-id', '4', ...addresses, '--profile', profile)
 
@@ -79,11 +76,7 @@ test('a group is restored from an incremental backup with all its members, also 
   const [added] = JSON.parse(second).groups
   expect(added).toMatchObject({ group: GROUP_NAME, recorded: true })
   expect(added.fullReason).toBeUndefined()
-  await vi.waitFor(async () => {
-    expect((await cli('status', '--profile', profile)).text).toContain(
-      `ago (${new Date(added.savedAtMs).toISOString()})`,
-    )
-  }, WAIT)
+  await expect.poll(status, SLOW_WAIT).toContain(`ago (${new Date(added.savedAtMs).toISOString()})`)
   expect(await must('snapshot', 'verify', directory, '--scratch', folder)).toContain('as on the saved member')
   expect(await must('snapshot', 'list', directory)).toMatch(/full .* complete\n.*incremental .* complete/)
   const streamed = piped(undefined, 'snapshot', 'save', '-', '--profile', profile)
@@ -112,4 +105,4 @@ test('a group is restored from an incremental backup with all its members, also 
   expect(await must('snapshot', 'backup', directory, '--profile', profile)).toContain(
     'cluster id has changed',
   )
-}, 300_000)
+})

@@ -14,11 +14,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
 import { freePort, serverPort } from '../../harness/ports.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { NameServerCalls } from '../../src/rpc/generated/namesrv-types.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
-const WAIT = { timeout: 60_000, interval: 100 }
 
 const directory = mkdtempSync(join(tmpdir(), 'dledger-broker-conf-'))
 const children: ChildProcess[] = []

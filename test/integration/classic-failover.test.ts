@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import * as dns from 'dns-packet'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { WAIT } from '../../harness/wait.ts'
 import { RemotingClient } from '../../src/remoting/client.ts'
 import { Group, type GroupOptions } from '../../harness/group.ts'
 import { loopbackPlaces } from '../../harness/member.ts'
@@ -11,7 +12,6 @@ import { freePort } from '../../harness/ports.ts'
 import { RequestCode } from '../../src/remoting/codes.ts'
 
 const NAME = 'broker.mq.test'
-const WAIT = { timeout: 30_000 }
 
 async function start(options: GroupOptions): Promise<Group> {
   const group = await Group.start(options)

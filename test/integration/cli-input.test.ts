@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
 import { freePort } from '../../harness/ports.ts'
+import { SLOW_WAIT } from '../../harness/wait.ts'
 import { cli } from './programs.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')
@@ -92,7 +93,7 @@ test('ledger entries come back unaltered, also beyond the capacity of a pipe', a
 test('members are found through the name server that answers', async () => {
   const list = async (): Promise<number> =>
     (await cli('topic', 'list', '-n', `${silent};${nameServer.address}`)).code
-  await expect.poll(list, { timeout: 60_000 }).toBe(0)
+  await expect.poll(list, SLOW_WAIT).toBe(0)
 })
 
 test('a change that times out says that its outcome is unknown, and a read does not', async () => {

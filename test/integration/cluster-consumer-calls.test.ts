@@ -16,7 +16,8 @@ import { type OpenCall, type Outcome, SignedCaller } from './signed-caller.ts'
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 const ROOT = { accessKey: 'root', secretKey: 'the-secret-of-the-root-user' }
 const APP = { accessKey: 'app', secretKey: 'the-secret-of-the-application' }
-const WAIT = { timeout: 20_000, interval: 100 }
+/** The wait is shorter than a renewed claim, whose expiry must not pass for a release. */
+const WAIT = { timeout: 40_000, interval: 100 }
 const [A, B] = ['broker-a', 'broker-b']
 const [NORMAL, LITE] = [1, 5]
 const [ADD, REPLACE] = [0, 2]

@@ -9,13 +9,13 @@ import { Producer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
 import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
+import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 import { ownerOf } from '../../src/base/cluster/placement.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 /** apache.rocketmq.v2.TransactionResolution. */
 const COMMIT = 1
 const HOUR_MS = 3_600_000
-const WAIT = { timeout: 30_000, interval: 200 }
 const ROOT = { accessKey: 'root', secretKey: 'the-secret-key-of-root' }
 const SHOP_SECRET = 'the-secret-key-of-shop'
 const OTHER = groupName(1)
@@ -43,7 +43,10 @@ beforeAll(async () => {
   await cluster.add()
   // Before the join, each command acts on one group.
   const prepare = async (index: number): Promise<void> => {
-    await vi.waitFor(() => cluster.cli(index, 'user', 'create', 'shop', '--secret-file', secretFile), WAIT)
+    await vi.waitFor(
+      () => cluster.cli(index, 'user', 'create', 'shop', '--secret-file', secretFile),
+      SLOW_WAIT,
+    )
     const topics = ['Topic:live%remote', 'Topic:live%ordered', 'Topic:live%automatic']
     await cluster.cli(index, 'acl', 'set', 'shop', ...topics, '--actions', 'Pub,Create')
     await cluster.cli(index, 'acl', 'set', 'shop', 'Topic:live%missing', '--actions', 'Pub')
@@ -65,6 +68,7 @@ beforeAll(async () => {
     namespace: 'live',
     sessionCredentials: { accessKey: 'shop', accessSecret: SHOP_SECRET },
     topics: ['remote'],
+    requestTimeout: 10_000,
     checker: { check },
     logger: SILENT,
   } as unknown as Options)
@@ -92,7 +96,7 @@ test('a transaction in another group is committed by its producer, or after a ch
   await vi.waitFor(() => expect(checked).toContain('orphan'), WAIT)
   const listed = async (): Promise<unknown> =>
     JSON.parse(await cluster.cli(1, 'transaction', 'list', '--json'))
-  await vi.waitFor(async () => expect(await listed()).toMatchObject({ transactions: [] }), WAIT)
+  await vi.waitFor(async () => expect(await listed()).toMatchObject({ transactions: [] }), SLOW_WAIT)
 })
 
 test('a delayed message in another group is recalled', async () => {

@@ -23,7 +23,7 @@ async function signIn(url: string, user: object): Promise<string> {
 }
 
 test('users have their permissions in the console, and still see status without a quorum', async () => {
-  const cluster = await start({ members: 3, auth: true })
+  const cluster = await start({ members: 2, auth: true })
   const reader = await cluster.createUser('reader', { '*': ['Get', 'List'] })
   const url = cluster.url(cluster.group.member(1))
   const admin = `${url}api/rpc/dledger.v1.Admin`
@@ -42,7 +42,7 @@ test('users have their permissions in the console, and still see status without 
   await cluster.call('dledger.v1.Access/UpdateUser', { name: 'reader', secretKey: 'another-secret' })
   await expect.poll(async () => (await post(`${admin}/ListTopics`, {}, asReader)).status, WAIT).toBe(401)
 
-  await Promise.all([2, 3].map((id) => cluster.group.member(id).signal('SIGKILL')))
+  await cluster.group.member(2).signal('SIGKILL')
   await expect.poll(async () => (await fetch(`${url}readyz`)).status, WAIT).toBe(503)
   expect((await post(`${admin}/DescribeMember`, {}, await signIn(url, ADMIN))).status).toBe(200)
 })

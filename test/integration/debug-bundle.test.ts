@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { PROGRAM } from '../../harness/processes.ts'
-import { sleep } from '../../harness/wait.ts'
+import { sleep, WAIT } from '../../harness/wait.ts'
 import { CURRENT_FOR_MS } from '../../src/auth/freshness.ts'
 import type { Manifest } from '../../src/cli/debug/bundle.ts'
 import { PROGRAM_VERSION } from '../../src/observe/version.ts'
@@ -53,7 +53,7 @@ beforeAll(async () => {
     const { code, text } = await run('root', ...line.split(' '))
     expect(code, text).toBe(0)
   }
-}, 180_000)
+})
 
 afterAll(async () => {
   await group.close()
@@ -101,7 +101,7 @@ test('a normal user gets no configuration or metrics, and a warning', async () =
 test('the last member of a group without a leader gives all its files', async () => {
   await Promise.all([2, 3].map((id) => group.member(id).signal('SIGKILL')))
   const leaderId = async (): Promise<unknown> => (await group.member(1).admin.describeMember())?.leaderId
-  await expect.poll(leaderId, { timeout: 60_000 }).toBe(0)
+  await expect.poll(leaderId, WAIT).toBe(0)
   // The member then no longer trusts its users, and serves only status calls.
   await sleep(CURRENT_FOR_MS)
   const args = [cliProgram(), 'debug', 'bundle', '-', ...flags('root')]

@@ -1,13 +1,13 @@
 /** Tables and message index of real members are deleted or damaged after retention has removed a segment. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { cli } from './programs.ts'
 
 const MIB = 1024 * 1024
 const TOPIC = 'derived'
@@ -24,10 +24,10 @@ beforeAll(async () => {
     expect(status?.code).toBe(Code.OK)
   }
   client.close()
-  await until('a segment is removed on every member', 60_000, async () => {
+  await until('a segment is removed on every member', WAIT.timeout, async () => {
     return group.members.every((member) => member.log().includes('segments below the floor removed'))
   })
-}, 120_000)
+})
 
 afterAll(async () => {
   await group.close()
@@ -82,7 +82,7 @@ test('two members that lost their tables rebuild the digest of the third, and so
     const leader = await group.healthy()
     await group.sameDigest()
     for (const member of losing) expect(member.log()).toContain('tables are rebuilt from the log')
-    expect((await cli('topic', 'list', '--endpoints', leader.endpoint)).text).toContain(TOPIC)
+    expect(await leader.admin.hasTopic(TOPIC)).toBe(true)
   }
 })
 
@@ -104,10 +104,11 @@ test('a running member whose tables are deleted under it repairs itself in its p
   const logged = await loggedBy(member, async () => {
     remove(member, 'tables')
     const client = new RawClient(member.endpoint)
-    await until('the member finds the damage at its next sync', 60_000, async () => {
+    // The member finds the damage at its next sync.
+    await vi.waitUntil(async () => {
       await client.send(TOPIC, [{ body: 'more' }]).catch(() => undefined)
       return member.log().includes('"tables damaged"')
-    })
+    }, WAIT)
     client.close()
   })
   expect(logged).toContain('tables are rebuilt from the log')
@@ -122,7 +123,7 @@ test('a member without tables and checkpoint takes the state of a peer and write
     member.start()
   })
   expect(logged).toContain('tables are rebuilt from the state of a peer')
-  await until('there is a checkpoint', 30_000, async () =>
+  await until('there is a checkpoint', WAIT.timeout, async () =>
     existsSync(join(member.dataFolder, 'log/checkpoint')),
   )
 })

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { isFree } from '../../harness/ports.ts'
+import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
-const WAIT = { timeout: 60_000, interval: 200 }
 const GROUPS = 2
 
 const directory = mkdtempSync(join(tmpdir(), 'dledger-dev-groups-'))
@@ -50,7 +50,7 @@ test('status reports a dead group of a development cluster until it is removed',
   const members = await cli('member', 'list', ...viaMember, '--broker-group', 'broker-1')
   expect(members).toEqual({ code: 0, output: expect.stringContaining(`127.0.0.1:${port + 1}`) })
   await expect
-    .poll(async () => (await cli('topic', 'list', ...viaNameServer)).output, WAIT)
+    .poll(async () => (await cli('topic', 'list', ...viaNameServer)).output, SLOW_WAIT)
     .toMatch(/^hello /m)
 
   // `dev` would restart a member that is killed.

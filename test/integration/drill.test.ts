@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { track } from '../../harness/processes.ts'
+import { SLOW_WAIT } from '../../harness/wait.ts'
 import {
   makeNamespaces,
   type Namespaces,
@@ -62,8 +63,8 @@ describe.runIf(why === '')('a drill', () => {
       const healthy = rules()
       const drill = start('drill', '--ssh', ENTER, '--faults', 'isolate-all', '--hold', '10m', '--rate', '10')
       const status = async (): Promise<unknown> => (await start('status').done).code
-      await expect.poll(rules, { timeout: 90_000, interval: 500 }).toContain('blackhole')
-      await expect.poll(status, { timeout: 90_000, interval: 500 }).toBe(2)
+      await expect.poll(rules, SLOW_WAIT).toContain('blackhole')
+      await expect.poll(status, SLOW_WAIT).toBe(2)
       drill.child.kill('SIGINT')
       const { code, out } = await drill.done
       expect(JSON.parse(out)).toMatchObject({

@@ -103,14 +103,15 @@ test.each(STORIES.map((story) => [story.claim, story] as const))('%s', async (_c
 
 test('no call answers that it is not there, even with an empty request', async () => {
   const missing: string[] = []
+  const atMember = callerAt(world.second, 'nobody')
+  const atNameServer = atMember.at(nameServer.address)
   for (const name of CALLS.keys()) {
     const isNameServers = name.startsWith('dledger.v1.NameServer/')
-    const caller = new Caller(isNameServers ? nameServer.address : world.second.endpoint, 'nobody')
+    const caller = isNameServers ? atNameServer : atMember
     if (await isMissing(caller, name)) missing.push(name)
-    caller.close()
   }
   expect(missing).toEqual([])
-}, 180_000)
+})
 
 async function isMissing(caller: Caller, name: string): Promise<boolean> {
   const answers: unknown[] = []

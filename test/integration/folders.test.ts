@@ -8,12 +8,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { StateLoader } from '../../src/broker/machine/rows/loader.ts'
 import { LedgerMachine } from '../../src/broker/machine/ledger/index.ts'
 import { LevelKv } from '../../src/store/level-kv.ts'
 import { allRows } from '../support/derived-data.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { cli, editConfig, startInVain } from './programs.ts'
 
 const TOPIC = 'folders'
@@ -76,9 +76,7 @@ async function backToHealth(member: Member): Promise<void> {
 
 /** The member says that it is refused, takes no part, and the others serve. */
 async function expectRefused(member: Member): Promise<void> {
-  await until('the member is refused', 30_000, async () => {
-    return (await member.admin.describeMember())?.role === 'refused'
-  })
+  await expect.poll(() => member.admin.describeMember(), WAIT).toMatchObject({ role: 'refused' })
   await produce(32)
   const state = await member.admin.describeMember()
   expect(state?.problems.join('\n')).toMatch(/data folder.*Replace the member: stop it and put .+/)
@@ -216,12 +214,12 @@ test('tables that verify but differ from the majority make status degraded, and 
     `the state of member ${member.id} (${member.endpoint}) differs from the majority`,
   )
   const from = (await member.admin.describeMember())?.appliedIndex ?? 0
-  while (((await member.admin.describeMember())?.appliedIndex ?? 0) < from + 2 * ENTRIES_PER_CHECKPOINT) {
-    await produceSingly(256)
-  }
-  const states = [...(await group.states()).values()]
+  const checkpoint = from - (from % ENTRIES_PER_CHECKPOINT) + ENTRIES_PER_CHECKPOINT
+  await produceSingly(checkpoint + 1 - from)
+  await group.healthy()
+  const states = [...(await group.states(WAIT.timeout)).values()]
   const newest = (await member.admin.describeMember())?.digests.at(-2)
-  expect((newest?.index ?? 0) % ENTRIES_PER_CHECKPOINT).toBe(0)
+  expect(newest?.index).toBe(checkpoint)
   const others = states.filter(({ id }) => id !== member.id)
   for (const { digests } of others) {
     const same = digests.find(({ index }) => index === newest?.index)
@@ -234,7 +232,7 @@ test('tables that verify but differ from the majority make status degraded, and 
   rmSync(tables, { recursive: true })
   await backToHealth(member)
   rmSync(kept(member), { recursive: true })
-}, 120_000)
+})
 
 /** Sends one after the other, an entry each. */
 async function produceSingly(count: number): Promise<void> {
@@ -299,9 +297,7 @@ test('a damaged member waits while no peer can repair it and changes nothing', a
   writeFileSync(segment, damaged)
   const before = hashOf(segment)
   member.start()
-  await until('the member waits', 20_000, () =>
-    Promise.resolve(member.log().includes('repair waits for a peer that has the record')),
-  )
+  await expect.poll(() => member.log(), WAIT).toContain('repair waits for a peer that has the record')
   expect(hashOf(segment)).toBe(before)
   for (const other of others) other.start()
   await group.healthy()

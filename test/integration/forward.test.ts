@@ -1,6 +1,7 @@
 /** A topic that is forwarded while leaders are killed: the other one has each message once. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
+import { SLOW_WAIT } from '../../harness/wait.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import { PullClient } from '../../src/client/pull-client.ts'
 import { cli } from './programs.ts'
@@ -47,8 +48,8 @@ async function bodiesOf(topic: string, queues: number): Promise<string[]> {
 }
 
 test('each message comes once, whichever members lead meanwhile', async () => {
-  await json('topic', 'create', 'orders', '--queues', '4')
-  await json('topic', 'create', 'orders2', '--queues', '8')
+  await group.member(1).admin.createTopic('orders', 4)
+  await group.member(1).admin.createTopic('orders2', 8)
   const client = new MessagingClient(group.endpoints)
   const expected: string[] = []
   const send = async (): Promise<void> => {
@@ -71,7 +72,7 @@ test('each message comes once, whichever members lead meanwhile', async () => {
   await group.healthy()
   const status = async (): Promise<Forward | undefined> =>
     ((await json('topic', 'forwards'))['forwards'] as Forward[])[0]
-  await expect.poll(status, { timeout: 20_000 }).toMatchObject({ waiting: 0, forwarded: expected.length })
+  await expect.poll(status, SLOW_WAIT).toMatchObject({ waiting: 0, forwarded: expected.length })
   expect((await bodiesOf('orders2', 8)).toSorted()).toEqual(expected.toSorted())
   await json('topic', 'forward', 'orders', 'orders2', '--stop')
   expect(await json('topic', 'forwards')).toEqual({ forwards: [] })

@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { stringify } from 'yaml'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.ts'
 import { cli, editConfig, type Ended } from './programs.ts'
 
-const WAIT = { timeout: 30_000, interval: 250 }
 const folder = mkdtempSync(join(tmpdir(), 'dledger-growth-'))
 const groups: Group[] = []
 let [a, b, c] = [] as unknown as [Member, Member, Member]
@@ -61,7 +61,7 @@ afterAll(async () => {
 })
 
 test("a group with its own first user joins with that user's profile, and gets the users of the cluster", async () => {
-  await vi.waitFor(async () => expect((await run([a], 'topic create t')).code).toBe(0), WAIT)
+  await vi.waitFor(async () => expect((await run([a], 'topic create t')).code).toBe(0), SLOW_WAIT)
   expect(await run([a, b], 'cluster join')).toEqual(ended(1, 'give --group-profile'))
   const joining = (name: string): string => `cluster join --group-profile ${join(folder, `${name}.yaml`)}`
   expect(await run([a, b], `${joining('b')} --dry-run`)).toEqual(ended(0, 'Would add b to the cluster'))
@@ -86,7 +86,7 @@ test('a restored and a recovered group rejoin with one command, and a deleted us
   await succeeds(cli('snapshot', 'restore', backup, '-c', c.configFile))
   await succeeds(cli('member', 'recover', '-c', b.configFile, '--accept-data-loss'))
   for (const member of [b, c]) member.start()
-  for (const member of [b, c]) await vi.waitFor(() => succeeds(run([member], 'cluster list')), WAIT)
+  for (const member of [b, c]) await vi.waitFor(() => succeeds(run([member], 'cluster list')), SLOW_WAIT)
   for (const status of await Promise.all([a, b, c].map((member) => run([member], 'status')))) {
     expect(status).toEqual({
       code: expect.toSatisfy((code) => code !== 0),
@@ -96,7 +96,7 @@ test('a restored and a recovered group rejoin with one command, and a deleted us
   expect(await run([b, c, a], 'cluster join')).toEqual(ended(0, 'delete user bob in c'))
   await succeeds(run([b], 'status --wait healthy'))
   expect((await run([c], 'user list')).text).not.toContain('bob')
-}, 120_000)
+})
 
 test('a drained group is removed, even through its own member', async () => {
   expect(await run([c], 'cluster remove c')).toEqual(ended(1, 'it is not drained'))

@@ -2,11 +2,15 @@
 import { expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { DrainingConsumer, startProducer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { grpcClient, unary } from '../rpc/support/rpc-world.ts'
 
 test('the official client sends and consumes through a follower on grpc-js', async ({ onTestFinished }) => {
-  const group = await Group.start({ config: { transport: 'grpc-js', topics: { autoCreate: true } } })
+  const group = await Group.start({
+    count: 2,
+    config: { transport: 'grpc-js', topics: { autoCreate: true } },
+  })
   onTestFinished(() => group.close())
   const { endpoint } = group.others(await group.healthy())[0] as Member
 
@@ -21,5 +25,5 @@ test('the official client sends and consumes through a follower on grpc-js', asy
   for (const body of bodies) await producer.send({ topic: 'orders', body: Buffer.from(body) })
   const consumer = await DrainingConsumer.start(endpoint, 'orders', 'drain')
   onTestFinished(() => consumer.stop())
-  await until('all messages arrived', 20_000, () => bodies.every((body) => consumer.bodies().has(body)))
+  await until('all messages arrived', WAIT.timeout, () => bodies.every((body) => consumer.bodies().has(body)))
 })

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { freePort } from '../../harness/ports.ts'
-import { until } from '../../jepsen-like/workloads/official-client.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { cli, editConfig } from './programs.ts'
 
 let group: Group | undefined
@@ -18,8 +18,8 @@ async function probe(port: number, path: string): Promise<string> {
   return response === undefined ? '' : `${response.status} ${await response.text()}`
 }
 
-function logs(member: Member, text: string): Promise<unknown> {
-  return until(`member ${member.id} logs ${text}`, 30_000, async () => member.log().includes(text))
+async function logs(member: Member, text: string): Promise<void> {
+  await expect.poll(() => member.log(), WAIT).toContain(text)
 }
 
 test('one member moves online, and then all members move at once', async () => {
@@ -45,12 +45,10 @@ test('one member moves online, and then all members move at once', async () => {
   editConfig(moved, { members: listed(), listen: { metrics: `127.0.0.1:${metricsPort}` } })
   moved.start()
   await logs(other, 'peer unreachable')
-  await until('it has no leader', 30_000, async () =>
-    (await probe(metricsPort, '/readyz')).includes('no leader'),
-  )
+  await expect.poll(() => probe(metricsPort, '/readyz'), WAIT).toContain('no leader')
   expect(await probe(metricsPort, '/livez')).toBe('200 ok\n')
   expect(await update(moved.id, '--peer', peer)).toMatchObject({ code: 0 })
-  await until('it is ready', 30_000, async () => (await probe(metricsPort, '/readyz')) === '200 ok\n')
+  await expect.poll(() => probe(metricsPort, '/readyz'), WAIT).toBe('200 ok\n')
   await logs(other, 'peer reachable again')
   await group.healthy()
 

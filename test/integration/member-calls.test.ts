@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { loopbackPlace } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { parseBrokerConfig } from '../../src/config/config-file.ts'
 import type { OpenFrontEnd } from '../../src/core/front-end.ts'
 import { AccessSetup } from '../../src/member/access.ts'
@@ -94,5 +95,5 @@ test('a member serves exactly the listed addresses, with their targets and permi
 })
 
 test('a front end defines and serves a call of its own', async () => {
-  await expect.poll(() => calls.toLeader(GREET, 'world'), { timeout: 60_000 }).toBe('hello world')
+  await expect.poll(() => calls.toLeader(GREET, 'world'), WAIT).toBe('hello world')
 })

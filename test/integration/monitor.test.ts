@@ -1,13 +1,13 @@
 /** `dledger.v1.Monitor` and `dledger-cli events` on two joined groups of real processes, down to a lost quorum. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { RawClient } from '../../harness/clients/raw-client.ts'
 import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
 import type { Member } from '../../harness/member.ts'
+import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { ClusterEvents, MonitorCalls } from '../../src/rpc/generated/monitor-types.ts'
 import { cli } from './programs.ts'
-
-const POLL = { timeout: 40_000, interval: 300 }
 
 let cluster: JoinedGroups
 
@@ -28,18 +28,20 @@ async function call<Name extends keyof MonitorCalls>(
 
 test('a member of another group has the verdict of the CLI and the traffic of all groups', async () => {
   const observer = cluster.member(1)
-  await expect.poll(async () => (await call(observer, 'GetStatus', {})).verdict, POLL).toBe('healthy')
+  await expect.poll(async () => (await call(observer, 'GetStatus', {})).verdict, WAIT).toBe('healthy')
   const { groups } = JSON.parse(await cluster.cli(0, 'status', '--json'))
   expect((await call(observer, 'GetStatus', {})).groups.map(({ summary }) => summary)).toEqual(
     groups.map(({ summary }: { summary: string }) => summary),
   )
-  await cluster.cli(0, 'topic', 'create', 'orders')
+  await cluster.member(0).admin.createTopic('orders')
+  const client = new RawClient(cluster.member(0).endpoint)
+  onTestFinished(() => client.close())
   const hasTraffic = async (): Promise<boolean> => {
-    await cluster.cli(0, 'produce', 'orders', 'hello')
+    await client.send('orders', [{ body: 'hello' }])
     const { total } = await call(observer, 'GetHistory', {})
     return total.some((point) => (point.messagesInPerSecond ?? 0) > 0)
   }
-  await expect.poll(hasTraffic, POLL).toBe(true)
+  await expect.poll(hasTraffic, WAIT).toBe(true)
 })
 
 test('a transfer of leadership is one event and the cause of its term', async () => {
@@ -51,7 +53,7 @@ test('a transfer of leadership is one event and the cause of its term', async ()
   const transfers = async (): Promise<object[]> =>
     (await events()).events.filter(({ type }) => type === 'leadershipTransferred')
   await expect
-    .poll(transfers, POLL)
+    .poll(transfers, SLOW_WAIT)
     .toMatchObject([{ members: [1, 2, 3], fields: { leader: `${successor.id}` } }])
   expect((await events()).terms).toContainEqual(
     expect.objectContaining({ leaderId: successor.id, cause: 'transfer' }),
@@ -63,13 +65,13 @@ test('a member without a quorum still reports what it knows', async () => {
   const survivor = group.member(1)
   for (const member of group.others(survivor)) await member.signal('SIGKILL')
   await expect
-    .poll(async () => (await call(survivor, 'GetStatus', {})).groups, POLL)
+    .poll(async () => (await call(survivor, 'GetStatus', {})).groups, WAIT)
     .toMatchObject([
       { verdict: 'no leader', members: [{ error: '' }, { id: 2 }, { id: 3 }] },
       { group: groupName(1), leaderId: 1 },
     ])
   const printed = async (): Promise<string> => (await cli('events', '-e', survivor.endpoint)).text
-  await expect.poll(printed, POLL).toMatch(/lost the connection to member 3/)
+  await expect.poll(printed, SLOW_WAIT).toMatch(/lost the connection to member 3/)
   expect(await printed()).toMatch(
     /warning: events of member 2 of group \S+ may be missing: no peer connection/,
   )

@@ -7,10 +7,10 @@ import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { createPki, type TestPki } from '../support/test-pki.ts'
 import { cli } from './programs.ts'
 
-const WAIT = { timeout: 30_000, interval: 50 }
 const ROOT = { accessKey: 'root', secretKey: 'the secret of root' }
 const FLEET_SECRET = 'the secret of the fleet'
 const OWN = 'Mqtt:cars/${clientId}/*'

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { freePort } from '../../harness/ports.ts'
+import { WAIT } from '../../harness/wait.ts'
 
-const WAIT = { timeout: 60_000 }
 const [tlsListen, webSocketListen] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
 let group: Group
 

@@ -6,16 +6,16 @@ import {
   PushConsumer,
   SimpleConsumer,
 } from 'rocketmq-client-nodejs'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { TYPES } from '../../jepsen-like/clients/light.ts'
 import { COMMIT, until } from '../../jepsen-like/workloads/official-client.ts'
 import { cli } from './programs.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 const NAMESPACES = ['live', 'staging']
-const WAIT_MS = 60_000
 
 type Received = Awaited<ReturnType<SimpleConsumer['receive']>>[number]
 
@@ -25,7 +25,7 @@ const closers: (() => Promise<unknown>)[] = []
 
 beforeAll(async () => {
   const transactions = { checkAfterMs: 1_000, checkIntervalMs: 1_000, checksMax: 100 }
-  group = await Group.start({ config: { namespaces: { isolate: true }, transactions } })
+  group = await Group.start({ count: 2, config: { namespaces: { isolate: true }, transactions } })
   follower = group.others(await group.healthy())[0] as Member
 })
 
@@ -73,7 +73,7 @@ async function nextOf(consumer: SimpleConsumer): Promise<Received> {
   const received: Received[] = []
   await until(
     'a message arrives',
-    WAIT_MS,
+    WAIT.timeout,
     async () => received.push(...(await consumer.receive(32, 60_000))) > 0,
   )
   expect(received).toHaveLength(1)
@@ -124,17 +124,7 @@ test.concurrent('an open transaction is checked with a producer of its namespace
 
 test.concurrent('a push consumer gets the settings of its group, whose dead letters stay in the namespace', () =>
   inEach('jobs', TYPES.fifo, async (namespace) => {
-    const made = await cli(
-      'group',
-      'create',
-      `${namespace}%workers`,
-      '--fifo',
-      '--attempts',
-      '2',
-      '-e',
-      follower.endpoint,
-    )
-    expect(made.code, made.text).toBe(0)
+    await follower.admin.call('CreateGroup', { name: `${namespace}%workers`, fifo: true, attemptsMax: 2 })
     const seen = new Set<string>()
     const consume = async (message: Received) => {
       seen.add(summaryOf(message))
@@ -155,12 +145,7 @@ test.concurrent('a push consumer gets the settings of its group, whose dead lett
       messageGroup: 'one',
     })
     const name = `%DLQ%${namespace}%workers`
-    await until('the dead letter topic exists', WAIT_MS, () =>
-      follower.admin.call('DescribeTopic', { name }).then(
-        () => true,
-        () => false,
-      ),
-    )
+    await vi.waitUntil(() => follower.admin.hasTopic(name), WAIT)
     const dead = await nextOf(await consumerOf(namespace, '%DLQ%workers', 'inspectors'))
     expect(summaryOf(dead)).toBe(`%DLQ%workers: ${namespace}`)
     expect([...seen]).toEqual([`jobs: ${namespace}`])
@@ -186,7 +171,7 @@ test.concurrent('lite topics stay in their namespace', () =>
       body: Buffer.from(namespace),
       liteTopic: 'room',
     })
-    await until('the message arrives', WAIT_MS, () => seen.size > 0)
+    await until('the message arrives', WAIT.timeout, () => seen.size > 0)
     expect([...seen]).toEqual([`chats: ${namespace}`])
   }))
 
@@ -211,7 +196,7 @@ test.concurrent('without isolation, status and the log report a shared topic', a
     }
     const { text } = await cli('status', '--json', '-e', member.endpoint)
     expect(text).toContain('clients of different namespaces share topic')
-    await until('the warning is logged', WAIT_MS, () =>
+    await until('the warning is logged', WAIT.timeout, () =>
       member.log().includes('two namespaces share one name'),
     )
   } finally {

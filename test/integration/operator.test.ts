@@ -2,6 +2,7 @@
 import { SimpleConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
+import { SLOW_WAIT } from '../../harness/wait.ts'
 import { cli } from './programs.ts'
 
 let group: Group
@@ -60,7 +61,7 @@ test('a dead letter is listed, shown, traced and given back, and a group is set 
   await json('produce', 'orders', 'one', '--key', 'k1')
   await run('consume', 'orders', '-g', 'shop', '-n', '1', '--no-ack')
   const dead = () => json('dlq', 'list', 'shop')
-  await expect.poll(dead, { timeout: 20_000 }).toEqual({ groups: [{ group: 'shop', messages: 1 }] })
+  await expect.poll(dead, SLOW_WAIT).toEqual({ groups: [{ group: 'shop', messages: 1 }] })
   const { messages } = await json('dlq', 'show', 'shop')
   expect(messages).toMatchObject([{ body: 'one', keys: ['k1'] }])
   const [{ messageId }] = messages as [{ readonly messageId: string }]
@@ -91,6 +92,7 @@ test('members of a group that subscribe to different things are named', async ()
       const consumer = new SimpleConsumer({
         endpoints: group.endpoints[0] ?? '',
         namespace: '',
+        requestTimeout: 20_000,
         consumerGroup: 'readers',
         subscriptions: new Map([['news', tag]]),
       })

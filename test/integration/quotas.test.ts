@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { WAIT } from '../../harness/wait.ts'
 import { RemotingClient } from '../../src/remoting/client.ts'
 import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
 import { loopbackPlaces } from '../../harness/member.ts'
@@ -18,7 +19,6 @@ import { type Outcome, SignedCaller } from './signed-caller.ts'
 
 const MESSAGING = '/apache.rocketmq.v2.MessagingService'
 const TOO_MANY = 'status 42900'
-const WAIT = { timeout: 30_000, interval: 200 }
 const body = Buffer.alloc(20_000, 'x')
 
 let folder: string

@@ -5,11 +5,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { cli, editConfig, startInVain } from './programs.ts'
 
 const NAMES = Array.from({ length: 40 }, (_, n) => `m${n}`)
-const DEADLINE = { timeout: 30_000, interval: 100 }
 
 let group: Group
 
@@ -21,14 +21,10 @@ afterAll(async () => {
   await group.close()
 })
 
-async function killAll(): Promise<void> {
-  await Promise.all(group.members.map((member) => member.signal('SIGKILL')))
-}
-
 async function expectFenced(member: Member): Promise<void> {
   const identity = (): string => readFileSync(join(member.dataFolder, 'identity.json'), 'utf8')
-  await expect.poll(identity, DEADLINE).toContain('"fenced"')
-  await expect.poll(async () => (await member.admin.describeMember())?.role, DEADLINE).toBe('refused')
+  await expect.poll(identity, WAIT).toContain('"fenced"')
+  await expect.poll(async () => (await member.admin.describeMember())?.role, WAIT).toBe('refused')
   await member.signal('SIGKILL')
   expect(await startInVain(member)).toMatchObject({
     code: 78,
@@ -48,7 +44,7 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   await survivor.signal('SIGKILL')
   expect((await cli(...recover, '--accept-data-loss')).text).toContain('the majority is not lost')
 
-  await killAll()
+  await group.killAll()
   for (const member of lost) renameSync(member.dataFolder, `${member.dataFolder}.lost`)
   for (const member of group.members) member.start()
   await Promise.all(lost.map(expectFenced))
@@ -79,7 +75,7 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   for (const id of [nextId, nextId + 1]) {
     const member = await group.joining(id, clusterId)
     group.members.push(member)
-    await expect.poll(() => member.admin.describeMember(), DEADLINE).toBeDefined()
+    await expect.poll(() => member.admin.describeMember(), WAIT).toBeDefined()
     const addresses = ['--peer', `127.0.0.1:${member.peerPort}`, '--client', member.endpoint]
     expect(
       await cli('member', 'add', '--id', String(id), ...addresses, '-e', survivor.endpoint),
@@ -88,7 +84,7 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   await group.sameDigest()
   await survivor.signal('SIGKILL')
   const reader = new RawClient((await group.leader()).endpoint)
-  const bodies = (await reader.drain('t', 'g')).map((message) => message.body.toString())
+  const bodies = (await reader.drain('t', 'g', NAMES.length)).map((message) => message.body.toString())
   reader.close()
   expect(bodies.toSorted()).toEqual(NAMES.toSorted())
 })
@@ -97,7 +93,7 @@ test('a group is founded once by member init, and an emptied member then does no
   await group.close()
   group = await Group.start({ count: 1 })
   const member = group.member(1)
-  await killAll()
+  await group.killAll()
   rmSync(member.dataFolder, { recursive: true })
   const init = ['member', 'init', '-c', member.configFile, '--cluster-id', 'once']
   expect((await cli(...init)).text).toContain('remove that key')
@@ -107,7 +103,7 @@ test('a group is founded once by member init, and an emptied member then does no
   member.start()
   await group.healthy()
   expect(await member.admin.describeMember()).toMatchObject({ clusterId: 'once' })
-  await killAll()
+  await group.killAll()
   expect((await cli('member', 'clear-doubt', '-c', member.configFile)).text).toContain('not in doubt')
   rmSync(member.dataFolder, { recursive: true })
   expect((await startInVain(member)).text).toContain('member init')

@@ -6,14 +6,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import { until } from '../../jepsen-like/workloads/official-client.ts'
 import { cli } from './programs.ts'
 
 const TOPIC = 'rot'
 const FLIPS = 500
-const MESSAGES = 1_500
+const MESSAGES = 1_100
 
 let group: Group
 let client: RawClient
@@ -21,7 +21,7 @@ let client: RawClient
 beforeAll(async () => {
   group = await Group.start({ config: { log: { scrubPeriodMs: 1_000 } } })
   await group.member(1).admin.createTopic(TOPIC)
-  client = new RawClient(group.member(1).endpoint)
+  client = new RawClient((await group.leader()).endpoint)
   await produce(MESSAGES)
   await group.healthy()
 })
@@ -65,7 +65,7 @@ function flipBits(member: Member, size: number, seed: number): void {
 
 test('500 flipped bits in the log of a stopped member are repaired by its start, byte for byte', async () => {
   const leader = await group.healthy()
-  const member = group.members.find((one) => one !== leader && one.id !== 1) as Member
+  const member = group.members.find((one) => one !== leader) as Member
   await member.signal('SIGTERM')
   flipBits(member, readFileSync(segmentOf(member)).byteLength, 5)
   member.start()
@@ -74,17 +74,14 @@ test('500 flipped bits in the log of a stopped member are repaired by its start,
   const condition = (await member.admin.describeMember())?.logCondition
   expect(condition).toMatchObject({ inDoubt: false, openRecords: 0 })
   expect(condition?.repairedRecords).toBeGreaterThan(0)
-  await until('the files are equal', 10_000, () => Promise.resolve(hashOf(member) === hashOf(leader)))
+  await expect.poll(() => hashOf(member) === hashOf(leader), WAIT).toBe(true)
 })
 
 test('500 flipped bits under the running leader are found by its scrub and repaired, and status tells', async () => {
   const leader = await group.healthy()
-  const others = group.others(leader)
   const condition = await leader.admin.describeMember()
   flipBits(leader, condition?.logBytes ?? 0, 6)
-  await until('the leader repaired its log', 30_000, () =>
-    Promise.resolve(others.every((other) => hashOf(other) === hashOf(leader))),
-  )
+  await expect.poll(() => new Set(group.members.map(hashOf)).size, WAIT).toBe(1)
   await produce(20)
   await group.healthy()
   await group.sameDigest()

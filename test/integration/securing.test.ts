@@ -7,7 +7,7 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
 import { freePort } from '../../harness/ports.ts'
-import { sleep } from '../../harness/wait.ts'
+import { sleep, WAIT } from '../../harness/wait.ts'
 import { connect } from '../../src/client/index.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
@@ -15,7 +15,6 @@ import type { AdminCalls, MemberStatus } from '../../src/rpc/generated/admin-typ
 import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
 import { cli, editConfig } from './programs.ts'
 
-const WAIT = { timeout: 60_000, interval: 100 }
 const { cluster } = CONFIG_DEFAULTS
 
 function writePem(folder: string, name: string, credentials: TestCredentials): TestCredentials {
@@ -65,7 +64,7 @@ test('an open group takes every stage member by member, and no send fails or is 
       const body = `order ${traffic.sent.length}`
       await traffic.client.send('orders', { body }).catch((error: unknown) => traffic.failures.push(error))
       traffic.sent.push(body)
-      await sleep(20)
+      await sleep(50)
     }
   })()
   onTestFinished(() => void (traffic.isOver = true))
@@ -135,4 +134,4 @@ test('an open group takes every stage member by member, and no send fails or is 
     if (received.push(message.text()) === traffic.sent.length) break
   }
   expect(received.toSorted()).toEqual(traffic.sent.toSorted())
-}, 240_000)
+})

@@ -7,11 +7,11 @@ import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
 import { cli, editConfig, startInVain } from './programs.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger.cjs')
-const WAIT = { timeout: 30_000, interval: 200 }
 
 function servedSerial(endpoint: string, ca: string): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -36,7 +36,7 @@ test('certificates and the mode change without a restart, and a wrong key never 
     const member = group.member(1)
     const served = (): Promise<string> => servedSerial(member.endpoint, directory.read('ca.crt'))
     const list = async (...options: string[]): Promise<number> =>
-      (await cli('topic', 'list', '--endpoints', member.endpoint, '--timeout', '5s', ...options)).code
+      (await cli('topic', 'list', '--endpoints', member.endpoint, ...options)).code
 
     await cert('renew n1.crt --ca ca.crt')
     const renewed = new X509Certificate(directory.read('n1.crt')).serialNumber
@@ -54,7 +54,12 @@ test('certificates and the mode change without a restart, and a wrong key never 
     await expect.poll(() => member.log(), WAIT).toContain('configuration reloaded')
     expect(member.log()).toContain('readable by other users')
     const identity = ['--cert', directory.file('billing.crt'), '--key-file', directory.file('billing.key')]
-    const codes = await Promise.all([list(), list('--ca', tls.ca), list('--ca', tls.ca, ...identity)])
+    const brief = ['--timeout', '5s']
+    const codes = await Promise.all([
+      list(...brief),
+      list('--ca', tls.ca, ...brief),
+      list('--ca', tls.ca, ...identity),
+    ])
     expect(codes.map((code) => code === 0)).toEqual([false, false, true])
 
     await member.signal('SIGTERM')

@@ -10,10 +10,10 @@ import { Page } from '../support/metrics-page.ts'
 let cluster: TestCluster
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ members: 3 })
+  cluster = await TestCluster.start({ members: 2 })
   await cluster.call('dledger.v1.Admin/CreateTopic', { name: 'orders', queueCount: 1 })
   await cluster.call('dledger.v1.Admin/CreateGroup', { name: 'billing', start: 'earliest' })
-}, 60_000)
+})
 
 afterAll(() => cluster?.close())
 

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Group } from '../../harness/group.ts'
+import { WAIT } from '../../harness/wait.ts'
 import {
   type Client,
   type ClientOptions,
@@ -173,7 +174,7 @@ test('spooled sends survive the death of all members and of their producer', asy
   })
 
   const { child, output } = startExample(directory)
-  await expect.poll(output, { timeout: 60_000 }).toMatch(/^spooled \w+\n/)
+  await expect.poll(output, WAIT).toMatch(/^spooled \w+\n/)
   const spool = { directory, afterMs: 100 }
   await expect(open({ spool })).rejects.toMatchObject({ code: 'SPOOL_LOCKED' })
   child.kill('SIGKILL')

@@ -7,6 +7,7 @@ import { parse } from 'yaml'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { freePort } from '../../harness/ports.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { cli, editConfig, type Ended } from './programs.ts'
 
 const ROOT_SECRET = 'the first secret of root'
@@ -45,9 +46,10 @@ async function restart(name: string, auth: object, whileStopped?: () => Promise<
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'dledger-users-'))
   writeProfile('root', 'root', ROOT_SECRET)
-  group = await Group.start({ count: 1 })
+  const config = { auth: { mode: 'enforce', firstUserFile: profile('root') } }
+  group = await Group.start({ count: 1, config, user: { accessKey: 'root', secretKey: ROOT_SECRET } })
   member = group.member(1)
-  await restart('root', {})
+  await succeed('root', 'status --wait healthy')
   await succeed('root', 'user create shop --save', profile('shop'))
   await succeed('root', 'topic create orders')
 })
@@ -96,7 +98,7 @@ test('choosing among several members causes no refusal in the audit log', async 
   const sent = await cli('produce', 'orders', 'body', '--profile', profile('sender'), '-e', endpoints)
   expect(sent).toMatchObject({ code: 0 })
   await succeed('root', 'user delete sender')
-  await expect.poll(() => readFileSync(auditFile, 'utf8'), { timeout: 20_000 }).toContain('DeleteUser')
+  await expect.poll(() => readFileSync(auditFile, 'utf8'), WAIT).toContain('DeleteUser')
   expect(readFileSync(auditFile, 'utf8')).not.toContain('"user":"sender"')
 })
 

@@ -1,5 +1,6 @@
 /** Users and policies, changed through a follower and read after the leader's death. */
 import { expect, vi } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import { ADMIN, type Story } from './story.ts'
 
 const ACCESS = 'dledger.v1.Access'
@@ -13,7 +14,7 @@ const users: Story = {
     .map((name) => `${ACCESS}/${name}`),
   act: async (calls) => {
     const level = async (): Promise<number> => (await calls.ask(`${ADMIN}/DescribeMember`, {})).formatLevel
-    await vi.waitUntil(async () => (await level()) >= 6, { timeout: 20_000 })
+    await vi.waitUntil(async () => (await level()) >= 6, WAIT)
     await calls.ask(`${ACCESS}/CreateUser`, { name: 'root', secretKey: SECRET, type: 'super' })
     for (const name of ['ann', 'bob']) await calls.ask(`${ACCESS}/CreateUser`, { name, secretKey: SECRET })
     await calls.ask(`${ACCESS}/UpdateUser`, { name: 'ann', secretKey: `${SECRET} 2` })
@@ -54,7 +55,7 @@ const settings: Story = {
   covers: ['List', 'Preview', 'Change'].map((name) => `${SETTINGS}/${name}`),
   act: async (calls) => {
     const level = async (): Promise<number> => (await calls.ask(`${ADMIN}/DescribeMember`, {})).formatLevel
-    await vi.waitUntil(async () => (await level()) >= 10, { timeout: 20_000 })
+    await vi.waitUntil(async () => (await level()) >= 10, WAIT)
     const changes = [{ scope: 'group', key: 'retention.hours', value: 1_000 }]
     expect(await calls.ask(`${SETTINGS}/Preview`, { changes })).toMatchObject({ deletedBytes: 0 })
     await calls.ask(`${SETTINGS}/Change`, { changes })

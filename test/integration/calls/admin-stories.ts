@@ -1,5 +1,6 @@
 /** What the calls of an administrator leave behind: topics, groups, messages and where groups are. */
 import { expect } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import { until } from '../../../jepsen-like/workloads/official-client.ts'
 import {
   ADMIN,
@@ -196,7 +197,7 @@ const forwards: Story = {
         const { forwards: all } = await after.ask(`${ADMIN}/ListForwards`, {})
         return all.length === 1 && all[0].to === 'copy' && all[0].forwarded === 2
       }
-      await until('both were forwarded', 10_000, isThere)
+      await until('both were forwarded', WAIT.timeout, isThere)
       expect(bodies(await pulled(after, 'copy'))).toEqual(['before', 'after'])
       expect(await pulled(after, 'no-copy')).toEqual([])
     }
@@ -213,7 +214,7 @@ const levels: Story = {
       expect(saysMore()).toBe(false)
       await after.ask(`${APACHE_ADMIN}/ChangeLogLevel`, { level: 1 })
       // The dead leader is dialled again and again, which is told at this level only.
-      await until('it logs more', 20_000, () => Promise.resolve(saysMore()))
+      await until('it logs more', WAIT.timeout, () => Promise.resolve(saysMore()))
       const { peers } = await after.ask(`${ADMIN}/DescribeMember`, {})
       expect(peers).toContainEqual(expect.objectContaining({ id: leader.id, connected: false }))
     },

@@ -1,10 +1,10 @@
 /** `dledger.v1.Amqp`: what an operator changes stays changed under the next leader. */
 import { expect, vi } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import { connectApplication, durableTopic, openConsumer, sendTexts } from '../../support/amqp-application.ts'
 import type { Story } from './story.ts'
 
 const AMQP = 'dledger.v1.Amqp'
-const POLL = { timeout: 30_000, interval: 100 }
 
 const subscriptions: Story = {
   claim:
@@ -31,7 +31,7 @@ const subscriptions: Story = {
       { mode: 'queue' },
     ])
     await calls.ask(`${AMQP}/Disconnect`, { id })
-    await vi.waitFor(() => expect(connection.is_open()).toBe(false), POLL)
+    await vi.waitFor(() => expect(connection.is_open()).toBe(false), WAIT)
     return async (after) => {
       expect(await after.ask(`${AMQP}/GetSummary`, {})).toMatchObject({ connections: 0, subscriptions: 1 })
       expect((await after.ask(`${AMQP}/ListSubscriptions`, {})).subscriptions).toMatchObject([

@@ -1,5 +1,6 @@
 /** What the attributes of groups and topics do under the next leader. */
 import { expect } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import { Code, ClientType, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { Stream } from './client-stories.ts'
 import {
@@ -49,7 +50,7 @@ const quota: Story = {
       const told = async () => (await stream.next('settings')).subscription.liteSubscriptionQuota
       expect(await told()).toBe(5)
       await after.ask(`${ADMIN}/UpdateGroup`, { name: group, liteSubscriptionQuota: 400 })
-      await expect.poll(told, { timeout: 10_000 }).toBe(400)
+      await expect.poll(told, WAIT).toBe(400)
       expect(await sync()).toBe(Code.OK)
       stream.end()
     }

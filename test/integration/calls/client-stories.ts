@@ -1,7 +1,7 @@
 /** What a client says on its stream, and what it is asked there. */
 import type { ClientDuplexStream } from '@grpc/grpc-js'
 import { expect } from 'vitest'
-import { sleep } from '../../../harness/wait.ts'
+import { sleep, WAIT } from '../../../harness/wait.ts'
 import { until } from '../../../jepsen-like/workloads/official-client.ts'
 import type { Answer, Caller } from './caller.ts'
 import { APACHE_ADMIN, bodies, MESSAGING, newGroup, newTopic, received, type Story, send } from './story.ts'
@@ -36,7 +36,7 @@ export class Stream {
   /** Waits for a command and takes it. Of several that arrived together, the latest counts. */
   async next(name: string): Promise<Answer> {
     const isHere = (): boolean => this.commands.some(({ command }) => command === name)
-    await until(`${name} comes`, 10_000, () => Promise.resolve(isHere()))
+    await until(`${name} comes`, WAIT.timeout, () => Promise.resolve(isHere()))
     return this.commands.splice(0).findLast(({ command }) => command === name)[name]
   }
 
@@ -129,7 +129,7 @@ const streams: Story = {
         { clientInfo: { clientId }, subscriptionInfo: { expression, online: true } },
       ])
       stream.end()
-      await expect.poll(async () => (await after.ask(`${CLIENTS}/List`, { group })).clients).toEqual([])
+      await expect.poll(async () => (await after.ask(`${CLIENTS}/List`, { group })).clients, WAIT).toEqual([])
     }
   },
 }
@@ -147,10 +147,10 @@ const beats: Story = {
       const silentMs = async (): Promise<number> =>
         (await after.ask(`${CLIENTS}/List`, { group })).clients[0].silentMs
       await sleep(1_500)
-      const before = await silentMs()
-      expect(before).toBeGreaterThanOrEqual(1_500)
+      expect(await silentMs()).toBeGreaterThanOrEqual(1_500)
+      const beatMs = performance.now()
       await calls.ask(`${MESSAGING}/Heartbeat`, { group: { name: group }, clientType: PUSH })
-      expect(await silentMs()).toBeLessThan(before - 500)
+      expect(await silentMs()).toBeLessThan(performance.now() - beatMs + 500)
       stream.end()
     }
   },

@@ -1,8 +1,8 @@
 /** What is done with ledgers, and with the broker group as a whole. */
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import type { Group } from '../../../harness/group.ts'
 import type { Member } from '../../../harness/member.ts'
-import { until } from '../../../jepsen-like/workloads/official-client.ts'
+import { WAIT } from '../../../harness/wait.ts'
 import type { Answer, Caller } from './caller.ts'
 import { ADMIN, newTopic, type Story, send } from './story.ts'
 
@@ -87,7 +87,7 @@ const names: Story = {
         const { groups: found, topic } = await server.ask(`${NAMES}/DescribeTopicRoute`, { topic: 'known' })
         return { leaderId: found[0]?.leaderId, queueCount: topic?.queueCount }
       }
-      await expect.poll(known, { timeout: 10_000 }).toEqual({ leaderId, queueCount: 2 })
+      await expect.poll(known, WAIT).toEqual({ leaderId, queueCount: 2 })
     }
   },
 }
@@ -115,7 +115,7 @@ const saved: Story = {
       await after.ask('dledger.v1.Snapshots/Record', { clusterId, savedAtMs: 1_000 })
       const recorded = async (): Promise<number> =>
         (await after.ask(`${ADMIN}/DescribeMember`, {})).lastBackupMs
-      await expect.poll(recorded, { timeout: 10_000 }).toBe(1_000)
+      await expect.poll(recorded, WAIT).toBe(1_000)
     }
   },
 }
@@ -136,11 +136,14 @@ function addressesOf(member: Member): object {
 /** Starts a member with an empty folder and waits until it is there to be taken in. */
 async function joined(group: Group, id: number): Promise<Member> {
   const member = await group.joining(id)
-  await until('the new member waits', 20_000, async () => {
-    const { problems = [] } = (await member.admin.describeMember()) ?? {}
-    return problems.some((text) => text.includes('is waiting to be added to the group'))
-  })
   group.members.push(member)
+  const { problems } = await vi.waitFor(
+    async () =>
+      (await member.admin.describeMember()) ??
+      expect.fail(`member ${id} does not answer (exit code ${member.process?.exitCode}):\n${member.log()}`),
+    WAIT,
+  )
+  expect(problems).toContainEqual(expect.stringContaining('is waiting to be added to the group'))
   return member
 }
 
@@ -168,7 +171,7 @@ const members: Story = {
       const fifth = await joined(group, 5)
       await after.ask(`${MEMBERS}/Replace`, { oldId: leader.id, ...addressesOf(fifth) }, 30_000)
       const replaced = { [first.id]: 'voter', [second.id]: 'voter', 5: 'voter' }
-      await expect.poll(() => rolesOf(after), { timeout: 20_000 }).toEqual(replaced)
+      await expect.poll(() => rolesOf(after), WAIT).toEqual(replaced)
       const to = (await after.ask(`${MEMBERS}/List`, {})).leaderId === first.id ? second : first
       const back = to === first ? second : first
       for (const [service, next] of [
@@ -176,9 +179,7 @@ const members: Story = {
         [LEDGER, back],
       ] as const) {
         await after.ask(`${service}/Transfer`, { to: next.id })
-        await expect
-          .poll(async () => (await next.admin.describeMember())?.role, { timeout: 10_000 })
-          .toBe('leader')
+        await expect.poll(async () => (await next.admin.describeMember())?.role, WAIT).toBe('leader')
       }
     }
   },

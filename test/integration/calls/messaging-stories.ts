@@ -1,5 +1,6 @@
 /** What the calls of MessagingService leave behind. */
 import { expect } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import {
   ADMIN,
   APACHE_ADMIN,
@@ -226,7 +227,7 @@ const recalling: Story = {
   act: async (calls) => {
     const topic = 'later'
     await newTopic(calls, topic, { messageType: DELAY })
-    const dueS = Math.floor(Date.now() / 1000) + 6
+    const dueS = Math.floor(Date.now() / 1000) + 12
     const system = { messageType: DELAY, deliveryTimestamp: { seconds: dueS, nanos: 0 } }
     const { recallHandle, messageId } = await send(calls, topic, { body: 'recalled', system })
     await send(calls, topic, { body: 'due', system })
@@ -234,7 +235,7 @@ const recalling: Story = {
     expect(recalled.messageId).toBe(messageId)
     return async (after) => {
       const seen = async (): Promise<string[]> => bodies(await pulled(after, topic))
-      await expect.poll(seen, { timeout: 15_000 }).toEqual(['due'])
+      await expect.poll(seen, WAIT).toEqual(['due'])
       // Both were due at the same time: what is still on its way would come now.
       await send(after, topic, {
         body: 'marker',
@@ -243,7 +244,7 @@ const recalling: Story = {
           deliveryTimestamp: { seconds: Math.floor(Date.now() / 1000) + 1, nanos: 0 },
         },
       })
-      await expect.poll(seen, { timeout: 15_000 }).toEqual(['due', 'marker'])
+      await expect.poll(seen, WAIT).toEqual(['due', 'marker'])
     }
   },
 }

@@ -1,10 +1,10 @@
 /** `dledger.v1.Mqtt`: what an operator changes stays changed under the next leader. */
 import { expect, vi } from 'vitest'
+import { WAIT } from '../../../harness/wait.ts'
 import { connectDevice } from '../../support/mqtt-device.ts'
 import type { Story } from './story.ts'
 
 const MQTT = 'dledger.v1.Mqtt'
-const POLL = { timeout: 30_000, interval: 100 }
 
 const sessions: Story = {
   claim: 'a disconnected MQTT session keeps its subscription, and a deleted one is gone',
@@ -19,11 +19,11 @@ const sessions: Story = {
       const device = await connectDevice(second, clientId)
       await device.subscribeAsync(`devices/${clientId}`, { qos: 1 })
       await calls.ask(`${MQTT}/${method}`, { clientId })
-      await vi.waitFor(() => expect(device.connected).toBe(false), POLL)
+      await vi.waitFor(() => expect(device.connected).toBe(false), WAIT)
     }
     return async (after) => {
       await expect
-        .poll(() => after.ask(`${MQTT}/GetSummary`, {}), POLL)
+        .poll(() => after.ask(`${MQTT}/GetSummary`, {}), WAIT)
         .toMatchObject({ sessions: 1, connected: 0 })
       expect((await after.ask(`${MQTT}/ListSessions`, {})).sessions).toMatchObject([{ clientId: 'kept' }])
       const filters = [{ filter: 'devices/kept' }]

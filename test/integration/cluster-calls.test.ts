@@ -1,13 +1,20 @@
-/** Consumers on one broker group, with messages in two. */
+/** Consumers and administrators on one broker group, with messages in two. */
 import { ConsumeResult, PushConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
+import { WAIT } from '../../harness/wait.ts'
 import { groupOfHandle } from '../../src/base/cluster/group-handle.ts'
 import { type Delivery, MessagingClient } from '../../src/client/messaging.ts'
+import { openClient } from '../../src/rpc/client.ts'
+import type { Draft } from '../../src/rpc/draft.ts'
+import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
+import type { ApacheAdminCalls } from '../../src/rpc/generated/apache-admin-types.ts'
+import type { QueryCalls } from '../../src/rpc/generated/query-types.ts'
+import type { CallTypes } from '../../src/rpc/typed-service.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
-const WAIT = { timeout: 30_000, interval: 100 }
 const topic = 'orders'
+const BOTH = [0, 1].map(groupName)
 const OLD = ['a1', 'a2', 'b1', 'b2']
 
 let cluster: JoinedGroups
@@ -19,6 +26,16 @@ const textOf = ({ body }: { readonly body: Uint8Array }): string => Buffer.from(
 const receive = (group: string, messagesMax = 1, waitMs = 10_000): Promise<readonly Delivery[]> =>
   client.receive({ topic, group, messagesMax, waitMs, invisibleMs: 600_000 })
 
+function caller<Calls extends CallTypes>(service: string) {
+  return async <Name extends keyof Calls & string>(name: Name, request: Draft<Calls[Name]['request']>) => {
+    await using client = openClient<Calls>({ service, address: cluster.group(0).member(1).endpoint })
+    return await client.call(name, request, { timeoutMs: 30_000 })
+  }
+}
+const admin = caller<AdminCalls>('dledger.v1.Admin')
+const query = caller<QueryCalls>('dledger.v1.Query')
+const apache = caller<ApacheAdminCalls>('apache.rocketmq.v2.Admin')
+
 beforeAll(async () => {
   cluster = await JoinedGroups.start({ groups: 1 })
   await cluster.add()
@@ -28,7 +45,7 @@ beforeAll(async () => {
     await direct.send(topic, messagesOf(OLD.slice(2 * index, 2 * index + 2)))
     await direct.close()
   }
-  await cluster.cli(0, 'group', 'create', 'late', '--from', 'latest')
+  await cluster.member(0).admin.call('CreateGroup', { name: 'late', start: 'latest' })
   await cluster.join()
   client = new MessagingClient([cluster.member(0).endpoint])
 })
@@ -57,6 +74,7 @@ test('the official push consumer gets the messages of both groups', async () => 
   const consumer = new PushConsumer({
     endpoints: cluster.member(0).endpoint,
     namespace: '',
+    requestTimeout: 20_000,
     consumerGroup: 'push',
     subscriptions: new Map([[topic, '*']]),
     messageListener: { consume },
@@ -93,4 +111,44 @@ test('a waiting receive gets each new message, whichever group stores it', async
     expect(got.map(textOf)).toEqual(['next'])
     issuers.add(groupOfHandle(got[0]?.receiptHandle ?? ''))
   }
+})
+
+test('administration covers both groups, and reports one that is down', async () => {
+  await admin('CreateTopic', { name: 'wide', messageType: 2 })
+  expect((await admin('DescribeTopic', { name: 'wide' })).placement?.brokerGroups).toEqual(BOTH)
+  await admin('CreateTopic', { name: 'narrow', messageType: 2, brokerGroups: ['broker-b'] })
+  await admin('CreateTopic', { name: 'narrow', messageType: 2 })
+  const narrow = await admin('DescribeTopic', { name: 'narrow' })
+  expect(narrow.summary?.heldBy?.brokerGroups).toEqual(BOTH)
+  expect(narrow.placement?.brokerGroups).toEqual(['broker-b'])
+
+  const topic = { name: 'invoices' }
+  await admin('CreateTopic', topic)
+  await admin('CreateGroup', { name: 'billing' })
+  const sent: string[] = []
+  for (let count = 0; count < 20; count++) {
+    sent.push((await apache('AdminSendMessage', { topic, body: Buffer.from('x') })).messageId)
+  }
+  const browsed: string[] = []
+  for (let next: QueryCalls['BrowseMessages']['response']['next'] = []; ; ) {
+    const page = await query('BrowseMessages', { topic: 'invoices', messagesMax: 3, next })
+    browsed.push(...page.messages.map(({ messageId }) => messageId))
+    next = page.next
+    if (next.length === 0) break
+  }
+  expect(browsed.toSorted()).toEqual(sent.toSorted())
+  expect((await apache('QueryMessage', { topic })).messages).toHaveLength(20)
+  expect(BOTH).toContain((await query('TraceMessage', { messageId: sent[0] })).message?.brokerGroup)
+  const reset = await admin('ResetOffsets', { group: 'billing', topic: 'invoices', to: 'earliest' })
+  expect(reset.queues).toHaveLength(16)
+  expect((await admin('DescribeGroup', { name: 'billing' })).summary?.lag).toBe(20)
+  expect(
+    (await apache('DescribeGroupAccumulation', { group: { name: 'billing' } })).accumulation?.accumulation,
+  ).toBe(20)
+
+  await cluster.group(1).member(1).signal('SIGKILL')
+  expect((await admin('ListTopics', {})).coverage?.missing).toMatchObject([{ brokerGroup: 'broker-b' }])
+  await expect(admin('CreateTopic', { name: 'late' })).rejects.toThrow(
+    /done in broker group broker-a, but not in broker group broker-b/,
+  )
 })
