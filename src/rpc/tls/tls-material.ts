@@ -17,6 +17,12 @@ import { notAfterMs, renewAtMs, notYetValid, validityFault } from './validity.ts
 
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const
 
+/** The DER object identifiers of RSA with MD5, RSA with SHA-1, and ECDSA with SHA-1. Node 20 does not expose the algorithm. */
+const WEAK_SIGNATURES = ['06092a864886f70d010104', '06092a864886f70d010105', '06072a8648ce3d0401']
+/** Only the version and a serial number of up to 20 bytes precede the signature algorithm (RFC 5280 section 4.1). */
+const SIGNATURE_ALGORITHM_END_MAX = 64
+const TOO_WEAK = 'has a signature or a CA key that is too weak'
+
 /** PEM text, ready for `node:tls`. */
 export interface TlsMaterial {
   readonly cert: string
@@ -112,13 +118,20 @@ export async function checkTlsFiles(
   try {
     createSecureContext({ ...HARDENED_TLS_OPTIONS, ...material })
   } catch (error) {
-    const hint = /too (?:weak|small)/.test(messageOf(error))
-      ? 'has a signature or a CA key that is too weak'
-      : 'cannot be used'
+    const hint = /too (?:weak|small)/.test(messageOf(error)) ? TOO_WEAK : 'cannot be used'
     throw pemError(files.cert, `${hint}: ${messageOf(error)}`)
   }
+  const weak = [leaf, ...intermediates].find(hasWeakSignature)
+  if (weak !== undefined)
+    throw pemError(files.cert, `${TOO_WEAK}: ${nameOf(weak)} is signed with SHA-1 or MD5`)
   const authorities = isTrusted ? issuers : [...issuers, ...latestFirst(bundle).slice(0, 1)]
   return { material, leaf, authorities, isRenewed: leaf !== written }
+}
+
+/** OpenSSL 3.6 loads such a certificate, but clients refuse it. No client verifies the signature of a root. */
+function hasWeakSignature({ raw, subject, issuer }: X509Certificate): boolean {
+  const head = raw.subarray(0, SIGNATURE_ALGORITHM_END_MAX)
+  return subject !== issuer && WEAK_SIGNATURES.some((id) => head.includes(id, 0, 'hex'))
 }
 
 /** The subject on one line, in quotes. */
