@@ -31,10 +31,11 @@ export function onlyMessage(chunk: Buffer): Buffer | undefined {
 
 /**
  * Copies the message if it is a small part of its read buffer. Use it for a message that may wait, because a view
- * retains the whole buffer, up to 64 KiB.
+ * retains the whole buffer, up to 64 KiB. The copy avoids Node's buffer pool, whose slabs are as large on Node 26.
  */
 export function detached(message: Buffer): Buffer {
-  return message.length * RETAINED_RATIO_MAX < message.buffer.byteLength ? Buffer.from(message) : message
+  const isSmall = message.length * RETAINED_RATIO_MAX < message.buffer.byteLength
+  return isSmall ? Buffer.from(new Uint8Array(message).buffer) : message
 }
 
 /** One message with its prefix, copied into one buffer. */

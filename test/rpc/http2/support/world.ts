@@ -104,7 +104,8 @@ export class World implements ConnectionUser {
 
   /** The client sends bytes. */
   async send(...chunks: readonly Buffer[]): Promise<void> {
-    this.socket.push(Buffer.concat(chunks))
+    // A real socket reads into a buffer of its own, never into Node's pool.
+    this.socket.push(Buffer.from(new Uint8Array(Buffer.concat(chunks)).buffer))
     await settle()
   }
 
