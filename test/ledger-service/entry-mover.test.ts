@@ -4,7 +4,7 @@ import { BLOCK_BYTES } from '../../src/base/limits.ts'
 import { EntryMover } from '../../src/ledger-service/entry-mover.ts'
 import { EntryReader, type ReadableLog } from '../../src/ledger-service/entry-reader.ts'
 import { encodeAppend, encodeAppendBody, encodeLedgerCommand } from '../../src/broker/machine/ledger/index.ts'
-import { SimBroker } from '../support/sim-broker.ts'
+import { LONG_TICKS, SimBroker } from '../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 /** Messages of a segment, more or less. */
@@ -15,7 +15,8 @@ const BY_TIME = { hours: 1, bytes: undefined, awayBytes: 0 }
 const KEPT = { entriesMax: 10_000, bytesMax: 1 << 18, ageMsMax: 0, dropOldest: false }
 
 async function start(retention: typeof BY_SIZE | typeof BY_TIME): Promise<SimBroker> {
-  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention })
+  const ticks = retention === BY_SIZE ? {} : LONG_TICKS
+  const sim = await SimBroker.start({ ...ticks, segmentBytes: SEGMENT_BYTES, retention })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   const create = encodeLedgerCommand({ type: 'createLedger', name: 'l', retention: KEPT })
   await sim.finish(sim.broker.log.propose(create))

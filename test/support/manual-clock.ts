@@ -8,7 +8,8 @@ export class ManualClock implements Clock {
   /** How far the wall clock is wrong. */
   wallOffsetMs = 0
   #now = 0
-  #timers: { readonly at: number; readonly run: () => void }[] = []
+  /** Rule: ordered by due time, then by age. */
+  readonly #timers: { readonly at: number; readonly run: () => void }[] = []
 
   mono(): number {
     return this.#now
@@ -24,9 +25,10 @@ export class ManualClock implements Clock {
 
   timer(ms: number, run: () => void): () => void {
     const timer = { at: this.#now + ms, run }
-    this.#timers.push(timer)
+    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer)
     return () => {
-      this.#timers = this.#timers.filter((other) => other !== timer)
+      const index = this.#timers.indexOf(timer)
+      if (index >= 0) this.#timers.splice(index, 1)
     }
   }
 
@@ -38,10 +40,8 @@ export class ManualClock implements Clock {
   /** Moves the time and runs what is due, oldest first. */
   advance(ms: number): void {
     const end = this.#now + ms
-    for (;;) {
-      const due = this.#timers.filter((timer) => timer.at <= end).sort((a, b) => a.at - b.at)[0]
-      if (due === undefined) break
-      this.#timers = this.#timers.filter((other) => other !== due)
+    for (let due = this.#timers[0]; due !== undefined && due.at <= end; due = this.#timers[0]) {
+      this.#timers.shift()
       this.#now = Math.max(this.#now, due.at)
       due.run()
     }

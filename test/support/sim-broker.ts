@@ -39,6 +39,9 @@ let keys = 0
 /** Limits that fit segments of 128 KiB. */
 export const SMALL_LOG = { recordBytesMax: 100_000, writeBytesMax: 200_000 }
 
+/** For tests that simulate hours, which would otherwise spend most of their time on the Raft ticks of an idle leader. */
+export const LONG_TICKS = { tickMs: 250 }
+
 const ALONE: PeerClocks = {
   peers: () => [],
   ask: () => Promise.reject(new Error('there is no other member')),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LITE_EMPTY_MS, LITE_IDLE_MS, LITE_LEASE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, groupRequest, requestKey, typed } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, LONG_TICKS, requestKey, typed } from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const STEP_MS = 1_000
@@ -171,7 +171,7 @@ test('dead letters of lite topics that nobody reads keep nobody from what is his
 })
 
 /** The log loses what is older than an hour. */
-const HOUR = { segmentBytes: 1 << 17, retention: { hours: 1, bytes: undefined, awayBytes: 0 } }
+const HOUR = { ...LONG_TICKS, segmentBytes: 1 << 17, retention: { hours: 1, bytes: undefined, awayBytes: 0 } }
 /** For tests that skip time by an outage. */
 const NO_GRACE = { ...HOUR, retention: { ...HOUR.retention, graceHours: 0 } }
 
@@ -200,7 +200,7 @@ test('what a client left in a lite topic that nobody reads any more goes with th
   const later = await LiteWorld.start({ ...NO_GRACE, after: world.sim })
   await later.sim.run(20_000, 1_000)
   expect(later.liteTopics).toEqual([])
-}, 30_000)
+})
 
 test('dead letters of lite topics that nobody subscribes to again go with the retention', async () => {
   const world = await LiteWorld.start(HOUR)
@@ -221,7 +221,7 @@ test('dead letters of lite topics that nobody subscribes to again go with the re
   expect(parked()).toBe(0)
   await world.sync('one', ['a'])
   expect(await world.take('one')).toEqual([])
-}, 30_000)
+})
 
 test('a message that its client puts off for a while comes again then, and that is no attempt', async () => {
   const world = await LiteWorld.start()
@@ -266,7 +266,7 @@ test('a client that is away for a while gets what was sent meanwhile to a lite t
   await world.send('a', ['a1'])
   await world.sync('one', ['a'])
   expect(await world.take('one')).toEqual(['a1'])
-}, 20_000)
+})
 
 test('a lite topic that nobody needs for a month ends, and begins anew with the next message', async () => {
   const world = await LiteWorld.start()
@@ -280,7 +280,7 @@ test('a lite topic that nobody needs for a month ends, and begins anew with the 
   expect(later.liteTopics).toEqual(['full', 'used'])
   const results = await later.send('left', ['l1'])
   expect(results).toMatchObject([{ offset: 0 }])
-}, 20_000)
+})
 
 test('subscriptions and what is in flight stand in the log: a member that starts again goes on with both', async () => {
   const world = await LiteWorld.start()

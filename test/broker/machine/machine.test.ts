@@ -8,7 +8,7 @@ import { sendMany } from './support/messages.ts'
 import { Actor, type Step, steps } from './support/steps.ts'
 
 /** Small windows, so that random logs reach their ends. */
-const SMALL = { dedupeIdsMax: 256, requestsMax: 256 }
+const SMALL = { dedupeIdsMax: 256, requestsMax: 256, endedTransactionsMax: 1 << 10 }
 
 function play(harness: Harness, actor: Actor, step: Step): void {
   const commands = actor.commandsOf(step, harness.machine)

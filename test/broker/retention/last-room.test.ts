@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../../src/broker/machine/index.ts'
-import { delayed, groupRequest, half, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { delayed, groupRequest, half, LONG_TICKS, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const RESERVE_BYTES = 1 << 23
@@ -12,6 +12,7 @@ test('a disk with an eighth of its reserve takes what retention needs and nothin
   let asked = 0
   const relay = { check: () => Promise.resolve(++asked > 0) }
   const sim = await SimBroker.start({
+    ...LONG_TICKS,
     segmentBytes: SEGMENT_BYTES,
     diskReserveBytes: RESERVE_BYTES,
     retention: { hours: 1, bytes: undefined, awayBytes: 0 },

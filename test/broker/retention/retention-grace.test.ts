@@ -7,7 +7,13 @@ import {
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
 import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
-import { groupRequest, message, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import {
+  groupRequest,
+  LONG_TICKS,
+  message,
+  SimBroker,
+  type SimBrokerOptions,
+} from '../../support/sim-broker.ts'
 import { LiteWorld } from '../support/lite-world.ts'
 
 const MINUTE_MS = 60_000
@@ -16,7 +22,7 @@ const GRACE_MS = 6 * MINUTE_MS
 const SEGMENT_BYTES = 1 << 17
 const SEGMENT_MESSAGES = 750
 const RETENTION = { hours: 1, bytes: undefined, awayBytes: 0, graceHours: GRACE_MS / HOUR_MS }
-const OPTIONS: SimBrokerOptions = { segmentBytes: SEGMENT_BYTES, retention: RETENTION }
+const OPTIONS: SimBrokerOptions = { ...LONG_TICKS, segmentBytes: SEGMENT_BYTES, retention: RETENTION }
 
 let sent = 0
 

@@ -17,6 +17,7 @@ import {
   delayed,
   groupRequest,
   half,
+  LONG_TICKS,
   requestKey,
   SimBroker,
   typed,
@@ -27,6 +28,7 @@ const SEGMENT_BYTES = 1 << 17
 const SEGMENT_MESSAGES = 600
 const HOUR_MS = 3_600_000
 const OPTIONS = {
+  ...LONG_TICKS,
   segmentBytes: SEGMENT_BYTES,
   retention: { hours: 1_000, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 },
 }

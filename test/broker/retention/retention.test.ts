@@ -8,7 +8,15 @@ import {
   encodeAppendBody,
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
-import { bodyText, groupRequest, half, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  groupRequest,
+  half,
+  LONG_TICKS,
+  message,
+  requestKey,
+  SimBroker,
+} from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -18,7 +26,8 @@ const BY_TIME = { hours: 1, bytes: undefined, awayBytes: 0 }
 const BY_SIZE = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 
 async function start(retention: typeof BY_TIME | typeof BY_SIZE): Promise<SimBroker> {
-  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention })
+  const ticks = retention === BY_SIZE ? {} : LONG_TICKS
+  const sim = await SimBroker.start({ ...ticks, segmentBytes: SEGMENT_BYTES, retention })
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   return sim
@@ -354,4 +363,4 @@ test('after power cuts while segments go every message that is kept is there, an
     const unread = bodies.slice(machine.consumer(1, 1)?.cursor ?? 0)
     expect(await receiveAll(sim)).toEqual(unread)
   }
-}, 60_000)
+})

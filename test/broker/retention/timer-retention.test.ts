@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
-import { bodyText, delayed, groupRequest, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, delayed, groupRequest, LONG_TICKS, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -10,7 +10,8 @@ const BY_TIME = { hours: 1, bytes: undefined, awayBytes: 0 }
 const BY_SIZE = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 
 async function start(retention: typeof BY_TIME | typeof BY_SIZE): Promise<SimBroker> {
-  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention })
+  const ticks = retention === BY_SIZE ? {} : LONG_TICKS
+  const sim = await SimBroker.start({ ...ticks, segmentBytes: SEGMENT_BYTES, retention })
   await sim.finish(sim.admin.createTopic('t', MIXED, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 20)))
   return sim

@@ -14,7 +14,7 @@ import type { Resolution } from '../../../src/broker/machine/transaction/transac
 import { LatePointers } from '../../../src/broker/retention/late-pointers.ts'
 import { MessageMover } from '../../../src/broker/retention/message-mover.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
-import { bodyText, groupRequest, half, message, SimBroker } from '../../support/sim-broker.ts'
+import { bodyText, groupRequest, half, LONG_TICKS, message, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -35,7 +35,7 @@ async function start(checked = false, segmentBytes = SEGMENT_BYTES): Promise<Sim
         transactions: { checkAfterMs: 1, checkIntervalMs: 100, checksMax: 1 },
       }
     : { relay }
-  const sim = await SimBroker.start({ segmentBytes, retention: RETENTION, ...options })
+  const sim = await SimBroker.start({ ...LONG_TICKS, segmentBytes, retention: RETENTION, ...options })
   await sim.finish(sim.admin.createTopic('t', TRANSACTION, 1))
   await sim.finish(sim.admin.createTopic('fill', 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 20)))

@@ -6,7 +6,7 @@ import { BrokerMachine } from '../../../src/broker/machine/index.ts'
 import { GroupSettings } from '../../../src/broker/settings/group-settings.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
-import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { groupRequest, LONG_TICKS, requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000
@@ -30,7 +30,7 @@ function change(
 
 /** About four segments: topic `t`, of which group `g` has received one message, and topic `u`, which nobody reads. */
 async function filled(): Promise<SimBroker> {
-  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
+  const sim = await SimBroker.start({ ...LONG_TICKS, segmentBytes: SEGMENT_BYTES, retention: RETENTION })
   for (const topic of ['t', 'u']) await sim.finish(sim.admin.createTopic(topic, 0, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 2)))
   await sim.send('u', ['unread'])

@@ -59,7 +59,7 @@ export class OrderScene extends Harness {
     level = NEWEST_LEVEL,
     ...sizes
   }: OrderSceneOptions = {}) {
-    super({ ...sizes, ...(parkedMax === undefined ? {} : { parkedMax }) })
+    super({ endedTransactionsMax: 1 << 10, ...sizes, ...(parkedMax === undefined ? {} : { parkedMax }) })
     this.#bounds = {
       ...(lanesMax === undefined ? {} : { lanesMax }),
       ...(parkedMax === undefined ? {} : { parkedMax }),

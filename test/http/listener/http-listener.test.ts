@@ -8,6 +8,8 @@ import { createPki, memberOf } from '../../support/test-pki.ts'
 import { ConsoleWorld } from '../support/console-world.ts'
 
 const SUBJECT = memberOf('main', 'a')
+const own = await (await createPki()).issue(SUBJECT)
+const foreign = await (await createPki()).issue(SUBJECT)
 
 function get(path: string): string {
   return `GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`
@@ -43,9 +45,9 @@ test('a connection that pipelines too many requests is closed', async () => {
 test('TLS shares the port as soon as there is a certificate, and follows its replacement', async () => {
   const world = await ConsoleWorld.start('off')
   await expect(world.ask('/livez', { isTls: true })).rejects.toMatchObject({ code: 'ECONNRESET' })
-  for (const pki of [await createPki(), await createPki()]) {
-    world.tls = { ...(await pki.issue(SUBJECT)), mode: 'optional' }
-    expect((await world.ask('/', { isTls: true, ca: pki.ca })).status).toBe(200)
+  for (const credentials of [own, foreign]) {
+    world.tls = { ...credentials, mode: 'optional' }
+    expect((await world.ask('/', { isTls: true, ca: credentials.ca })).status).toBe(200)
     expect((await world.ask('/')).status).toBe(200)
   }
 })
@@ -54,7 +56,7 @@ test.each(['required', 'mutual'] as const)(
   'tls.mode %s refuses the console in plaintext, but no scrape or probe',
   async (mode) => {
     const world = await ConsoleWorld.start('enforce')
-    world.tls = { ...(await (await createPki()).issue(SUBJECT)), mode }
+    world.tls = { ...own, mode }
     expect(await world.ask('/')).toMatchObject({ status: 403, text: expect.stringContaining('https://') })
     expect((await world.trySignIn('root')).status).toBe(403)
     for (const path of ['/metrics', '/livez', '/readyz']) expect((await world.ask(path)).status).toBe(200)
@@ -63,16 +65,13 @@ test.each(['required', 'mutual'] as const)(
 
 test('tls.mode mutual needs a certificate of the CA, also on connections from before the reload', async () => {
   const world = await ConsoleWorld.start('off')
-  const pki = await createPki()
-  const own = await pki.issue(SUBJECT)
-  const foreign = await (await createPki()).issue(SUBJECT)
-  const anonymous = { isTls: true, ca: pki.ca, agent: new Agent({ keepAlive: true }) }
+  const anonymous = { isTls: true, ca: own.ca, agent: new Agent({ keepAlive: true }) }
   const closed = { code: expect.stringMatching(/^(?:ECONNRESET|EPIPE|ERR_SSL_)/) }
   world.tls = { ...own, mode: 'required' }
   expect((await world.ask('/', anonymous)).status).toBe(200)
   world.tls = { ...own, mode: 'mutual' }
   // The first attempt reuses the open connection, and the second makes a new one.
   for (let n = 0; n < 2; n++) await expect(world.ask('/', anonymous)).rejects.toMatchObject(closed)
-  await expect(world.ask('/', { isTls: true, ...foreign, ca: pki.ca })).rejects.toMatchObject(closed)
+  await expect(world.ask('/', { isTls: true, ...foreign, ca: own.ca })).rejects.toMatchObject(closed)
   expect((await world.ask('/', { isTls: true, ...own })).status).toBe(200)
 })

@@ -8,7 +8,7 @@ import { Harness, loadAny } from '../support/harness.ts'
 import { sendMany } from '../support/messages.ts'
 import { Actor } from '../support/steps.ts'
 
-const SMALL = { dedupeIdsMax: 256, requestsMax: 256 }
+const SMALL = { dedupeIdsMax: 256, requestsMax: 256, endedTransactionsMax: 1 << 10 }
 
 /** A machine with rows of every table. */
 function rowsOfEveryTable(): Harness {

@@ -95,7 +95,8 @@ export class AmqpScene extends Harness {
     member?: string,
   ): Extract<Result, { type: Type }> {
     const [result] = this.batch([operation], member)
-    expect(result).toMatchObject({ type })
+    // `expect` costs more than the operation, and some tests apply 100,000 of them.
+    if (result?.type !== type) expect(result).toMatchObject({ type })
     return result as Extract<Result, { type: Type }>
   }
 

@@ -79,7 +79,7 @@ export class Harness {
   drain(): KvWrite[] {
     const writes = this.machine.drain()
     const keys = writes.map(({ key }) => Buffer.from(key).toString('hex'))
-    expect(new Set(keys).size).toBe(keys.length)
+    if (new Set(keys).size !== keys.length) throw new Error('a drain writes each key once')
     for (const [i, write] of writes.entries()) {
       const key = keys[i] as string
       if (write.value === null) this.table.delete(key)

@@ -32,7 +32,7 @@ export class Scene extends Harness {
   #requests = 1000
 
   constructor({ queues = 1, attemptsMax = 3, fifo = false, messageType = 1, ...sizes }: SceneOptions = {}) {
-    super(sizes)
+    super({ endedTransactionsMax: 1 << 10, ...sizes })
     this.apply([
       { type: 'createTopic', name: 'orders', messageType, queueCount: queues },
       { type: 'createGroup', name: 'shop', start: { from: 'default' }, ...plainPolicy(attemptsMax), fifo },

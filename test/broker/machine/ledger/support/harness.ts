@@ -21,7 +21,7 @@ import { pointerAt, pointersIn } from '../../../../../src/broker/machine/ledger/
 import type { LedgerPageView } from '../../../../../src/broker/machine/ledger/view.ts'
 import { type AppendOptions, appendOf } from '../../../../support/ledger-append.ts'
 
-const SIZES: WindowSizes = { dedupeIdsMax: 1 << 10, requestsMax: 1 << 10 }
+const SIZES: WindowSizes = { dedupeIdsMax: 1 << 10, requestsMax: 1 << 10, endedTransactionsMax: 1 << 10 }
 const KEYS_MAX = 256
 const START_MS = 1_700_000_000_000
 
