@@ -19,6 +19,7 @@ import {
 import { failureOf } from '../../src/rpc/status.ts'
 import { settle } from '../support/manual-clock.ts'
 import { World } from './support/world.ts'
+import { until } from '../support/stepped-clock.ts'
 
 const path = '/Service/Method'
 /** The request is the name of a topic. */
@@ -212,7 +213,7 @@ test('a stream that has used more permissions than are kept is reopened when its
   world.put('ann', ['Pub Topic:*'])
   const { sent, ended, write } = openStream(world, world.call('ann'))
   await write(...Array.from({ length: PERMISSIONS_PER_STREAM_MAX }, (_, n) => `t${n}`), 'last')
-  await expect.poll(() => sent.at(-1)).toBe('last')
+  await until(() => sent.at(-1) === 'last')
   world.put('ann', ['Pub Topic:*', '!Pub Topic:last'])
   world.clock.advance(REVIEW_EVERY_MS)
   expect(await ended).toBe(GrpcCode.UNAVAILABLE)

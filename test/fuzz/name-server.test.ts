@@ -119,7 +119,7 @@ test('all registrations together have a limit, which spares known members and is
   expect(await server.register({ group: 'g0', topics })).not.toBeInstanceOf(GrpcFailure)
   server.clock.advance(120_001)
   expect(await server.register({ group: 'new', topics })).not.toBeInstanceOf(GrpcFailure)
-}, 60_000)
+})
 
 test('a request of millions of empty topics is refused before it is decoded', async () => {
   await using server = await startNameServer({ listen: '127.0.0.1:0' }, { clock, logger: new QuietLogger() })
@@ -127,4 +127,4 @@ test('a request of millions of empty topics is refused before it is decoded', as
   const emptyTopics = Buffer.alloc(6_000_000, Buffer.of(0x42, 0))
   await expect(unary(client, REGISTER, emptyTopics, 60_000)).rejects.toThrow('larger than 4194304')
   client.close()
-}, 60_000)
+})

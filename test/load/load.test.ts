@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type ServerHttp2Session } from 'node:http2'
 import type { AddressInfo } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Backlog, TIMED_MESSAGES_MAX } from '../../src/load/backlog.ts'
 import { field, grpcFrame, numberField } from '../../src/load/frames.ts'
 import { Load, type LoadPlan } from '../../src/load/load.ts'
@@ -96,9 +96,16 @@ test('a stall counts in the latency of every paced send that it delays', async (
 })
 
 test('the generator leaves a member that has gone silent for the next one', async () => {
-  const silent = await serve(() => new Promise(() => {}))
+  const realNow = performance.now.bind(performance)
+  let skippedMs = 0
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + skippedMs)
+  onTestFinished(() => now.mockRestore())
+  const silent = await serve(() => {
+    skippedMs += PRODUCE.attemptMsMax
+    return new Promise(() => {})
+  })
   const next = await serve(() => Code.OK)
-  const { tally } = await produce([silent, next], { attemptMsMax: 200, attemptsMax: 1_000 })
+  const { tally } = await produce([silent, next], { attemptsMax: 1_000 })
   expect(tally.sent).toBe(1)
   expect(next.calls[0]?.ids).toEqual(silent.calls[0]?.ids)
 })

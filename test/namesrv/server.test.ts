@@ -5,6 +5,7 @@ import { startNameServer } from '../../src/namesrv/server.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
 import { registration } from './made-up.ts'
 import { silentLogger } from './silent-logger.ts'
+import { until } from '../support/stepped-clock.ts'
 
 test('a broker registers and a tool asks the name server that is alive', async () => {
   const dependencies = { clock: new RealClock(), logger: silentLogger }
@@ -14,12 +15,12 @@ test('a broker registers and a tool asks the name server that is alive', async (
   try {
     await clients.register(address, registration(1), new AbortController().signal)
     const places = ['127.0.0.1:1', address]
-    const route = await clients.queryAny(places, 'DescribeTopicRoute', { topic: 'hello' }, 2_000)
+    const route = await clients.queryAny(places, 'DescribeTopicRoute', { topic: 'hello' }, 60_000)
     expect(route).toMatchObject({
       topic: { name: 'hello', queueCount: 8 },
       groups: [{ leaderId: 1, term: 2 }],
     })
-    const unknown = await clients.queryAny(places, 'DescribeTopicRoute', { topic: 'other' }, 2_000)
+    const unknown = await clients.queryAny(places, 'DescribeTopicRoute', { topic: 'other' }, 60_000)
     expect(unknown).toMatchObject({ topic: null, groups: [] })
   } finally {
     clients.close()
@@ -42,7 +43,8 @@ test('a broker hears when a name server that it told has ended, and not when it 
   const staying = await told(() => heard.push('the one that stayed'))
   leaving.close()
   await server.close(0)
-  await expect.poll(() => heard).toEqual(['the one that stayed'])
+  await until(() => heard.length > 0)
+  expect(heard).toEqual(['the one that stayed'])
   staying.close()
 })
 

@@ -28,7 +28,7 @@ async function linesOf(
     const found = text.trim().split('\n')
     expect(found).toHaveLength(count)
     return found
-  })
+  }, 20_000)
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>)
 }
 

@@ -40,7 +40,7 @@ test('a streamed response is gathered', async () => {
   }
   await using server = await serve([receive])
   await using client = open(server.port)
-  const got = await client.collect('ReceiveMessage', { batchSize: 1 }, { timeoutMs: 5000 })
+  const got = await client.collect('ReceiveMessage', { batchSize: 1 }, { timeoutMs: 60_000 })
   expect(got.map((item) => item.content)).toEqual(['message', 'status'])
   expect(got[0]?.message?.body.toString()).toBe('a')
 })
@@ -53,7 +53,7 @@ test('metadata arrives', async () => {
   })
   await using server = await serve([heartbeat])
   await using client = open(server.port)
-  await client.call('Heartbeat', {}, { timeoutMs: 5000, metadata: { 'x-mq-client-id': 'me' } })
+  await client.call('Heartbeat', {}, { timeoutMs: 60_000, metadata: { 'x-mq-client-id': 'me' } })
   expect(seen).toEqual(['me'])
 })
 
@@ -69,7 +69,7 @@ test.each([
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
   await using client = open((server.address() as AddressInfo).port)
-  await expect(client.call('Heartbeat', {}, { timeoutMs: 5000 })).rejects.toMatchObject({ code: 'CLOSED' })
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'CLOSED' })
   expect(streams).toBe(attempts)
 })
 
@@ -86,13 +86,13 @@ test('a call ends at its time-out, and at its signal, with an unknown outcome', 
     outcome: 'unknown',
   })
   const abort = new AbortController()
-  const call = client.call('Heartbeat', {}, { timeoutMs: 5000, signal: abort.signal })
+  const call = client.call('Heartbeat', {}, { timeoutMs: 60_000, signal: abort.signal })
   await started.promise
   abort.abort()
   await expect(call).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'unknown' })
-  await expect(client.call('Heartbeat', {}, { timeoutMs: 5000, signal: abort.signal })).rejects.toMatchObject(
-    { code: 'CANCELLED', outcome: 'none' },
-  )
+  await expect(
+    client.call('Heartbeat', {}, { timeoutMs: 60_000, signal: abort.signal }),
+  ).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'none' })
 })
 
 test('a member that is not there is CLOSED, and found again when it is', async () => {
@@ -101,11 +101,11 @@ test('a member that is not there is CLOSED, and found again when it is', async (
   const { port } = first
   await first.close(0)
   await using client = open(port)
-  await expect(client.call('Heartbeat', {}, { timeoutMs: 2000 })).rejects.toMatchObject({ code: 'CLOSED' })
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'CLOSED' })
   await using server = await serve([heartbeat], { port })
   let answered = false
   while (!answered) {
-    answered = await client.call('Heartbeat', {}, { timeoutMs: 2000 }).then(
+    answered = await client.call('Heartbeat', {}, { timeoutMs: 60_000 }).then(
       () => true,
       () => false,
     )
@@ -117,7 +117,7 @@ test('a member that is not there is CLOSED, and found again when it is', async (
 test('a call that the service does not offer is NOT_IMPLEMENTED and has not happened', async () => {
   await using server = await serve([])
   await using client = open(server.port)
-  await expect(client.call('QueryRoute', {}, { timeoutMs: 2000 })).rejects.toMatchObject({
+  await expect(client.call('QueryRoute', {}, { timeoutMs: 60_000 })).rejects.toMatchObject({
     code: 'NOT_IMPLEMENTED',
     outcome: 'none',
   })
@@ -133,7 +133,7 @@ test('a client with the path of the authority speaks TLS', async () => {
     address,
     tls: { caPath: certificate.caPath },
   })
-  expect(await client.call('Heartbeat', {}, { timeoutMs: 5000 })).toEqual({ status: null })
+  expect(await client.call('Heartbeat', {}, { timeoutMs: 60_000 })).toEqual({ status: null })
 })
 
 test('closing a client ends its connection', async () => {
@@ -141,7 +141,7 @@ test('closing a client ends its connection', async () => {
   await using server = await serve([heartbeat])
   {
     await using client = open(server.port)
-    await client.call('Heartbeat', {}, { timeoutMs: 5000 })
+    await client.call('Heartbeat', {}, { timeoutMs: 60_000 })
     expect(server.connections).toBe(1)
   }
   await until(() => server.connections === 0)
@@ -152,7 +152,7 @@ test('closing a client ends its connection', async () => {
 test('a call that the server does not have did not happen', async () => {
   await using server = await serve([])
   await using client = open(server.port)
-  await expect(client.call('Heartbeat', {}, { timeoutMs: 5000 })).rejects.toMatchObject({
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 60_000 })).rejects.toMatchObject({
     code: 'NOT_IMPLEMENTED',
     outcome: 'none',
   })

@@ -1,13 +1,13 @@
 /** Clients that cancel, stop half-way, send too much and vanish, all at once: the server must outlive them. */
 import { type ClientHttp2Session, connect } from 'node:http2'
-import { setTimeout as wait } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { TRANSPORTS } from '../../src/config/config.ts'
 import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import { framed } from '../../src/rpc/transport/framing.ts'
 import type { Method } from '../../src/rpc/service.ts'
-import { budgetOf, grpcClient, serve, unary, until } from './support/rpc-world.ts'
+import { budgetOf, clock, grpcClient, serve, unary, until } from './support/rpc-world.ts'
+import { elapse } from '../support/stepped-clock.ts'
 
 const SEEDS = [1, 2, 3, 4]
 const ROUNDS = 8
@@ -20,7 +20,7 @@ function methods(prng: Prng, fates: { started: number; told: number }): Method[]
       path: '/t.T/Unary',
       async handle(context, request) {
         if (prng.chance(0.3)) expect(context.signal).toBeDefined()
-        await wait(prng.below(20))
+        await elapse(prng.below(20))
         if (prng.chance(0.1)) throw new Error('of a handler')
         return request
       },
@@ -30,7 +30,7 @@ function methods(prng: Prng, fates: { started: number; told: number }): Method[]
       path: '/t.T/Stream',
       async handle() {
         fates.started++
-        await wait(prng.below(10))
+        await elapse(prng.below(10))
         const told = (): void => void fates.told++
         const items = Array.from({ length: 30 }, () => Buffer.alloc(prng.below(60_000)))
         return { items, onDelivered: told, onLost: told }
@@ -54,7 +54,7 @@ function misbehave(session: ClientHttp2Session, prng: Prng): void {
   const bytes = framed(Buffer.alloc(prng.chance(0.9) ? prng.below(3000) : prng.below(2_000_000)))
   stream.write(prng.chance(0.2) ? bytes.subarray(0, prng.below(bytes.byteLength)) : bytes)
   if (prng.chance(0.8)) stream.end()
-  if (prng.chance(0.3)) setTimeout(() => stream.close(prng.below(12)), prng.below(100))
+  if (prng.chance(0.3)) clock.timer(prng.below(100), () => stream.close(prng.below(12)))
 }
 
 async function hostileClient(port: number, prng: Prng): Promise<void> {
@@ -62,9 +62,9 @@ async function hostileClient(port: number, prng: Prng): Promise<void> {
     const session = connect(`http://127.0.0.1:${port}`)
     session.on('error', () => undefined)
     for (let calls = prng.below(CALLS_MAX, 1); calls > 0; calls--) misbehave(session, prng)
-    await wait(prng.below(150))
+    await elapse(prng.below(150))
     if (prng.chance(0.5)) session.close()
-    setTimeout(() => session.destroy(), prng.below(200))
+    clock.timer(prng.below(200), () => session.destroy())
   }
 }
 

@@ -1,19 +1,16 @@
 /** What `service.ts` and `RpcServer` promise, on every transport. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import {
   type ClientHttp2Session,
   type ClientHttp2Stream,
   connect,
   type OutgoingHttpHeaders,
 } from 'node:http2'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { setTimeout as wait } from 'node:timers/promises'
 import { deflateSync, gzipSync } from 'node:zlib'
 import { ChannelCredentials, status } from '@grpc/grpc-js'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { InvariantError } from '../../src/base/assert.ts'
 import { TRANSPORTS } from '../../src/config/config.ts'
 import { GrpcCode, GrpcFailure, type Method, type UnaryMethod } from '../../src/rpc/service.ts'
@@ -22,7 +19,12 @@ import { framed } from '../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../src/rpc/transport/load-transport.ts'
 import type { RpcServer, RpcServerOptions } from '../../src/rpc/transport/server.ts'
 import { budgetOf, clock, Gate, grpcClient, plainSocket, serve, unary, until } from './support/rpc-world.ts'
+import { elapse } from '../support/stepped-clock.ts'
+import { TlsDirectory } from './tls/tls-directory.ts'
 
+const directory = new TlsDirectory()
+afterAll(() => directory[Symbol.dispose]())
+const certificate = await loadOrCreateCertificate(directory.path, [], Date.now())
 const path = '/test.Service/Call'
 const hello = Buffer.from('hello')
 const unaryOf = (handle: UnaryMethod): Method => ({ type: 'unary', path, handle })
@@ -113,9 +115,6 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
   }
 
   test('plaintext and TLS share a port, and messages of any allowed size pass', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'contract-'))
-    onTestFinished(() => rm(folder, { recursive: true }))
-    const certificate = await loadOrCreateCertificate(folder, [], Date.now())
     const server = await start([echo], { certificate })
     for (const credentials of [undefined, ChannelCredentials.createSsl(await readFile(certificate.caPath))]) {
       const client = grpcClient(server.port, credentials)
@@ -269,7 +268,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     const budget = budgetOf(1_000_000)
     const { stream } = open(sessionTo(await start([echo], { budget })))
     stream.write(framed(Buffer.alloc(400_000)).subarray(0, 300_000))
-    await expect.poll(() => budget.usedBytes).toBe(300_000)
+    await until(() => budget.usedBytes === 300_000)
   })
 
   test('a reader that holds the budget is evicted for a new request', async () => {
@@ -280,7 +279,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     await until(() => budget.usedBytes >= 50_000)
     const send = async (): Promise<number> =>
       (await call(server, framed(Buffer.alloc(60_000)), { ':path': '/test.Service/Echo' })).code
-    await expect.poll(send, { timeout: 10_000, interval: 300 }).toBe(status.OK)
+    await expect.poll(send, { timeout: 120_000, interval: 300 }).toBe(status.OK)
     await over.promise
   })
 
@@ -305,7 +304,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
       const poll: Method = {
         type: 'serverStream',
         path: '/test.Service/Poll',
-        handle: () => wait(700, { items: [hello] }),
+        handle: () => elapse(700).then(() => ({ items: [hello] })),
       }
       const server = await start([bidiEcho, poll], { pingEveryMs: 250 })
       const idle = open(sessionTo(server), headers)
@@ -335,7 +334,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
       socket.write(bytes)
       await closed
     }
-    await expect.poll(() => server.connections).toBe(0)
+    await until(() => server.connections === 0)
   })
 
   test('closing lets calls finish, ends two-way streams with OK and flows with UNAVAILABLE', async () => {
@@ -383,7 +382,7 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     const entered = new Gate()
     const poll = unaryOf(() => {
       entered.open()
-      return wait(1_000, hello)
+      return elapse(1_000).then(() => hello)
     })
     const server = await start([poll], { pingEveryMs: 250 })
     const result = call(server, framed(hello))

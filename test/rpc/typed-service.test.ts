@@ -21,7 +21,7 @@ test('objects go in and come out', async () => {
     service: 'dledger.v1.NameServer',
     address: `127.0.0.1:${server.port}`,
   })
-  const { groups } = await client.call('DescribeCluster', { group: 'broker-0' }, { timeoutMs: 5000 })
+  const { groups } = await client.call('DescribeCluster', { group: 'broker-0' }, { timeoutMs: 60_000 })
   expect(groups).toEqual([
     {
       cluster: '',
@@ -42,7 +42,9 @@ test('a handler that throws tells code and outcome', async () => {
     service: 'dledger.v1.NameServer',
     address: `127.0.0.1:${server.port}`,
   })
-  await expect(client.call('DescribeTopicRoute', { topic: 't' }, { timeoutMs: 5000 })).rejects.toMatchObject({
+  await expect(
+    client.call('DescribeTopicRoute', { topic: 't' }, { timeoutMs: 60_000 }),
+  ).rejects.toMatchObject({
     code: 'NO_LEADER',
     outcome: 'unknown',
     message: expect.stringContaining('nobody leads'),

@@ -8,7 +8,9 @@ test('monotonic time goes on, wall time is the time of day', async () => {
   const before = clock.mono()
   await clock.sleep(2, never)
   expect(clock.mono()).toBeGreaterThan(before)
-  expect(Math.abs(clock.wall() - Date.now())).toBeLessThan(1000)
+  const [earlier, wall, later] = [Date.now(), clock.wall(), Date.now()]
+  expect(wall).toBeGreaterThanOrEqual(earlier)
+  expect(wall).toBeLessThanOrEqual(later)
 })
 
 test('a jump of the wall clock moves neither monotonic time nor a timer', async () => {

@@ -138,7 +138,7 @@ test('a rejoin that is interrupted at any call is finished by a repeat, and keep
     const groups = ['a-1', clusterId, 'c-1'].map((id) => expect.objectContaining({ clusterId: id }))
     for (const name of 'abc') expect(await shared(world, name)).toEqual({ ...before, groups })
   }
-}, 60_000)
+})
 
 test('when all groups are restored, the newest backup prevails in any order', async () => {
   const world = await start()

@@ -88,7 +88,7 @@ describe('a receive with an SQL filter', () => {
     expect(filter.readMax).toBeLessThanOrEqual(1_024)
     expect(filter.readAll).toBeGreaterThanOrEqual(4_000)
     expect(filter.readAll).toBeLessThan(4_400)
-  }, 20_000)
+  })
 })
 
 /** Counts what a filter reads, and the most that it reads without letting anything else happen. */

@@ -130,7 +130,7 @@ describe('a delayed message', () => {
     expect(sim.broker.machine.timers.count).toBe(0)
     expect(sim.admin.describeTopic('t').summary.messageCount).toBe(count)
     expect(sim.broker.timerMetrics.latenessMs.cumulative().at(5)).toBe(count)
-  }, 60_000)
+  })
 })
 
 describe('a recall', () => {

@@ -1,5 +1,5 @@
 /** Spooling and resending, against members in memory and the simulated disk. */
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { RejectedSend } from '../../../src/client/api.ts'
 import { prepareSend } from '../../../src/client/send.ts'
 import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.ts'
@@ -8,6 +8,7 @@ import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 import { dropped, fakeGroup, OK } from '../fake-group.ts'
+import { until } from '../../support/stepped-clock.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
@@ -62,7 +63,7 @@ test('spooled sends stay pending while the credentials are refused', async () =>
   const client = await start(new SimDisk())
   expect(await client.send('1')).toBe('spooled')
   Object.assign(client.broker, { isUp: true, refusal: Code.UNAUTHORIZED })
-  await vi.waitFor(() => expect(client.reports.map(({ code }) => code)).toContain('UNAUTHENTICATED'))
+  await until(() => client.reports.some(({ code }) => code === 'UNAUTHENTICATED'))
   expect(client.spooler.status()).toMatchObject({ pending: 1, rejected: 0 })
   client.broker.refusal = 0
   await client.spooler.flush()

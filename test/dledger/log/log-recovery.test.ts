@@ -154,7 +154,7 @@ describe('a crash', () => {
         expectDurable(await contentOf(await reopen(disk)), durable, `operation ${crashAt}, then ${again}`)
       }
     }
-  }, 60_000)
+  })
 })
 
 /** Three segments and a bit, all durable, the mark at the end unless told otherwise. */

@@ -4,14 +4,15 @@ import { REQUESTS_WAITING_MAX } from '../../../src/base/limits.ts'
 import { CallClient } from '../../../src/dledger/peers/call-client.ts'
 import { errorBody, numberHead, readCall, readCancel } from '../../../src/dledger/peers/call-codec.ts'
 import { FrameKind } from '../../../src/dledger/peers/frame-codec.ts'
-import { Pair, realClock, until } from './harness.ts'
+import { Pair, until } from './harness.ts'
+import { steppedClock } from '../../support/stepped-clock.ts'
 
 const soon = { timeoutMs: 10_000 }
 const lost = new BrokerError('NO_LEADER', 'lost', { outcome: 'unknown' })
 
 /** A client on the left side; the test plays the server on the right. */
 function clientOf(pair: Pair): CallClient {
-  const client = new CallClient(pair.left, realClock)
+  const client = new CallClient(pair.left, steppedClock)
   pair.onLeft = (kind, body) => client.frame(kind, body)
   return client
 }

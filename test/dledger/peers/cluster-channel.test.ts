@@ -70,7 +70,7 @@ async function start(net: Net, from: Side = {}, to: Side = {}) {
               memberCertificateFault(one, { cluster: 'c', group: of, names }),
           }
     const clusterId = side.clusterId ?? `id-${group}`
-    return net.start(id, { group, clusterId, members: [], tls, silenceMs: 4_000, connectTimeoutMs: 10_000 })
+    return net.start(id, { group, clusterId, members: [], tls })
   }
   const [a, b] = [await open(A, 'g', from), await open(B, 'h', to)]
   const recorded = new Map([['g', 'id-g']])

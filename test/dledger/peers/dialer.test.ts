@@ -109,32 +109,31 @@ describe('dialling', () => {
   })
 
   test('pauses between dials double up to the limit, less at most half', async () => {
-    const pauses: number[] = []
+    const redials: { ms: number; run: () => void }[] = []
     await using net = await Net.of(A, B)
     const { clock } = net.options(A)
     const counting = {
       ...clock,
       timer: (ms: number, run: () => void) => {
-        if (ms === 1000) return () => undefined
-        pauses.push(ms)
-        return clock.timer(0, run)
+        if (ms < 1000) redials.push({ ms, run })
+        return () => undefined
       },
     }
     const a = new Member(net.options(A, { clock: counting, redialMs: { min: 8, max: 64 }, silenceMs: 4e6 }))
     await a.transport.start()
-    const redials = (): number[] => pauses.filter((ms) => ms < 1e6)
     // Each channel dials by itself.
     const count = 8 * PEER_CHANNELS.length
-    await until(() => redials().length >= count, 'many pauses')
-    await a.transport.close()
     for (let at = 0; at < count; at += PEER_CHANNELS.length) {
+      await until(() => redials.length === at + PEER_CHANNELS.length, 'every channel pauses')
       const whole = Math.min(64, 8 * 2 ** (at / PEER_CHANNELS.length))
-      for (const pause of redials().slice(at, at + PEER_CHANNELS.length)) {
-        expect(pause).toBeGreaterThan(whole / 2 - 1e-9)
-        expect(pause).toBeLessThanOrEqual(whole)
+      for (const { ms, run } of redials.slice(at)) {
+        expect(ms).toBeGreaterThan(whole / 2 - 1e-9)
+        expect(ms).toBeLessThanOrEqual(whole)
+        run()
       }
     }
-    expect(new Set(redials().slice(0, count)).size).toBeGreaterThan(count - 2)
+    await a.transport.close()
+    expect(new Set(redials.map(({ ms }) => ms)).size).toBeGreaterThan(count - 2)
   })
 
   test('after a connection that was up, pauses begin at the shortest again', async () => {
@@ -163,7 +162,7 @@ describe('dialling', () => {
     await using net = await Net.of(A, B)
     const a = await net.start(A, { redialMs: { min: 30_000, max: 30_000 } })
     // The first dial of a fails for nobody listens; the next would come after 15 seconds at least.
-    await until(() => net.wire(A, B).count >= 2, 'a dialled')
+    await until(() => PEER_CHANNELS.every((channel) => a.has('unreached', { channel })), 'a dialled')
     await net.start(B)
     await until(() => a.connected(B), 'a is connected')
   })

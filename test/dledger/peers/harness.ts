@@ -3,8 +3,8 @@
  * the others through wires, so that addresses are known before anybody listens.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import { millis, nodeId, type NodeId } from '../../../src/base/brand.ts'
-import type { Clock, Logger } from '../../../src/base/ports.ts'
+import { nodeId, type NodeId } from '../../../src/base/brand.ts'
+import type { Logger } from '../../../src/base/ports.ts'
 import type { Signal } from '../../../src/base/signal.ts'
 import {
   type ConnectionEvent,
@@ -17,25 +17,11 @@ import {
 } from '../../../src/dledger/peers/api.ts'
 import { Connection } from '../../../src/dledger/peers/connection.ts'
 import { PeerTransport } from '../../../src/dledger/peers/transport.ts'
+import { steppedClock, until } from '../../support/stepped-clock.ts'
+
+export { until }
 
 export const SILENCE_MS = 400
-
-export const realClock: Clock = {
-  mono: () => performance.now(),
-  wall: () => millis(Date.now()),
-  sleep: (ms, signal) =>
-    new Promise((resolve, reject) => {
-      const timer = setTimeout(resolve, ms)
-      signal.addEventListener('abort', () => {
-        clearTimeout(timer)
-        reject(signal.reason as Error)
-      })
-    }),
-  timer: (ms, run) => {
-    const timer = setTimeout(run, ms)
-    return () => clearTimeout(timer)
-  },
-}
 
 export const quiet: Logger = {
   debug: () => undefined,
@@ -45,15 +31,6 @@ export const quiet: Logger = {
   child: () => quiet,
 }
 
-/** Resolves as soon as `holds`, looking after every turn of the loop; rejects after `ms`. */
-export async function until(holds: () => boolean, what: string, ms = 10_000): Promise<void> {
-  const end = performance.now() + ms
-  while (!holds()) {
-    if (performance.now() > end) throw new Error(`waited in vain until ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 2))
-  }
-}
-
 /** Passes on bytes between who connects to `port` and 127.0.0.1:`target`. */
 export class Wire {
   target = 0
@@ -61,6 +38,8 @@ export class Wire {
   frozen = false
   /** How many sockets came in. */
   count = 0
+  /** The wire is cut once, when it has carried this many more bytes. */
+  bytesUntilCut = Infinity
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
 
@@ -75,6 +54,7 @@ export class Wire {
 
   /** Breaks every connection that goes through. New ones are let in. */
   cut(): void {
+    this.bytesUntilCut = Infinity
     for (const socket of this.#sockets) socket.resetAndDestroy()
   }
 
@@ -109,6 +89,8 @@ export class Wire {
       from.setNoDelay(true)
       from.on('data', (chunk) => {
         if (!to.write(chunk)) from.pause()
+        this.bytesUntilCut -= chunk.length
+        if (this.bytesUntilCut <= 0) this.cut()
       })
       to.on('drain', () => {
         if (!this.frozen) from.resume()
@@ -205,7 +187,7 @@ export class Net {
       group: 'g',
       identity: identityOf(id),
       version: '0.0.0',
-      clock: realClock,
+      clock: steppedClock,
       logger: quiet,
       seed: id,
       redialMs: { min: 10, max: 50 },

@@ -10,7 +10,8 @@ import {
   type HelloReply,
 } from '../../../src/dledger/peers/greeting-codec.ts'
 import { GREETING_MS, PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
-import { A, B, identityOf, type Member, Net, realClock, until } from './harness.ts'
+import { A, B, identityOf, type Member, Net, until } from './harness.ts'
+import { elapse, steppedClock } from '../../support/stepped-clock.ts'
 
 /** Somebody who speaks bytes to a member: what it heard, and whether the member ended the connection. */
 class PendingSocket {
@@ -191,7 +192,7 @@ describe('who comes in', () => {
     const pendingSocket = new PendingSocket(b).say(helloFrame())
     await until(() => b.greetings.length === 1, 'it is judged')
     pendingSocket.socket.resetAndDestroy()
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await elapse(20)
     verdict()
     b.judge = () => ({ accepted: true })
     await stillListens(b)
@@ -201,7 +202,7 @@ describe('who comes in', () => {
   test('sockets that say nothing are closed after three seconds', async () => {
     const waiting: { ms: number; run: () => void }[] = []
     const clock: Clock = {
-      ...realClock,
+      ...steppedClock,
       timer: (ms, run) => {
         waiting.push({ ms, run })
         return () => undefined
@@ -221,8 +222,8 @@ describe('who comes in', () => {
   test('at the limit of strangers the oldest makes room, so members still come in', async () => {
     await using net = await Net.of(A, B)
     const patient: Clock = {
-      ...realClock,
-      timer: (ms, run) => (ms === GREETING_MS ? () => undefined : realClock.timer(ms, run)),
+      ...steppedClock,
+      timer: (ms, run) => (ms === GREETING_MS ? () => undefined : steppedClock.timer(ms, run)),
     }
     const b = await net.start(B, { clock: patient })
     const mute: PendingSocket[] = []

@@ -10,6 +10,7 @@ import type { PeerCredentials, PeerTls } from '../../../src/dledger/peers/peer-t
 import { memberCertificateFault } from '../../../src/rpc/tls/member-certificate.ts'
 import { createPki, memberOf } from '../../support/test-pki.ts'
 import { A, B, type Member, Net, until } from './harness.ts'
+import { steppedClock } from '../../support/stepped-clock.ts'
 
 type Mode = PeerTls['mode'] | 'off'
 type Kind = 'member' | 'renewed' | 'client' | 'server' | 'otherGroup' | 'otherCluster' | 'otherCa' | 'expired'
@@ -53,8 +54,7 @@ async function start(
           certificateFault: (one) => memberCertificateFault(one, { cluster: 'c', group: 'g', names }),
         }
   let tls = settings(mode, certificates[kind])
-  // No connection may end because the machine is busy.
-  const member = await net.start(id, { tls: () => tls, silenceMs: 4_000, connectTimeoutMs: 10_000, ...more })
+  const member = await net.start(id, { tls: () => tls, ...more })
   return Object.assign(member, {
     set(next: Mode, credentials = certificates[kind], names: string[] = []) {
       tls = settings(next, credentials, names)
@@ -195,7 +195,7 @@ test('unfinished handshakes count as strangers, and cannot keep a member out', a
   await until(() => secured(a, b), 'both use TLS')
   await until(() => sockets.every(({ closed }) => closed), 'the time for a greeting is over')
   expect(a.transport.usesTls(B)).toBe(true)
-}, 30_000)
+})
 
 test('TLS 1.2 is refused', async () => {
   await using net = await Net.of(A, B)
@@ -213,9 +213,9 @@ test('a TLS handshake may take several times as long as the TCP connection', asy
   await using net = await Net.of(A, B)
   let longestMs = 0
   const slow = createServer((socket) => {
-    const acceptedAt = performance.now()
+    const acceptedAt = steppedClock.mono()
     socket.on('error', () => undefined).resume()
-    socket.on('close', () => (longestMs = Math.max(longestMs, performance.now() - acceptedAt)))
+    socket.on('close', () => (longestMs = Math.max(longestMs, steppedClock.mono() - acceptedAt)))
   })
   await once(slow.listen(0, '127.0.0.1'), 'listening')
   const members = [{ id: B, host: '127.0.0.1', port: (slow.address() as AddressInfo).port }]

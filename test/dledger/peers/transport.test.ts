@@ -3,6 +3,7 @@ import { InvariantError } from '../../../src/base/assert.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { A, B, C, identityOf, Net, SILENCE_MS, until } from './harness.ts'
+import { elapse, steppedClock } from '../../support/stepped-clock.ts'
 
 function text(value: string): Uint8Array {
   return new TextEncoder().encode(value)
@@ -34,7 +35,7 @@ describe('raft messages', () => {
     await until(() => b.raft.length === sizes.length, 'all came')
     for (const [at, { from, body }] of b.raft.entries()) {
       expect(from).toBe(A)
-      const whole = new Uint8Array([...text('head'), ...(sent[at] ?? []), ...text('tail')])
+      const whole = Buffer.concat([text('head'), sent[at] ?? text(''), text('tail')])
       expect(crc32(body)).toBe(crc32(whole))
     }
   })
@@ -130,7 +131,7 @@ test('a member that is paused stays paused on its next connection', async () => 
   )
   a.transport.sendRaft(B, [text('wait')])
   await a.transport.call(B, 1, [], { timeoutMs: 5000 })
-  await new Promise((resolve) => setTimeout(resolve, 20))
+  await elapse(20)
   expect(b.raft).toEqual([])
   b.transport.resume(A)
   await until(() => b.raft.length === 1, 'it came')
@@ -161,15 +162,13 @@ describe('connections that end', () => {
       await until(() => a.connected(B), 'a is connected')
       a.transport.sendRaft(B, [new Uint8Array([at + 1]), body])
       a.transport.flush()
-      // Some of it is on its way, then the wire breaks in the middle of it.
-      await new Promise((resolve) => setTimeout(resolve, 3))
-      if (at < 3) net.wire(A, B).cut()
+      if (at < 3) net.wire(A, B).bytesUntilCut = (at + 1) * 1_000_000
       if (at < 3) await until(() => !a.transport.connected(B, 'raft'), 'the break is seen')
     }
     await until(() => b.raft.at(-1)?.body[0] === 4, 'the last came')
     for (const { body } of b.raft) {
       expect(body.byteLength).toBe(8_000_001)
-      expect(body.every((byte) => byte === body[0])).toBe(true)
+      expect(Buffer.alloc(body.byteLength, body[0]).equals(body)).toBe(true)
     }
   })
 
@@ -190,17 +189,17 @@ describe('connections that end', () => {
     const a = await net.start(A)
     const b = await net.start(B)
     await until(() => a.connected(B) && b.connected(A), 'both are connected')
-    const from = performance.now()
+    const from = steppedClock.mono()
     net.wire(A, B).freeze()
     net.wire(B, A).freeze()
     await until(
       () => a.has('down', { ending: 'silent', direction: 'out', channel: 'raft' }),
       'raft is silent',
     )
-    const took = performance.now() - from
+    const took = steppedClock.mono() - from
     await until(() => a.has('down', { ending: 'silent', direction: 'in', channel: 'call' }), 'call is silent')
     expect(took).toBeGreaterThan(SILENCE_MS * 0.7)
-    expect(took).toBeLessThan(SILENCE_MS * 3)
+    expect(took).toBeLessThanOrEqual(SILENCE_MS * 1.5)
     expect(a.transport.sendRaft(B, [text('lost')])).toBe(false)
     net.wire(A, B).thaw()
     net.wire(B, A).thaw()
@@ -213,7 +212,7 @@ describe('connections that end', () => {
     const b = await net.start(B)
     await until(() => a.connected(B) && b.connected(A), 'both are connected')
     b.transport.pause(A)
-    await new Promise((resolve) => setTimeout(resolve, SILENCE_MS * 3))
+    await elapse(SILENCE_MS * 3)
     expect([...a.events, ...b.events].filter((event) => event.type === 'down')).toEqual([])
   })
 

@@ -129,4 +129,4 @@ test('in 500 records of a running member are all found and repaired by one readi
   expect(hashOf('member')).toBe(intact)
   await log.close()
   await peer.close()
-}, 60_000)
+})

@@ -21,7 +21,7 @@ describe('below the synced mark', () => {
         await expectRepaired(copy, disk, serveOf(whole), `${path} ${offset}`, isLast(disk, path))
       }
     }
-  }, 30_000)
+  })
 
   test('a missing segment, first, in the middle or last, is fetched from a peer', async () => {
     const { disk, whole } = await filled()

@@ -97,5 +97,5 @@ describe('a receiver of a state', () => {
       await expectInstalled(folder)
     }
     expect(crashes).toBeGreaterThan(60)
-  }, 60_000)
+  })
 })

@@ -81,7 +81,7 @@ test('after a power cut at any time around a removal no member lacks an entry th
       for (const member of group.members) expect(member.failure).toBeNull()
     }
   }
-}, 60_000)
+})
 
 test('what every member holds ends where the slowest one ends, also while it is away', async () => {
   const group = await SimGroup.start(3, 1, TINY)

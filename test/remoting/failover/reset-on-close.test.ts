@@ -5,8 +5,8 @@ import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { encodeFrame } from '../../../src/remoting/codec/frame.ts'
 import { resetOnClose } from '../../../src/remoting/failover/reset-on-close.ts'
 import { RemotingConnection } from '../../../src/remoting/server/connection.ts'
-import { RealClock } from '../../../src/store/real-clock.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
+import { steppedClock as clock } from '../../support/stepped-clock.ts'
 
 const logger = new QuietLogger()
 
@@ -36,7 +36,6 @@ test('each connection stays usable and is reset by its close, even if one closes
 test('a drained connection delivers what the kernel still holds, also if the client sends more', async () => {
   const { client, accepted } = await pair()
   await resetOnClose(accepted, logger)
-  const clock = new RealClock()
   const body = Buffer.alloc(4 * 1024 * 1024)
   const gate = { admitRequest: () => undefined, authenticated: () => undefined, received: () => undefined }
   const connection = new RemotingConnection(accepted, gate, 'main', {

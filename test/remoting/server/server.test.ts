@@ -18,15 +18,14 @@ import { BUDGET_EXHAUSTED } from '../../../src/rpc/limits/byte-budget.ts'
 import { sleepOn } from '../../../src/store/sleep.ts'
 import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { startRpcServer } from '../../../src/rpc/transport/server.ts'
-import { RealClock } from '../../../src/store/real-clock.ts'
 import { recordDefects } from '../../support/defects.ts'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { testCalls } from '../../support/test-calls.ts'
+import { steppedClock as clock } from '../../support/stepped-clock.ts'
 
-const clock = new RealClock()
 const ignore = (): void => undefined
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }
 const ANN = { accessKey: 'ann', secretKey: 'secret' }

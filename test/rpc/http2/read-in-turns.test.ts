@@ -9,7 +9,10 @@ test('chunks that take long are read in order, one a turn, with others between t
   const [client, server] = await socketPair()
   let now = 0
   let others = 0
-  const other = setInterval(() => (others += 1), 0)
+  let other = setImmediate(function again() {
+    others += 1
+    other = setImmediate(again)
+  })
   const read: string[] = []
   const turnsOf: number[] = []
   const body = Buffer.from(Array.from({ length: 500_000 }, (_, at) => at % 251))
@@ -21,7 +24,7 @@ test('chunks that take long are read in order, one a turn, with others between t
   })
   client.end(body)
   await once(server, 'end')
-  clearInterval(other)
+  clearImmediate(other)
   expect(read.join('')).toBe(body.toString('hex'))
   expect(read.length).toBeGreaterThan(5)
   expect(new Set(turnsOf).size).toBeGreaterThan(2)

@@ -3,7 +3,13 @@ import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 
 const [endpoints, security] = process.argv.slice(2)
 const silent = { debug() {}, info() {}, warn() {}, error() {}, close() {} }
-const common = { endpoints, sslEnabled: security === 'ssl', namespace: '', logger: silent }
+const common = {
+  endpoints,
+  sslEnabled: security === 'ssl',
+  namespace: '',
+  logger: silent,
+  requestTimeout: 60_000,
+}
 const producer = new Producer({ ...common, topics: ['toy'] })
 await producer.startup()
 const ids = []

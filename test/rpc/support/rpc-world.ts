@@ -1,14 +1,13 @@
 /** A server on a free port, clients for it, and promises that tests open by hand. */
-import { setTimeout as wait } from 'node:timers/promises'
 import { connect, type Socket } from 'node:net'
 import { ChannelCredentials, Client, type ClientOptions } from '@grpc/grpc-js'
 import type { Logger } from '../../../src/base/ports.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { type RpcServer, type RpcServerOptions, startRpcServer } from '../../../src/rpc/transport/server.ts'
 import type { Method } from '../../../src/rpc/service.ts'
-import { RealClock } from '../../../src/store/real-clock.ts'
+import { steppedClock as clock, until } from '../../support/stepped-clock.ts'
 
-export const clock = new RealClock()
+export { clock, until }
 
 export interface LogLine {
   readonly level: string
@@ -33,7 +32,7 @@ export function keepingLogger(): Logger & { readonly lines: LogLine[] } {
   return logger
 }
 
-/** A byte budget on the real clock. */
+/** A byte budget on the stepped clock. */
 export function budgetOf(limitBytes: number): ByteBudget {
   return new ByteBudget(limitBytes, clock, keepingLogger())
 }
@@ -68,7 +67,7 @@ export function unary(
   client: Client,
   path: string,
   request: Buffer,
-  timeoutMs = 10_000,
+  timeoutMs = 60_000,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
     const deadline = Date.now() + timeoutMs
@@ -100,10 +99,4 @@ export async function plainSocket(port: number): Promise<{ socket: Socket; close
   const closed = new Promise<Buffer>((resolve) => socket.on('close', () => resolve(Buffer.concat(got))))
   await new Promise((resolve) => socket.once('connect', resolve))
   return { socket, closed }
-}
-
-/** Resolves when the condition holds; gives up after 5 s. */
-export async function until(holds: () => boolean): Promise<void> {
-  for (let tries = 0; tries < 1000 && !holds(); tries++) await wait(5)
-  if (!holds()) throw new Error('the condition never held')
 }

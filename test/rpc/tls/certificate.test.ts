@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto'
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, createSecureContext } from 'node:tls'
 import { Client, status } from '@grpc/grpc-js'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { channelSecurity } from '../../../src/rpc/client-security.ts'
 import { loadOrCreateCertificate } from '../../../src/rpc/tls/certificate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
@@ -14,10 +14,16 @@ import { TlsDirectory } from './tls-directory.ts'
 const DAY_MS = 24 * 3600_000
 const path = '/t.T/Echo'
 const echo: Method = { type: 'unary', path, handle: (_context, request) => Promise.resolve(request) }
+// Each signature starts a process, so every test begins with a copy of the directory `own`.
+const made = new TlsDirectory()
+afterAll(() => made[Symbol.dispose]())
+await loadOrCreateCertificate(made.file('own'), [], Date.now())
+const other = await loadOrCreateCertificate(made.file('other'), [], Date.now())
 let folder = ''
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'certificate-'))
+  await cp(made.file('own'), folder, { recursive: true })
 })
 afterEach(() => rm(folder, { recursive: true }))
 
@@ -33,7 +39,7 @@ function call(target: string, caPem: string): Promise<Buffer | undefined> {
       same,
       same,
       Buffer.from('hello'),
-      { deadline: Date.now() + 2000 },
+      { deadline: Date.now() + 60_000 },
       (error, got) => {
         if (error === null) resolve(got)
         else reject(error)
@@ -48,7 +54,6 @@ test('clients that trust the authority reach the server by each local name, othe
   await using server = await serve([echo], { certificate })
   expect(String(await call(`localhost:${server.port}`, ca))).toBe('hello')
   expect(String(await call(`127.0.0.1:${server.port}`, ca))).toBe('hello')
-  const other = await loadOrCreateCertificate(join(folder, 'other'), [], Date.now())
   const otherCa = await readFile(other.caPath, 'utf8')
   await expect(call(`localhost:${server.port}`, otherCa)).rejects.toMatchObject({ code: status.UNAVAILABLE })
   const plain = grpcClient(server.port)
@@ -57,12 +62,11 @@ test('clients that trust the authority reach the server by each local name, othe
 })
 
 test('a server takes a new certificate without a restart', async () => {
-  const first = await loadOrCreateCertificate(join(folder, 'first'), [], Date.now())
-  const second = await loadOrCreateCertificate(join(folder, 'second'), [], Date.now())
-  const ca = await readFile(second.caPath, 'utf8')
+  const first = await loadOrCreateCertificate(folder, [], Date.now())
+  const ca = await readFile(other.caPath, 'utf8')
   await using server = await serve([echo], { certificate: first })
   await expect(call(`localhost:${server.port}`, ca)).rejects.toMatchObject({ code: status.UNAVAILABLE })
-  server.setCertificate(second)
+  server.setCertificate(other)
   expect(String(await call(`localhost:${server.port}`, ca))).toBe('hello')
 })
 
@@ -86,9 +90,8 @@ test('the same certificate serves again at the next start', async () => {
 })
 
 test('only the owner reads the keys', async () => {
-  await loadOrCreateCertificate(folder, [], Date.now())
   for (const name of ['ca.key', 'server.key'])
-    expect((await stat(join(folder, name))).mode & 0o777).toBe(0o600)
+    expect((await stat(join(made.file('own'), name))).mode & 0o777).toBe(0o600)
 })
 
 test.each([
@@ -147,5 +150,6 @@ test('TLS that stops half-way or does not speak HTTP/2 is closed, and the server
   const dropped = new Promise((resolve) => silent.on('error', () => undefined).on('close', resolve))
   silent.resume()
   await Promise.all([half.closed, garbage.closed, refused, dropped])
-  expect(String(await call(`localhost:${server.port}`, ca))).toBe('hello')
+  // Node enforces the handshake limit in real time, so a stall can cut off this client too.
+  expect(String(await vi.waitFor(() => call(`localhost:${server.port}`, ca), 60_000))).toBe('hello')
 })

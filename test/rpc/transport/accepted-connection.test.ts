@@ -127,7 +127,7 @@ beforeAll(async () => {
   ])
 }, 120_000)
 
-describe.each(TRANSPORTS)('transport %s', { timeout: 30_000 }, (name) => {
+describe.each(TRANSPORTS)('transport %s', (name) => {
   async function start(options: Partial<RpcServerOptions> = {}) {
     const seen: CallContext[] = []
     const clock = new ManualClock()

@@ -19,6 +19,10 @@ import {
   keepingLogger,
 } from '../support/rpc-world.ts'
 import type { Signal } from '../../../src/base/signal.ts'
+import { RealClock } from '../../../src/store/real-clock.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+const HOUR_MS = 3_600_000
 
 function answering(handle: (context: CallContext) => Promise<Uint8Array>): Method {
   return { type: 'unary', path: '/t.T/Call', handle }
@@ -30,26 +34,29 @@ test('the context tells metadata, both addresses and the deadline', async () => 
     answering((context) => {
       seen.push(context.metadata('user-agent')?.startsWith('grpc-node-js'), context.metadata('x-none'))
       seen.push(context.peer.startsWith('127.0.0.1:'), context.localAddress === `127.0.0.1:${server.port}`)
-      seen.push(Math.round((context.deadlineMono - performance.now()) / 1000))
+      seen.push(Math.round((context.deadlineMono - clock.mono()) / HOUR_MS))
       return Promise.resolve(Buffer.alloc(0))
     }),
   ])
   const client = grpcClient(server.port)
-  await unary(client, '/t.T/Call', Buffer.alloc(0), 7000)
+  await unary(client, '/t.T/Call', Buffer.alloc(0), 7 * HOUR_MS)
   expect(seen).toEqual([true, undefined, true, true, 7])
   client.close()
 })
 
 test('a deadline beyond what a timer can wait for does not abort', async () => {
   const aborted = new Gate<boolean>()
-  await using server = await serve([
-    answering(async (context) => {
-      const { signal } = context
-      await new Promise((resolve) => setTimeout(resolve, 30))
-      aborted.open(signal.aborted)
-      return Buffer.alloc(0)
-    }),
-  ])
+  await using server = await serve(
+    [
+      answering(async (context) => {
+        const { signal } = context
+        await new Promise((resolve) => setTimeout(resolve, 30))
+        aborted.open(signal.aborted)
+        return Buffer.alloc(0)
+      }),
+    ],
+    { clock: new RealClock() },
+  )
   const session = connect(`http://127.0.0.1:${server.port}`)
   const headers = { ':method': 'POST', ':path': '/t.T/Call', 'content-type': 'application/grpc' }
   session.request({ ...headers, 'grpc-timeout': '99999999H' }).end(framed(Buffer.alloc(0)))
@@ -162,21 +169,28 @@ test('a call that was answered does not abort its signal', async () => {
 })
 
 test('the signal aborts when the connection closes and when the deadline passes', async () => {
+  const manual = new ManualClock()
   const signals: Signal[] = []
-  await using server = await serve([
-    answering((context) => {
-      signals.push(context.signal)
-      return new Promise(() => undefined)
-    }),
-  ])
+  await using server = await serve(
+    [
+      answering((context) => {
+        signals.push(context.signal)
+        return new Promise(() => undefined)
+      }),
+    ],
+    { clock: manual, pingEveryMs: 3 * HOUR_MS },
+  )
   const first = grpcClient(server.port)
-  await expect(unary(first, '/t.T/Call', Buffer.alloc(0), 100)).rejects.toMatchObject({
-    code: status.DEADLINE_EXCEEDED,
-  })
+  const late = unary(first, '/t.T/Call', Buffer.alloc(0), HOUR_MS)
+  await until(() => signals.length === 1)
+  manual.advance(HOUR_MS + 1_000)
+  await expect(late).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED })
   await until(() => signals[0]?.aborted === true)
   void unary(first, '/t.T/Call', Buffer.alloc(0)).catch(() => undefined)
   await until(() => signals.length === 2)
-  await server.close(0)
+  const closed = server.close(0)
+  manual.advance(0)
   await until(() => signals[1]?.aborted === true)
+  await closed
   first.close()
 })

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { connect } from 'node:http2'
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js'
 import { afterEach, expect, test } from 'vitest'
@@ -5,6 +6,7 @@ import { framed } from '../../../src/rpc/transport/framing.ts'
 import type { RpcServer } from '../../../src/rpc/transport/server.ts'
 import { type Flow, type FlowMethod, GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
 import { grpcClient, Gate, same, serve } from '../support/rpc-world.ts'
+import { elapse } from '../../support/stepped-clock.ts'
 
 const closers: (() => Promise<void> | void)[] = []
 
@@ -71,7 +73,7 @@ test('a handler writes no faster than its client reads', async () => {
   await new Promise((resolve) => stream.once('response', resolve))
   for (let last = -1; last !== sent; ) {
     last = sent
-    await new Promise((resolve) => setTimeout(resolve, 100))
+    await elapse(100)
   }
   expect(sent).toBeLessThan(20)
   let bytes = 0
@@ -96,17 +98,14 @@ test('a handler that waits learns at once that its client is gone', async () => 
 })
 
 test('a server that stops breaks the call off as unavailable, not as complete', async () => {
-  const flows = new Gate<Flow>()
   const { server, call } = await started(async (_context, _request, flow) => {
-    flows.open(flow)
     await flow.send(Buffer.from('one'))
     await new Promise<void>((resolve) => flow.over.addEventListener('abort', () => resolve()))
   })
-  const ends = outcome(call())
-  await flows.promise
-  await new Promise((resolve) => setTimeout(resolve, 50))
-  const startedMs = performance.now()
-  await server.close(5_000)
+  const stream = call()
+  const ends = outcome(stream)
+  await once(stream, 'data')
+  // The grace period outlasts the test: the server must end the call by itself.
+  await server.close(600_000)
   expect(await ends).toEqual([['one'], GrpcCode.UNAVAILABLE])
-  expect(performance.now() - startedMs).toBeLessThan(2_000)
 })

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { detectProtocol } from '../../../src/rpc/transport/port-gate.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { grpcClient, plainSocket, serve, unary, until } from '../support/rpc-world.ts'
+import { elapse } from '../../support/stepped-clock.ts'
 
 const path = '/t.T/Echo'
 const echo: Method = { type: 'unary', path, handle: (_context, request) => Promise.resolve(request) }
@@ -85,7 +86,7 @@ describe('a server', () => {
     await using server = await serve([echo], { prefaceMsMax: 50 })
     const client = grpcClient(server.port)
     await unary(client, path, Buffer.from('a'))
-    await new Promise((resolve) => setTimeout(resolve, 150))
+    await elapse(150)
     expect(server.connections).toBe(1)
     await unary(client, path, Buffer.from('b'))
     client.close()
@@ -94,7 +95,7 @@ describe('a server', () => {
   test('refuses plaintext when it is told to', async () => {
     await using server = await serve([echo], { plaintext: false })
     const client = grpcClient(server.port)
-    await expect(unary(client, path, Buffer.alloc(0), 1000)).rejects.toMatchObject({
+    await expect(unary(client, path, Buffer.alloc(0))).rejects.toMatchObject({
       code: status.UNAVAILABLE,
     })
     client.close()

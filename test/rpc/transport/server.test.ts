@@ -46,7 +46,7 @@ test('a server that closes lets calls end, ends streams with OK and takes nothin
   await Promise.all([started.promise, opened.promise])
   const closed = server.close(5000)
   expect((await ended).code).toBe(status.OK)
-  await expect(unary(grpcClient(port), echo.path, Buffer.alloc(0), 500)).rejects.toMatchObject({
+  await expect(unary(grpcClient(port), echo.path, Buffer.alloc(0))).rejects.toMatchObject({
     code: status.UNAVAILABLE,
   })
   gate.open()

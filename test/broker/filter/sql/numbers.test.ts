@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import {
   compareDoubles,
@@ -57,12 +58,12 @@ test.each<readonly [string, number | undefined]>([
   expect(parseDouble(text)).toBe(value)
 })
 
-test('a long text of digits is read in no time', () => {
-  const began = performance.now()
-  expect(parseDouble(`${'1'.repeat(16_000)}x`)).toBeUndefined()
-  expect(parseInteger('1'.repeat(16_000))).toBeUndefined()
-  expect(parseInteger(`${'0'.repeat(16_000)}x`)).toBeUndefined()
-  expect(performance.now() - began).toBeLessThan(100)
+test('a long text of digits is read in linear time', () => {
+  // The steps of a regular expression cannot be counted. At this length a linear scan takes milliseconds and quadratic
+  // backtracking takes hours, which only the timeout of `vm` can interrupt.
+  const [ones, zeros] = ['1'.repeat(4_000_000), '0'.repeat(4_000_000)]
+  const read = (): unknown[] => [parseDouble(`${ones}x`), parseInteger(ones), parseInteger(`${zeros}x`)]
+  expect(runInNewContext('read()', { read }, { timeout: 25_000 })).toEqual([undefined, undefined, undefined])
 })
 
 describe('numbers are ordered as in Java', () => {

@@ -5,6 +5,8 @@ import { parseSql } from '../../../../src/broker/filter/sql/parse.ts'
 import { SqlFault, type TruthNode } from '../../../../src/broker/filter/sql/tree.ts'
 import { expressions, naively, propertySets, sqlOf } from './naive.ts'
 
+const READS_PER_CHARACTER_MAX = 50
+
 function faultOf(sql: string): SqlFault {
   try {
     parseSql(sql)
@@ -79,14 +81,26 @@ describe('the cost of a filter is bounded', () => {
     fc.assert(
       fc.property(text, (pattern) => {
         const sql = pattern.join('').repeat(3_000).slice(0, 16_000)
-        const began = performance.now()
-        legalOrNot(sql)
-        expect(performance.now() - began).toBeLessThan(1_000)
+        expect(readsOf(sql, READS_PER_CHARACTER_MAX * sql.length)).toBeGreaterThan(0)
       }),
       { numRuns: 25 },
     )
   })
 })
+
+/** Counts how often the parser reads from the text. Throws beyond `readsMax`, so that endless backtracking ends too. */
+function readsOf(sql: string, readsMax: number): number {
+  let reads = 0
+  const text = Object(sql) as Record<string, unknown>
+  for (const method of ['charAt', 'charCodeAt', 'slice', 'substr', 'substring'] as const) {
+    text[method] = (start: number, end?: number) => {
+      if (++reads > readsMax) throw new Error(`the parser read more than ${readsMax} times`)
+      return sql[method](start, end)
+    }
+  }
+  legalOrNot(text as unknown as string)
+  return reads
+}
 
 function legalOrNot(sql: string): TruthNode | SqlFault {
   try {
