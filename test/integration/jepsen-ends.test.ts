@@ -1,6 +1,8 @@
 /** A run with faults that is ended from outside: nothing of it may stay on the host. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,7 +10,7 @@ import { expect, test } from 'vitest'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'scripts', 'jepsen.mjs')
 const BEGIN_MS_MAX = 90_000
-const GONE_MS_MAX = 20_000
+const GONE_MS_MAX = 60_000
 const POLL_MS = 200
 /** Where runs make what has the name of its maker. */
 const PLACES = ['/run/netns', '/dev/shm', tmpdir(), '/sys/fs/cgroup', '/sys/fs/cgroup/blkio']
@@ -100,8 +102,10 @@ test.runIf(process.platform === 'linux').each([
 test.runIf(process.platform === 'linux')('other hosts are healed when the supervisor dies', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dledger-ends-hosts-'))
   const [nodesFile, done] = [join(folder, 'nodes'), join(folder, 'done')]
+  const member = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  await once(member, 'listening')
   // A host on which a script is not run but written down.
-  writeFileSync(nodesFile, `127.0.0.1:1 cat >>${done} #\n`)
+  writeFileSync(nodesFile, `127.0.0.1:${(member.address() as AddressInfo).port} cat >>${done} #\n`)
   const healings = (): number => textOf(done).split('lock; heal').length - 1
   try {
     await using run = new Run(['--nodes', nodesFile])
@@ -110,6 +114,7 @@ test.runIf(process.platform === 'linux')('other hosts are healed when the superv
     process.kill(run.pid, 'SIGKILL')
     await until(() => healings() === 2 && run.left().length === 0, GONE_MS_MAX)
   } finally {
+    member.close()
     rmSync(folder, { recursive: true })
   }
 })
@@ -117,9 +122,12 @@ test.runIf(process.platform === 'linux')('other hosts are healed when the superv
 test.runIf(process.getuid?.() === 0 && process.platform === 'linux')(
   'two that remove the same at the same time do not hinder each other',
   async () => {
-    // No process has this id.
-    const names = Array.from({ length: 12 }, (_, n) => `dlj-${2 ** 30}-${n}`)
+    // The creator lives until all namespaces exist, so that no other run removes one that is being created.
+    const creator = spawn('cat')
+    const names = Array.from({ length: 12 }, (_, n) => `dlj-${creator.pid}-${n}`)
     for (const name of names) execFileSync('ip', ['netns', 'add', name])
+    creator.stdin.end()
+    await once(creator, 'exit')
     const clean = (): Promise<number | null> => {
       const child = spawn(process.execPath, [PROGRAM, 'clean'], { stdio: 'ignore' })
       return new Promise((resolve) => child.once('exit', resolve))

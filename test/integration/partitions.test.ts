@@ -1,9 +1,12 @@
 /** The fault scripts on namespaces of their own: what a person would run by hand, and that nothing stays behind. */
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { WAIT } from '../../harness/wait.ts'
 import {
   makeNamespaces,
   type Namespaces,
@@ -11,6 +14,9 @@ import {
   removeNamespaces,
 } from '../../jepsen-like/cluster/namespaces.ts'
 import { runScript } from '../../jepsen-like/scripts.ts'
+import { type Probe, startProbe } from '../jepsen-like/udp-probe.ts'
+
+const DATAGRAMS_MIN = 20
 
 const why = noNamespaces()
 const possible = test.runIf(why === '')
@@ -31,25 +37,31 @@ function made(): { spaces: Namespaces; nodes: string } {
   return { spaces, nodes }
 }
 
-/** From whom each member hears: sends one datagram from everybody to everybody. */
-function hearing(spaces: Namespaces): string[] {
-  const listen = `const s=require('dgram').createSocket('udp4'),h=new Set();s.on('message',(m)=>h.add(String(m)));
-    s.bind(7000);setTimeout(()=>{console.log([...h].sort().join(''));process.exit()},3000)`
-  const speak = (id: number): string => `const s=require('dgram').createSocket('udp4');
-    const all='${spaces.members.map((member) => member.host).join()}'.split(',');
-    setInterval(()=>all.forEach((a)=>s.send('${id}',7000,a,()=>{})),50);setTimeout(()=>process.exit(),2500)`
-  const script = spaces.members.flatMap(({ id, prefix }) => [
-    `${prefix.join(' ')} node -e "${listen}" > ${folder}/heard-${id} &`,
-    `${prefix.join(' ')} node -e "${speak(id)}" &`,
-  ])
-  execFileSync('sh', ['-c', `${script.join('\n')}\nwait`], { timeout: 30_000 })
-  return spaces.members.map(({ id }) =>
-    execFileSync('cat', [join(folder, `heard-${id}`)], { encoding: 'utf8' }).trim(),
+/**
+ * `senders` has the ids that each member must hear. All members send to all, until `DATAGRAMS_MIN` have arrived on
+ * every open link. No datagram may have arrived on another link by then.
+ */
+async function expectHeard(probes: readonly Probe[], senders: readonly string[], what = ''): Promise<void> {
+  const tag = randomUUID()
+  const heard = (countMin: number): string[] =>
+    probes.map((probe) =>
+      [1, 2, 3]
+        .filter((id) => probe.arrivals(tag).filter(({ from }) => from === id).length >= countMin)
+        .join(''),
+    )
+  await vi.waitFor(
+    () => {
+      for (const from of probes) for (const to of probes) from.send(to, tag)
+      expect(heard(DATAGRAMS_MIN), what).toEqual(senders)
+    },
+    { ...WAIT, interval: 20 },
   )
+  expect(heard(1), what).toEqual(senders)
 }
 
 possible('each script cuts exactly what its page says, and heal ends it', async () => {
   const { spaces, nodes } = made()
+  const probes = await Promise.all(spaces.members.map(startProbe))
   const shapes: readonly (readonly [string, readonly string[], readonly string[]])[] = [
     ['isolate', ['198.18.0.2'], ['13', '2', '13']],
     ['split', ['198.18.0.1'], ['1', '23', '23']],
@@ -60,10 +72,10 @@ possible('each script cuts exactly what its page says, and heal ends it', async 
   ]
   for (const [script, words, heard] of shapes) {
     await runScript(nodes, script, ...words)
-    expect([script, ...hearing(spaces)]).toEqual([script, ...heard])
+    await expectHeard(probes, heard, script)
     await runScript(nodes, 'heal')
   }
-  expect(hearing(spaces)).toEqual(['123', '123', '123'])
+  await expectHeard(probes, ['123', '123', '123'])
   const rules = execFileSync('ip', ['-n', spaces.members[0]?.prefix.at(-1) ?? '', 'rule'], {
     encoding: 'utf8',
   })
@@ -72,6 +84,7 @@ possible('each script cuts exactly what its page says, and heal ends it', async 
 
 possible('scripts stack in any order, status shows the sum, and heal removes it', async () => {
   const { spaces, nodes } = made()
+  const probes = await Promise.all(spaces.members.map(startProbe))
   writeFileSync(join(folder, 'cli.cjs'), '')
   vi.stubEnv('DLEDGER_CLI', join(folder, 'cli.cjs'))
   onTestFinished(() => void vi.unstubAllEnvs())
@@ -84,7 +97,7 @@ possible('scripts stack in any order, status shows the sum, and heal removes it'
   await runScript(nodes, 'one-way', '198.18.0.1', '198.18.0.2')
   await runScript(nodes, 'bridge', '198.18.0.3')
   await runScript(nodes, 'one-way', '198.18.0.2')
-  expect(hearing(spaces)).toEqual(['13', '23', '13'])
+  await expectHeard(probes, ['13', '23', '13'])
   expect(await runScript(nodes, 'status')).toContain(
     '198.18.0.1: hears nothing from 198.18.0.2\n198.18.0.2: hears nothing from 198.18.0.1\n198.18.0.3: hears nothing from 198.18.0.2\n',
   )
@@ -102,7 +115,7 @@ possible('scripts stack in any order, status shows the sum, and heal removes it'
     const [script = '', ...words] = fault.split(' ')
     await runScript(nodes, script, ...words)
   }
-  expect(hearing(spaces)).toEqual(['1', '2', '3'])
+  await expectHeard(probes, ['1', '2', '3'])
   await runScript(nodes, 'heal')
   expect(rules()).toEqual(healthy)
 })
@@ -156,11 +169,13 @@ possible('a script that names nobody says so and cuts nothing', async () => {
   expect(await runScript(nodes, 'heal')).toBe('')
 })
 
-possible('namespaces are gone with everything that ran in them', () => {
+possible('namespaces are gone with everything that ran in them', async () => {
   const { spaces } = made()
   const name = spaces.members[0]?.prefix.at(-1) ?? ''
-  execFileSync('sh', ['-c', `ip netns exec ${name} sleep 1000 >/dev/null 2>&1 &`])
+  const child = spawn('ip', ['netns', 'exec', name, 'sh', '-c', 'echo; exec sleep 1000'])
+  await once(child.stdout, 'data')
   expect(removeNamespaces(process.pid)).toHaveLength(5)
+  expect(await once(child, 'exit')).toEqual([null, 'SIGKILL'])
   const left = execFileSync('ip', ['netns', 'list'], { encoding: 'utf8' })
   expect(left).not.toContain(`dlj-${process.pid}-`)
 })
