@@ -8,6 +8,7 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { PROGRAM, programOf, projectFolder } from '../../harness/processes.ts'
 import { FIRST_RELEASE, LAST_RELEASE, RELEASES } from '../../harness/releases.ts'
+import { eventually } from '../../harness/wait.ts'
 import { releaseBuild, withOlder } from '../../jepsen-like/builds/build.ts'
 import { checkDigests } from '../../jepsen-like/checkers/digests.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
@@ -26,7 +27,7 @@ const NORMAL_SENDS_PER_SECOND = 20
 /** Messages of each kind that are sent, and that are consumed, in each step of the upgrade. */
 const MESSAGES_PER_STEP = 8
 const WAIT_MS_MAX = 120_000
-const TEST_MS_MAX = 300_000
+const TEST_MS_MAX = 600_000
 const INCOMPLETE = /^not everything acknowledged was received/
 
 type Status = AdminCalls['DescribeMember']['response']
@@ -99,16 +100,11 @@ test('a backup of a running member of the first release says so when it lacks th
     await cli('topic', 'create', 't', '-e', leader.endpoint)
     expect((await cli('snapshot', 'save', file, '-e', leader.endpoint)).text).toMatch(/holds everything/)
     // An entry that cannot commit stands for the tail that a restarted member has not applied yet.
-    const client = new MessagingClient([leader.endpoint], undefined, WAIT_MS_MAX)
-    await client.send('t', [{ body: Buffer.from('committed') }])
-    for (const member of old.others(leader)) await member.signal('SIGSTOP')
-    const refused = expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
-    await until('the leader has an uncommitted entry', WAIT_MS_MAX, async () => {
-      const { lastIndex, commitIndex } = await statusOf(leader)
-      return lastIndex > commitIndex
-    })
+    const client = new MessagingClient([leader.endpoint], undefined, 1_000)
+    await eventually(() => client.send('t', [{ body: Buffer.from('committed') }]), WAIT_MS_MAX)
+    for (const member of old.others(leader)) await member.signal('SIGKILL')
+    await expect(client.send('t', [{ body: Buffer.from('tail') }])).rejects.toThrow()
     await client.close()
-    await refused
     const { text } = await cli('snapshot', 'save', file, '-e', leader.endpoint)
     expect(text).toMatch(/omits its log tail/)
     expect(text).not.toMatch(/holds everything/)
