@@ -67,13 +67,16 @@ test('the leaders of a host move when it loses power and return after its boot, 
   await awaitLeaders('vm3', 'vm2', 'vm3')
   await lab.boot('vm1')
   await awaitLeaders(...SERVERS)
+  // systemd also reports `no` for a unit that does not exist.
+  expect(await lab.asRoot('vm1', 'systemctl show --value -p LoadState dledger-join')).toBe('loaded\n')
   expect(await lab.asRoot('vm1', 'systemctl show --value -p ConditionResult dledger-join')).toBe('no\n')
 })
 
 test('the target and a rolling restart replace the processes', async () => {
   const pids = async (): Promise<string[]> =>
-    (await lab.asRoot('vm2', `systemctl show --value -p MainPID dledger-namesrv ${MEMBERS}`)).match(/\d+/g) ??
-    []
+    (await lab.asRoot('vm2', `systemctl show --value -p MainPID dledger-namesrv ${MEMBERS}`)).match(
+      /[1-9]\d*/g,
+    ) ?? []
   const seen = await pids()
   await lab.asRoot('vm2', 'systemctl restart dledger.target')
   seen.push(...(await pids()))

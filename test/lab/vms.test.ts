@@ -70,6 +70,7 @@ test('the installed scripts find the leader, spare ssh, and heal by their timers
   expect(await faultRules()).toEqual([])
 
   await withScripts('$faults/isolate vm1')
+  expect(await faultRules()).not.toEqual([])
   await lab.run('vm1', 'ssh vm2 true')
   const status = (): Promise<string> => operate('dledger-cli status || true')
   await vi.waitFor(async () => expect(await status()).toContain('member 1 cannot reach'), WAIT)
@@ -89,7 +90,7 @@ test('the chaos tests take the directory of init', async () => {
     `node ${CHECKOUT_PATH}/dist-jepsen/jepsen-like/main.js ${options}`,
   )
   expect(output).toMatch(/^ {2}isolate-leader +1 times/m)
-  expect(output).toMatch(/^[1-9]\d* passed, 0 failed/m)
+  expect(output).toMatch(/^verdict: true$/m)
   expect(await faultRules()).toEqual([])
 })
 
@@ -129,6 +130,9 @@ test('the group is restored from an incremental backup after all disks are lost'
 })
 
 test('full disks are freed without a restart, and other topics keep their messages', async () => {
+  const pids = (): Promise<string[]> =>
+    Promise.all(SERVERS.map((host) => lab.asRoot(host, 'systemctl show --value -p MainPID dledger-broker')))
+  const before = await pids()
   await operate(
     'dledger-cli topic create unread\ndledger-cli produce unread "still here"\ndledger-cli topic create noisy',
   )
@@ -138,7 +142,8 @@ test('full disks are freed without a restart, and other topics keep their messag
   const [free = ''] = blocksUnder(RETENTION, 'Freeing space')
   await operate(free.replace('purge noisy', 'purge noisy --yes'))
   await operate(`${HEALTHY}\ndledger-cli produce unread "sends are back"`)
-  expect(await operate('dledger-cli consume unread --group readers -n 2 --timeout 2m')).toContain(
-    'still here',
-  )
+  const unread = await operate('dledger-cli consume unread --group readers -n 2 --timeout 2m')
+  expect(unread).toContain('still here')
+  expect(unread).toContain('sends are back')
+  expect(await pids()).toEqual(before)
 })
