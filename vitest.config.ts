@@ -3,9 +3,15 @@
  * `npx vitest run FILE` runs any file. Tests with real processes need `npm run build` first.
  */
 import { defineConfig } from 'vitest/config'
+import { timesReporter } from './test/support/times-reporter.ts'
 
 /** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
-const ISOLATED = ['test/store/**/*.test.ts', 'test/observe/**/*.test.ts', 'test/console/core/poller.test.ts']
+const ISOLATED = [
+  'store/{level-kv,real-clock,thread-pool}',
+  'observe/*',
+  'console/core/poller',
+  'jepsen-like/fault-context',
+].map(testFile)
 
 /** Unit tests that take too long for `npm test`: about a second or more per file. */
 const SLOW = [
@@ -25,7 +31,8 @@ const SLOW = [
   'broker/machine/{large-counters,machine,model,rows/{loadable,loader},ledger/{machine,move,page}}',
   'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/pop,dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant},lite/lite,mqtt/{apply-mqtt,limits},queue/deleted-queues,retention/floor,timer/timer-sums}',
-  'cli/{cert/cert-files,init/init-command,output/text-table}',
+  'ci/*',
+  'cli/{cert/cert-files,command-table,init/init-command,output/text-table}',
   'client/spool/spool-store',
   'dledger/{repair,tables}/*',
   'dledger/{server,log/{log-recovery,page-loader},membership/forced-recovery,snapshot/receiver-crash}',
@@ -47,77 +54,13 @@ const SLOW = [
 ].map(testFile)
 
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
-const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{disk-space,planned-stop,seed,status}}'].map(testFile)
+const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{disk-space,planned-stop,renew,seed,status}}'].map(
+  testFile,
+)
 
 /** The tests with real processes that `npm test` runs. */
-const SMOKE = integration(['command-line', 'metrics', 'topics'])
+const SMOKE = [testFile('integration/{command-line,metrics,topics}')]
 
-/** Tests with real processes that mostly wait and assert no short latency, so they can run side by side. */
-const CONCURRENT = integration([
-  'access',
-  'amqp-protocols',
-  'apache-admin',
-  'backups',
-  'traffic-metrics',
-  'bench',
-  'amqp-groups',
-  'broker-conf',
-  'classic-failover',
-  'cli-input',
-  'cluster-administration',
-  'cluster-consumer-calls',
-  'cluster-ledgers',
-  'cluster-receive',
-  'cluster-send',
-  'mqtt-groups',
-  'console',
-  'containers',
-  'debug-bundle',
-  'derived-data',
-  'dev-groups',
-  'doctor',
-  'drill',
-  'every-call',
-  'fifo',
-  'folders',
-  'forward',
-  'front-end',
-  'front-end-tls',
-  'growth',
-  'group-links',
-  'grpc-js-transport',
-  'loaded-code',
-  'member-addresses',
-  'member-calls',
-  'message-options',
-  'migrate',
-  'monitor',
-  'mqtt-access',
-  'amqp-access',
-  'mqtt-listeners',
-  'mqtt-operations',
-  'amqp-operations',
-  'namespaces',
-  'namesrv',
-  'operator',
-  'push',
-  'query',
-  'quotas',
-  'recovery',
-  'renew',
-  'rot',
-  'securing',
-  'service',
-  'status',
-  'tls',
-  'transaction',
-  'typescript-client',
-  'upgrade',
-  'users',
-  'verify',
-])
-
-/** A file of these that no list above names runs alone, in the project `serial`. */
 const REAL_PROCESSES = ['test/integration/**/*.test.ts']
 
 /** Tests of the web console in Chromium. */
@@ -138,16 +81,17 @@ const MIGRATION = ['test/migration/**/*.test.ts']
 /** Compares messages with those of Apache RocketMQ. Only `.ci/run --full` runs it. */
 const DIFFERENTIAL = ['test/interop/differential/apache.test.ts']
 
-const SHORT = { testTimeout: 30_000, hookTimeout: 30_000 }
-const LONG = { testTimeout: 120_000, hookTimeout: 120_000 }
+/** A timeout only guards against a hang, so it is far above what a busy host needs. */
+const TIMEOUT_MS = 600_000
+/** harness/ports.ts has one set of ports for each worker. */
+const PROCESS_WORKERS = 4
 
 export default defineConfig({
   test: {
-    reporters: ['minimal'],
+    reporters: ['minimal', timesReporter],
     onUnhandledError: (error) => !isClosedTelemetry(error.stack ?? ''),
     projects: [
       project('unit', 0, '100%', {
-        ...SHORT,
         include: ['test/**/*.test.ts'],
         exclude: [
           ...ISOLATED,
@@ -164,35 +108,33 @@ export default defineConfig({
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
-      project('isolated', 0, '100%', { ...SHORT, include: ISOLATED }),
-      project('slow', 0, '100%', { ...LONG, testTimeout: 240_000, include: SLOW, isolate: false }),
-      project('fuzz', 0, '100%', { ...LONG, testTimeout: 240_000, include: FUZZ }),
-      project('smoke', 1, 1, { ...LONG, include: SMOKE }),
-      project('concurrent', 2, 3, { ...LONG, include: CONCURRENT }),
-      project('serial', 3, 1, { ...LONG, include: REAL_PROCESSES, exclude: [...SMOKE, ...CONCURRENT] }),
-      project('browser', 4, 2, { ...LONG, include: BROWSER }),
-      project('prometheus', 5, 1, { ...LONG, include: PROMETHEUS }),
-      project('lab', 6, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
-      project('release', 7, 1, { ...LONG, include: RELEASE }),
-      project('migration', 8, 1, { testTimeout: 600_000, hookTimeout: 600_000, include: MIGRATION }),
-      project('differential', 9, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
+      project('isolated', 0, '100%', { include: ISOLATED }),
+      project('slow', 0, '100%', { include: SLOW, isolate: false }),
+      project('fuzz', 0, '100%', { include: FUZZ }),
+      project('smoke', 1, PROCESS_WORKERS, { include: SMOKE }),
+      project('integration', 1, PROCESS_WORKERS, { include: REAL_PROCESSES, exclude: SMOKE }),
+      project('browser', 2, 2, { include: BROWSER }),
+      project('prometheus', 3, 1, { include: PROMETHEUS }),
+      project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
+      project('release', 5, 1, { include: RELEASE }),
+      project('migration', 6, 1, { include: MIGRATION }),
+      project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
     ],
   },
 })
 
-/** Projects with the same `groupOrder` run together, and lower groups finish first. */
+/** Projects with the same `groupOrder` run together, and lower groups finish first. Groups above 0 start real processes. */
 function project(name: string, groupOrder: number, maxWorkers: number | string, options: object) {
-  const setupFiles = ['test/support/property-seed.ts']
+  const setupFiles = ['test/support/property-seed.ts', 'test/support/byte-equality.ts']
   if (groupOrder > 0) setupFiles.push('test/support/real-processes.ts')
-  return { test: { ...options, name, maxWorkers, setupFiles, pool: 'forks', sequence: { groupOrder } } }
+  const defaults = { testTimeout: TIMEOUT_MS, hookTimeout: TIMEOUT_MS }
+  return {
+    test: { ...defaults, ...options, name, maxWorkers, setupFiles, pool: 'forks', sequence: { groupOrder } },
+  }
 }
 
 function testFile(name: string): string {
   return `test/${name}.test.ts`
-}
-
-function integration(names: readonly string[]): string[] {
-  return names.map((name) => testFile(`integration/${name}`))
 }
 
 /**

@@ -264,7 +264,7 @@ export class Group {
       bootstrap: CLUSTER_ID,
       members: this.members.map(entryOf),
     }
-    const sections = STREAM_PROTOCOLS.flatMap((protocol) => {
+    const sections = STREAM_PROTOCOLS.flatMap((protocol): [string, ConfigKeys][] => {
       const listen = member[`${protocol}Endpoint`]
       return listen === '' ? [] : [[protocol, { listen, ...(keys[protocol] as ConfigKeys | undefined) }]]
     })

@@ -40,11 +40,14 @@ export function setUp() {
   compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS)
 }
 
-/** Compiles `folders` to `out` with `config` and runs `bundlers` on the result, unless `out` is up to date. */
+/**
+ * Compiles `folders` to `out` with `config` and runs `bundlers` on the result, unless `out` is up to date. Checking the
+ * types would take most of the time, so that is left to `npm run types`.
+ */
 export function compile(config, folders, out, bundlers = {}) {
   const inputs = [...folders.flatMap(sourcesBelow), config, ...Object.values(bundlers)]
   build(out, inputs, (next) => {
-    const args = [TSC, '-p', config, '--noEmitOnError', '--outDir', next]
+    const args = [TSC, '-p', config, '--noCheck', '--outDir', next]
     run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))
     for (const [what, script] of Object.entries(bundlers)) run(what, [script, next], () => remove(next))
   })

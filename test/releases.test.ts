@@ -10,16 +10,24 @@ test('the changelog has a section for this version and for each release, with it
   expect(sections.map(([, version, firstLine]) => `${version}: ${firstLine}`)).toEqual([
     `${PROGRAM_VERSION}: Not published yet. Highest format level: ${NEWEST_LEVEL}.`,
     ...RELEASES.toReversed().map(
-      ({ version, commit, level }) => `${version}: Commit \`${commit.slice(0, 8)}\`. Highest format level: ${level}.`,
+      ({ version, commit, level }) =>
+        `${version}: Commit \`${commit.slice(0, 8)}\`. Highest format level: ${level}.`,
     ),
   ])
   expect(RELEASES.map(({ version }) => version)).not.toContain(PROGRAM_VERSION)
 })
 
 test('the commands of the manual name the files and the image of this version', () => {
-  const pages = ['README.md', 'README.zh-CN.md', ...filesBelow(['docs']).filter((path) => path.endsWith('.md'))]
+  const pages = [
+    'README.md',
+    'README.zh-CN.md',
+    ...filesBelow(['docs']).filter((path) => path.endsWith('.md')),
+  ]
   const mentions = pages.flatMap((page) =>
-    (textOf(page).match(/(?<=dledger-|image\.tag=)\d+\.\d+\.\d+/g) ?? []).map((version) => ({ page, version })),
+    (textOf(page).match(/(?<=dledger-|image\.tag=)\d+\.\d+\.\d+/g) ?? []).map((version) => ({
+      page,
+      version,
+    })),
   )
   expect(mentions).not.toEqual([])
   expect(mentions.filter(({ version }) => version !== PROGRAM_VERSION)).toEqual([])

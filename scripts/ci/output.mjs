@@ -1,0 +1,33 @@
+/** Reads the counts and the failures of a part from its output. */
+import { stripVTControlCharacters } from 'node:util'
+
+/** `Tests  1 failed | 20 passed (21)` from vitest, or `20 passed, 1 failed` from the project's own runners. */
+const SUMMARY = /^ *Tests {2,}|^\d+ passed, \d+ failed/
+const FAILURE = /^ ?FAIL /
+const TAIL_LINES = 12
+const LINE_LENGTH_MAX = 300
+
+/**
+ * A part passes only if it exits with 0, reports a passed test, and reports no failed or skipped test.
+ * @param {string} output
+ * @param {string | undefined} exitFault How the command ended, unless it exited with 0.
+ * @param {boolean} isStatic The part has no tests to count, and counts as one.
+ * @returns {{ passed: number, failed: number, failures: string[] }}
+ */
+export function judge(output, exitFault, isStatic) {
+  const lines = stripVTControlCharacters(output).split('\n').filter(Boolean)
+  const summaries = lines.filter((line) => SUMMARY.test(line)).join('\n')
+  const count = (word) =>
+    [...summaries.matchAll(new RegExp(`(\\d+) (?:${word})`, 'g'))].reduce((sum, [, n]) => sum + Number(n), 0)
+  const passed = isStatic && exitFault === undefined ? 1 : count('passed')
+  const failed = count('failed|skipped|todo')
+  if (exitFault === undefined && failed === 0 && passed > 0) return { passed, failed, failures: [] }
+
+  const reason = exitFault ?? (failed > 0 ? 'reported failed or skipped tests' : 'ran no test')
+  // Vitest indents its FAIL lines, and prints the error on the next line.
+  const named = lines.filter((line, index) => FAILURE.test(line) || lines[index - 1]?.startsWith(' FAIL '))
+  const details = (named.length > 0 ? named : lines.slice(-TAIL_LINES)).map((line) =>
+    line.slice(0, LINE_LENGTH_MAX),
+  )
+  return { passed, failed: Math.max(failed, 1), failures: [reason, ...details] }
+}

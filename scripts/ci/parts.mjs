@@ -1,0 +1,114 @@
+/** The parts of `.ci/run`, in the order in which they start. */
+
+/**
+ * @typedef {object} Part
+ * @property {string} name
+ * @property {string} command Bash runs it in the project's root.
+ * @property {number} secondsMax Guards against a hang, so it is several times the usual duration.
+ * @property {string} [lane] Different lanes run side by side. A part without a lane runs alone.
+ * @property {boolean} [isStatic] The command has no tests to count.
+ */
+
+/** Real processes run on the newest long-term release of Node. All else runs on the host's Node. */
+const LTS = '.ci/with-tools node26'
+const RECOMMENDED_NODES = [22, 24, 26]
+const MUTANT_SHARDS = 6
+
+const VITEST = 'npx vitest run --project'
+const JEPSEN = `${LTS} npm run jepsen --`
+const INTEROP = `${LTS} npm run interop --`
+const SIM = 'npm run sim --'
+/** A simulation has no deadlines, so it can use the CPU time that real processes leave while they wait. */
+const BACKGROUND_SIM = `nice -n 19 ${SIM} --workers 1`
+const LEADER_FAULTS = 'kill-leader,kill-all,restart-leader,pause-leader,isolate-leader,split-leader'
+
+/**
+ * The full run also fuzzes longer, and gives the property tests new inputs from `seed`.
+ * @param {boolean} isFull
+ * @param {string} seed
+ * @returns {Part[]}
+ */
+export function partsOf(isFull, seed) {
+  const inputs = isFull ? `FUZZ_REQUESTS=${process.env.FUZZ_REQUESTS ?? 100_000} PROPERTY_SEED=${seed} ` : ''
+  return [
+    part('test', 1200, `${inputs}npm test`),
+    { ...part('format', 300, 'npm run format:check'), isStatic: true },
+    { ...part('lint', 600, 'npm run lint'), isStatic: true },
+    { ...part('types', 300, 'npm run types'), isStatic: true },
+    part('integration', 4800, `${inputs}${LTS} ${VITEST} integration`),
+    part('slow', 3000, `${inputs}${VITEST} slow --project fuzz`),
+    ...lane('processes', [
+      part('browser', 1500, `.ci/with-tools browser ${LTS} ${VITEST} browser`),
+      part('prometheus', 900, `.ci/with-tools prometheus ${LTS} ${VITEST} prometheus`),
+      part('jms', 1200, `${INTEROP} --jms`),
+    ]),
+    ...(isFull ? campaigns() : samples()),
+  ]
+}
+
+/** With `--ci`, chaos and interop runs judge no durations, so they can share the host. */
+// biome-ignore format: one part per line
+function samples() {
+  return [
+    ...lane('processes', [
+      part('jepsen', 1500, `${JEPSEN} campaign --ci --seed 1 --rate 150 --sample 2`),
+      part('jepsen-mqtt-jms', 900, `${JEPSEN} --ci --seed 1 --rate 100 --workload mqtt,jms --once --time 5 --nemesis transfer-leader,kill-leader,kill-follower`),
+      part('jepsen-groups', 1200, `${JEPSEN} groups --ci --seed 1 --rate 50 --once --nemesis kill-group,restore-group,add-group`),
+      part('interop', 1200, `${INTEROP} --ci --language node,java`),
+      part('interop-groups', 900, `${INTEROP} --ci --language node,java --groups 2 --topics both --tls off --case spread,prompt,check-back,fifo,lite`),
+      part('classic', 900, `${INTEROP} --ci --classic --client java4,java5`),
+      part('mqtt', 600, `${INTEROP} --ci --mqtt --client node`),
+    ]),
+    ...lane('simulators', [
+      part('sim', 3000, `${BACKGROUND_SIM} --seeds 24`),
+      part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 40`),
+      part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 5`),
+    ]),
+  ]
+}
+
+/** These parts enforce pause bounds and coverage targets, so each runs alone. */
+// biome-ignore format: one part per line
+function campaigns() {
+  const shards = Array.from({ length: MUTANT_SHARDS }, (_, index) => index + 1)
+  return [
+    part('sim', 7200, `${SIM} --aims --seeds 1500`),
+    part('sim-ledger', 900, `${SIM} --short --ring core --machine ledger --seeds 200`),
+    part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
+    part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),
+    part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
+    part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),
+    part('jepsen-mqtt', 1800, `${JEPSEN} --seed 1 --rate 150 --workload mqtt --once --nemesis transfer-leader,transfer-leader,${LEADER_FAULTS},backup-restore`),
+    part('jepsen-jms', 1800, `${JEPSEN} --seed 1 --rate 150 --workload jms --once --nemesis transfer-leader,kill-follower,${LEADER_FAULTS},backup-restore`),
+    part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
+    part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
+    part('interop', 3600, INTEROP),
+    // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
+    part('interop-groups', 5400, `${INTEROP} --groups 2 --ci --rate 15`),
+    part('interop-latency', 1200, `${INTEROP} --groups 2 --topics both --tls off --case prompt`),
+    part('classic', 1800, `${INTEROP} --classic`),
+    part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
+    part('upgrade', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
+    part('failover', 1800, `.ci/with-tools failover ${INTEROP} --failover`),
+    part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
+    // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
+    part('lab', 3600, `.ci/with-tools lab ${VITEST} lab`),
+    part('release', 1800, `.ci/with-tools release ${VITEST} release`),
+    { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
+    part('migration', 1200, `${LTS} ${VITEST} migration`),
+    part('differential', 1800, `${LTS} ${VITEST} differential`),
+    ...RECOMMENDED_NODES.map((major) =>
+      part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
+    ...shards.map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
+  ]
+}
+
+/** @type {(name: string, secondsMax: number, command: string) => Part} */
+function part(name, secondsMax, command) {
+  return { name, secondsMax, command }
+}
+
+/** @type {(name: string, parts: Part[]) => Part[]} */
+function lane(name, parts) {
+  return parts.map((one) => ({ ...one, lane: name }))
+}
