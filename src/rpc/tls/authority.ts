@@ -37,11 +37,12 @@ export async function createAuthority(
   name: string,
   nowMs: number,
   days = AUTHORITY_DAYS,
+  sign = signCertificate,
 ): Promise<CertificatePair> {
   const { privateKey: key, publicKey } = newKeyPair()
   const commonName = `dledger CA ${name.slice(0, 40)} ${randomBytes(4).toString('hex')}`
   const content = { type: 'authority', commonName, publicKey } as const
-  return { key, cert: await signCertificate({ content, issuer: { key }, ...period(nowMs, days * DAY_MS) }) }
+  return { key, cert: await sign({ content, issuer: { key }, ...period(nowMs, days * DAY_MS) }) }
 }
 
 /** A self-signed CA with the same name and key and a new validity period. Old and new verify the same certificates. */
@@ -66,9 +67,10 @@ export async function issueCertificate(
   subject: CertificateSubject,
   nowMs: number,
   days = CERTIFICATE_DAYS,
+  sign = signCertificate,
 ): Promise<CertificatePair> {
   const { privateKey: key, publicKey } = newKeyPair()
-  return { key, cert: await signWith(authority, leafContent(subject, publicKey), nowMs, days * DAY_MS) }
+  return { key, cert: await signWith(authority, leafContent(subject, publicKey), nowMs, days * DAY_MS, sign) }
 }
 
 /** A certificate with the same key, names and extensions as `cert`, and by default the same lifetime from now. */
@@ -96,11 +98,12 @@ async function signWith(
   content: CertificateContent,
   nowMs: number,
   durationMs: number,
+  sign = signCertificate,
 ): Promise<string> {
   const authority = new X509Certificate(issuer.cert)
   const fault = validityFault(authority, nowMs)
   if (fault !== undefined) throw new BrokerError('CONFIG_INVALID', `the CA ${fault}`)
-  return signCertificate({
+  return sign({
     content,
     issuer,
     ...period(nowMs, Math.min(durationMs, notAfterMs(authority) - nowMs)),

@@ -4,7 +4,10 @@
  */
 import { execFile } from 'node:child_process'
 import { createPrivateKey, type KeyObject } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
 const SIGNING_MS_MAX = 120_000
@@ -42,12 +45,15 @@ export interface SigningRequest {
   readonly notAfterMs: number
 }
 
-/** The request arrives on standard input, because it holds a private key and arguments are visible to other users. */
+/** Requests arrive on standard input, because they hold a private key and arguments are visible to other users. */
 const PROGRAM = `
-  import { createRequire } from 'node:module'
-  import { text } from 'node:stream/consumers'
-  const { library, content, issuerCert, signingKey, algorithm, notBeforeMs, notAfterMs } = JSON.parse(await text(process.stdin))
-  const x509 = createRequire(library)(library)
+const x509 = require(process.argv[1])
+serve()
+async function serve() {
+  for await (const line of require('node:readline').createInterface(process.stdin))
+    process.stdout.write(JSON.stringify(await sign(JSON.parse(decodeURIComponent(line)))) + '\\n')
+}
+async function sign({ content, issuerCert, signingKey, algorithm, notBeforeMs, notAfterMs }) {
   const { SubjectKeyIdentifierExtension: SubjectKeyId, AuthorityKeyIdentifierExtension: AuthorityKeyId, KeyUsageFlags } = x509
   const original = content.type === 'copy' ? new x509.X509Certificate(content.cert) : undefined
   const issuer = issuerCert === undefined ? undefined : new x509.X509Certificate(issuerCert)
@@ -79,8 +85,8 @@ const PROGRAM = `
     signingAlgorithm: algorithm,
     extensions: [...extensions, new SubjectKeyId(keyId), new AuthorityKeyId(issuerKeyId)],
   })
-  process.stdout.write(made.toString('pem') + '\\n')
-`
+  return made.toString('pem') + '\\n'
+}`
 
 const CURVES = new Map([
   ['prime256v1', { namedCurve: 'P-256', hash: 'SHA-256' }],
@@ -88,24 +94,51 @@ const CURVES = new Map([
   ['secp521r1', { namedCurve: 'P-521', hash: 'SHA-512' }],
 ])
 
-/** The PEM certificate, with a random serial number and both key identifiers. Rejects when the process fails. */
-export async function signCertificate({ issuer, ...request }: SigningRequest): Promise<string> {
-  const key = createPrivateKey(issuer.key)
-  const input = JSON.stringify({
-    ...request,
-    library: createRequire(import.meta.url).resolve('@peculiar/x509'),
-    issuerCert: issuer.cert,
-    signingKey: key.export({ type: 'pkcs8', format: 'der' }).toString('base64'),
-    algorithm: signingAlgorithm(key),
-  })
-  const options = { timeout: SIGNING_MS_MAX }
-  const running = promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM], options)
+/** One signing process, from the first request until the disposal. Starting it costs far more than a signature. */
+export class Signer implements AsyncDisposable {
+  #process: ReturnType<typeof startProcess> | undefined
+
+  /** The PEM certificate, with a random serial number and both key identifiers. Rejects when the process fails. */
+  readonly sign = async ({ issuer, ...request }: SigningRequest): Promise<string> => {
+    const key = createPrivateKey(issuer.key)
+    const input = JSON.stringify({
+      ...request,
+      issuerCert: issuer.cert,
+      signingKey: key.export({ type: 'pkcs8', format: 'der' }).toString('base64'),
+      algorithm: signingAlgorithm(key),
+    })
+    this.#process ??= startProcess()
+    const { stdin, replies, ended } = this.#process
+    // JSON leaves the Unicode line separators unescaped.
+    stdin?.write(`${encodeURIComponent(input)}\n`)
+    const reply = await Promise.race([replies?.next(), ended.then(() => undefined)])
+    if (reply?.done === false) return JSON.parse(reply.value) as string
+    throw new Error('the process that signs certificates failed', { cause: await ended })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#process?.stdin?.end()
+    await this.#process?.ended
+  }
+}
+
+/** Signs one certificate in a process of its own. */
+export async function signCertificate(request: SigningRequest): Promise<string> {
+  await using signer = new Signer()
+  return await signer.sign(request)
+}
+
+function startProcess() {
+  // scripts/bundle.mjs writes the library as one file beside the bundled programs.
+  const bundled = fileURLToPath(new URL('x509.cjs', import.meta.url))
+  const library = existsSync(bundled) ? bundled : createRequire(import.meta.url).resolve('@peculiar/x509')
+  const args = ['--input-type=commonjs', '--eval', PROGRAM, library]
+  const running = promisify(execFile)(process.execPath, args, { timeout: SIGNING_MS_MAX })
+  const { stdin, stdout } = running.child
   // If the process dies before it reads, its exit status reports the failure.
-  running.child.stdin?.on('error', () => undefined).end(input)
-  const { stdout } = await running.catch((cause: unknown) => {
-    throw new Error('the process that signs certificates failed', { cause })
-  })
-  return stdout
+  stdin?.on('error', () => undefined)
+  const replies = stdout ? createInterface(stdout)[Symbol.asyncIterator]() : undefined
+  return { stdin, replies, ended: running.catch((error: unknown) => error) }
 }
 
 /** In the terms of the Web Crypto API. */

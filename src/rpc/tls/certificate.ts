@@ -8,13 +8,14 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import {
   altNameOf,
+  AUTHORITY_DAYS,
   CERTIFICATE_DAYS,
   createAuthority,
   issueCertificate,
   LOOPBACK_HOSTS,
   renewAuthority,
 } from './authority.ts'
-import type { CertificatePair } from './certificate-maker.ts'
+import { type CertificatePair, Signer } from './certificate-maker.ts'
 import { replacePemFile, writeCertificatePair } from './pem-files.ts'
 import { isIssuedBy } from './tls-material.ts'
 import { DAY_MS, notAfterMs, renewAtMs, validityFault } from './validity.ts'
@@ -43,20 +44,31 @@ export async function loadOrCreateCertificate(
   const hosts = [
     ...new Set([...LOOPBACK_HOSTS, hostname(), ...names].flatMap((host) => altNameOf(host)?.value ?? [])),
   ]
-  const authority = await loadOrCreateAuthority(folder, nowMs)
+  await using signer = new Signer()
+  const authority = await loadOrCreateAuthority(folder, nowMs, signer)
   const existing = await pairIn(folder, 'server')
   const caPath = join(folder, 'ca.crt')
   if (existing !== undefined && serves(existing.cert, authority.cert, hosts, nowMs))
     return { ...existing, caPath }
-  const made = await issueCertificate(authority, { type: 'server', hosts }, nowMs)
+  const made = await issueCertificate(
+    authority,
+    { type: 'server', hosts },
+    nowMs,
+    CERTIFICATE_DAYS,
+    signer.sign,
+  )
   await writeCertificatePair(folder, 'server', made)
   return { ...made, caPath }
 }
 
-async function loadOrCreateAuthority(folder: string, nowMs: number): Promise<CertificatePair> {
+async function loadOrCreateAuthority(
+  folder: string,
+  nowMs: number,
+  signer: Signer,
+): Promise<CertificatePair> {
   const existing = await pairIn(folder, 'ca')
   if (existing === undefined) {
-    const made = await createAuthority(hostname(), nowMs)
+    const made = await createAuthority(hostname(), nowMs, AUTHORITY_DAYS, signer.sign)
     await writeCertificatePair(folder, 'ca', made)
     return made
   }
