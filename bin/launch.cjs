@@ -1,7 +1,7 @@
 /** The launcher of both binaries. It reports an unsupported Node or a missing build, or else loads the entry point. */
 'use strict'
 
-const { existsSync } = require('node:fs')
+const { existsSync, writeSync } = require('node:fs')
 const path = require('node:path')
 const { pathToFileURL } = require('node:url')
 const { nodeFault } = require('./node-version.cjs')
@@ -17,10 +17,23 @@ module.exports = function launch(program) {
     process.exitCode = CONFIG_CODE
     return
   }
+  if (printedVersion()) return
+  const commonJs = main.replace(/js$/, 'cjs')
+  if (existsSync(commonJs)) return require(commonJs)
   import(pathToFileURL(main).href).catch((error) => {
     console.error(error)
     process.exitCode = 1
   })
+}
+
+/** Answers a lone `--version` without loading the program. If the write fails, the program repeats and reports it. */
+function printedVersion() {
+  if (process.argv.length !== 3 || !['--version', '-V'].includes(process.argv[2])) return false
+  try {
+    return writeSync(1, `${require('../package.json').version}\n`) > 0
+  } catch (_error) {
+    return false
+  }
 }
 
 /** A checkout can be built, but an installed package has no sources and must be packed again. */

@@ -43,7 +43,7 @@ export async function readNodes(
 ): Promise<{ readonly text: string; readonly environment: NodeJS.ProcessEnv }> {
   const isProfile = statSync(path).isDirectory() || PROFILE.test(readFileSync(path, 'utf8'))
   const profile = isProfile ? path : process.env['DLEDGER_PROFILE']
-  const security = resolveSecurity(isProfile ? { profile: path } : {}, process.env)
+  const security = await resolveSecurity(isProfile ? { profile: path } : {}, process.env)
   return {
     text: isProfile
       ? await runCli(['drill', '--print-hosts', '--profile', path])
@@ -60,7 +60,7 @@ export async function readNodes(
 /** Queries each listed member's id and waits until the group is healthy. The run cannot start or stop the members. */
 export async function remoteCluster(nodesFile: string): Promise<Group> {
   const hosts = hostsIn(readFileSync(nodesFile, 'utf8'))
-  const { credentials, tls } = resolveSecurity({}, process.env)
+  const { credentials, tls } = await resolveSecurity({}, process.env)
   for (const { endpoint } of hosts) setSecurity(endpoint, { credentials, tls })
   const members = await Promise.all(
     hosts.map(async (host) => new RemoteMember(await idAt(host.endpoint), host)),

@@ -1,31 +1,63 @@
 /**
- * `node scripts/bundle.mjs DIR`: bundles the compiled modules in DIR into a few files for each binary. Unbundled, Node
- * spends a third of a member's startup time resolving and reading 450 modules.
+ * `node scripts/bundle.mjs DIR`: bundles the compiled modules in DIR and their libraries into a few files for each
+ * command. Unbundled, Node spends most of a start resolving and reading modules.
  *
  * V8 keeps the source text of every loaded file in its heap, at two bytes a character if one of them is not Latin-1.
  * So the bundles have no comments and only ASCII, and each has only the code that its own binary uses. Names and line
- * breaks stay, for stack traces.
+ * breaks stay, for stack traces. The package also ships each library whole, with its license and its data files.
  */
-import { join } from 'node:path'
+import { createRequire } from 'node:module'
+import { dirname, join, relative } from 'node:path'
 import { rolldown } from 'rolldown'
 
-const PROGRAMS = ['dledger', 'dledger-cli']
-/** Other packages stay external. Imported whole, zod loads every locale and its JSON Schema converters. */
-const INLINED = ['zod']
+/** No process needs these packages to start. */
+const EXTERNAL = /^(?:@hono\/node-server|dns-packet|hono|lz4-napi|prom-client|ws|zstddec)(?:\/|$)/
+
+/** Libraries find their .proto files and native addons through `__dirname`, so it must name the installed directory. */
+const installedDirname = {
+  name: 'installed-dirname',
+  transform: {
+    filter: { id: /node_modules/, code: '__dirname' },
+    handler(code, id) {
+      const [, name] = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(id.replaceAll('\\', '/'))
+      const fromMain = JSON.stringify(relative(createRequire(id).resolve(name), dirname(id)))
+      const installed = `require('node:path').join(require.resolve('${name}'), ${fromMain})`
+      // The call is as long as the name that it replaces, so the source map stays valid.
+      return {
+        code: `${code.replaceAll('__dirname', '__where()')}\nfunction __where() { return ${installed} }`,
+        map: null,
+      }
+    },
+  },
+}
 
 // Bundles are written beside the entry points, so that module-relative paths, such as to .proto files, still resolve.
 const dir = join(process.argv[2] ?? 'dist', 'cli')
-for (const name of PROGRAMS) {
-  const bundle = await rolldown({
-    input: { [name]: join(dir, `${name}.js`) },
+// CommonJS starts faster, but reaches other chunks through property lookups, which a server's hot paths should avoid.
+await bundle('dledger', join(dir, 'dledger.js'), 'esm')
+await bundle('dledger-cli', join(dir, 'dledger-cli.js'), 'cjs')
+await bundle('x509', '@peculiar/x509', 'cjs')
+
+async function bundle(name, entry, format) {
+  const extension = format === 'cjs' ? 'cjs' : 'js'
+  const build = await rolldown({
+    input: { [name]: entry },
     platform: 'node',
-    external: (id) => /^[^./]/.test(id) && !/^[A-Z]:/.test(id) && !INLINED.includes(id),
+    // grpc-js needs the loader only for services that no program offers.
+    external: (id, importer) =>
+      EXTERNAL.test(id) || (id === '@grpc/proto-loader' && importer.includes('grpc-js')),
+    // Otherwise one constant from an index module would load every module behind it.
+    treeshake: { moduleSideEffects: (id) => id.includes('node_modules') },
+    plugins: [installedDirname],
   })
-  await bundle.write({
+  await build.write({
     dir,
-    format: 'esm',
-    chunkFileNames: '[name]-[hash].js',
+    format,
+    strict: true,
+    entryFileNames: `[name].${extension}`,
+    chunkFileNames: `[name]-[hash].${extension}`,
     sourcemap: true,
+    sourcemapExcludeSources: true,
     comments: false,
     minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
   })

@@ -109,7 +109,7 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'con
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/', 'test/browser uses the pages in Chromium'],
-  ['cli/dledger.ts', 'test/integration/loaded-code.test.ts starts both servers'],
+  ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
   ['broker/query/sent-message.ts', 'test/remoting/message/stages.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
     (path) => [path, 'test/mqtt/admin and test/amqp/admin use them through their services'] as const,

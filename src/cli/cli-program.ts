@@ -1,39 +1,45 @@
 /** The commands of `dledger-cli`. */
 import { Command } from 'commander'
-import { addAclCommand } from './commands/acl-command.ts'
-import { addAmqpCommand } from './commands/amqp-command.ts'
-import { addBenchCommand } from './bench/bench-command.ts'
-import { addClientCommand } from './commands/client-command.ts'
-import { addClusterCommand } from './cluster/cluster-command.ts'
-import { addImportCommand } from './classic/import-command.ts'
-import { addMqadminCommands } from './classic/mqadmin-commands.ts'
-import { addConfigCommand } from './commands/config-command.ts'
-import { addConsumeCommand } from './commands/consume-command.ts'
-import { addDlqCommand } from './commands/dlq-command.ts'
-import { addGroupCommand } from './commands/group-command.ts'
-import { addLedgerCommand } from './commands/ledger-command.ts'
-import { addLogCommand } from './commands/storage-commands.ts'
-import { addMemberCommand } from './commands/member-command.ts'
-import { addMessageCommand } from './commands/message-command.ts'
-import { addMqttCommand } from './commands/mqtt-command.ts'
-import { addOffsetCommand } from './commands/offset-command.ts'
-import { addProduceCommand } from './commands/produce-command.ts'
-import { addQuotaCommand } from './commands/quota-command.ts'
-import { addSharedOptions } from './run-cli.ts'
-import { addSnapshotCommand } from './commands/snapshot-command.ts'
-import { addEventsCommand } from './status/events-command.ts'
-import { addStatusCommand } from './status/status-command.ts'
-import { addTopicCommand } from './commands/topic-command.ts'
-import { addTransactionCommand } from './commands/transaction-command.ts'
-import { addUserCommand } from './commands/user-command.ts'
-import { addCompletionCommand } from './completion/completion-command.ts'
-import { addDebugCommand } from './debug/debug-command.ts'
-import { addDoctorCommand } from './doctor/doctor-command.ts'
-import { addDrillCommand } from './drill/drill-command.ts'
-import { addMigrateCommand } from './migrate/migrate-command.ts'
-import { addVerifyCommand } from './verify/verify-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
+import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
+import { addCommands, type CommandTable } from './command-table.ts'
 import { cliCommand } from './program-path.ts'
+import { addSharedOptions, programOptions } from './run-cli.ts'
+
+const COMMANDS: CommandTable = [
+  [['status'], async () => (await import('./status/status-command.ts')).addStatusCommand],
+  [['events'], async () => (await import('./status/events-command.ts')).addEventsCommand],
+  [['doctor'], async () => (await import('./doctor/doctor-command.ts')).addDoctorCommand],
+  [['debug'], async () => (await import('./debug/debug-command.ts')).addDebugCommand],
+  [['verify'], async () => (await import('./verify/verify-command.ts')).addVerifyCommand],
+  [['drill'], async () => (await import('./drill/drill-command.ts')).addDrillCommand],
+  [['bench'], async () => (await import('./bench/bench-command.ts')).addBenchCommand],
+  [['topic'], async () => (await import('./commands/topic-command.ts')).addTopicCommand],
+  [['group'], async () => (await import('./commands/group-command.ts')).addGroupCommand],
+  [['offset'], async () => (await import('./commands/offset-command.ts')).addOffsetCommand],
+  [['dlq'], async () => (await import('./commands/dlq-command.ts')).addDlqCommand],
+  [['produce'], async () => (await import('./commands/produce-command.ts')).addProduceCommand],
+  [['consume'], async () => (await import('./commands/consume-command.ts')).addConsumeCommand],
+  [['message', 'trace'], async () => (await import('./commands/message-command.ts')).addMessageCommand],
+  [['ledger'], async () => (await import('./commands/ledger-command.ts')).addLedgerCommand],
+  [['log'], async () => (await import('./commands/storage-commands.ts')).addLogCommand],
+  [['snapshot'], async () => (await import('./commands/snapshot-command.ts')).addSnapshotCommand],
+  [['member'], async () => (await import('./commands/member-command.ts')).addMemberCommand],
+  [['cluster'], async () => (await import('./cluster/cluster-command.ts')).addClusterCommand],
+  [['transaction'], async () => (await import('./commands/transaction-command.ts')).addTransactionCommand],
+  [['config'], async () => (await import('./commands/config-command.ts')).addConfigCommand],
+  [['user'], async () => (await import('./commands/user-command.ts')).addUserCommand],
+  [['acl'], async () => (await import('./commands/acl-command.ts')).addAclCommand],
+  [['quota'], async () => (await import('./commands/quota-command.ts')).addQuotaCommand],
+  [['client'], async () => (await import('./commands/client-command.ts')).addClientCommand],
+  [['mqtt'], async () => (await import('./commands/mqtt-command.ts')).addMqttCommand],
+  [['amqp'], async () => (await import('./commands/amqp-command.ts')).addAmqpCommand],
+  [['import'], async () => (await import('./classic/import-command.ts')).addImportCommand],
+  [['migrate'], async () => (await import('./migrate/migrate-command.ts')).addMigrateCommand],
+  // `completion` describes all commands, so it is not loaded alone.
+  [[], async () => (await import('./completion/completion-command.ts')).addCompletionCommand],
+  [MQADMIN_COMMANDS, async () => (await import('./classic/mqadmin-commands.ts')).addMqadminCommands],
+]
 
 const EXAMPLES = `Examples:
   dledger-cli status                          show cluster health
@@ -47,43 +53,14 @@ const EXAMPLES = `Examples:
   dledger-cli ledger append events "first"    append to a replicated log
 `
 
-export function cliProgram(): Command {
+/** The program with the commands that `args` need; by default, with all. */
+export async function cliProgram(args: readonly string[] = []): Promise<Command> {
   const program = new Command(cliCommand())
     .description('Administers a dledger cluster.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
     .addHelpText('before', EXAMPLES)
 
-  addStatusCommand(program)
-  addEventsCommand(program)
-  addDoctorCommand(program)
-  addDebugCommand(program)
-  addVerifyCommand(program)
-  addDrillCommand(program)
-  addBenchCommand(program)
-  addTopicCommand(program)
-  addGroupCommand(program)
-  addOffsetCommand(program)
-  addDlqCommand(program)
-  addProduceCommand(program)
-  addConsumeCommand(program)
-  addMessageCommand(program)
-  addLedgerCommand(program)
-  addLogCommand(program)
-  addSnapshotCommand(program)
-  addMemberCommand(program)
-  addClusterCommand(program)
-  addTransactionCommand(program)
-  addConfigCommand(program)
-  addUserCommand(program)
-  addAclCommand(program)
-  addQuotaCommand(program)
-  addClientCommand(program)
-  addMqttCommand(program)
-  addAmqpCommand(program)
-  addImportCommand(program)
-  addMigrateCommand(program)
-  addCompletionCommand(program)
-  addMqadminCommands(program)
+  await addCommands(program, COMMANDS, args, programOptions())
   addSharedOptions(program)
   return program
 }

@@ -8,8 +8,7 @@ import { BrokerError } from '../base/errors.ts'
 import { networkFailureOf } from '../client/error-description.ts'
 import { parseDurationMs } from '../base/text/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
-import { exposedFileWarning } from '../config/credentials-file.ts'
-import { MQADMIN_COMMANDS } from './classic/mqadmin-commands.ts'
+import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
 import { configureConnections } from './clients/connections.ts'
 import { EXIT } from './exit-codes.ts'
 import {
@@ -48,15 +47,20 @@ interface Options extends LocateOptions {
   readonly dryRun?: true
 }
 
+/** New instances of the options that may precede a command. */
+export function programOptions(): Option[] {
+  return [timeoutOption(), ...securityOptions()]
+}
+
 /** Adds the options that `runCli` acts on. Call it after all commands have been added. */
 export function addSharedOptions(program: Command): void {
   addScopeOptions(program)
+  for (const option of programOptions()) program.addOption(option)
   for (const command of allCommands(program)) {
     const flags = command.options.map((option) => option.long)
-    const takesTimeout = command === program || command.commands.length === 0
-    if (takesTimeout && !flags.includes('--timeout')) command.addOption(timeoutOption())
+    if (command.commands.length === 0 && !flags.includes('--timeout')) command.addOption(timeoutOption())
     if (flags.includes('--endpoints')) addNameServerOptions(command)
-    if (command === program || flags.includes('--endpoints') || flags.includes('--endpoint')) {
+    if (flags.includes('--endpoints') || flags.includes('--endpoint')) {
       for (const option of securityOptions()) command.addOption(option)
     }
   }
@@ -73,7 +77,7 @@ export async function runCli(program: Command): Promise<never> {
     if (timeout !== undefined) command.setOptionValue('timeout', timeout)
     const options = command.opts<Options>()
     const isStatus = command.name() === 'status' && command.parent === program
-    remedy = secureConnections(
+    remedy = await secureConnections(
       program.opts<SecurityFlags>(),
       isStatus && (options.wait ?? options.watch) !== undefined,
     )
@@ -101,10 +105,13 @@ export async function runCli(program: Command): Promise<never> {
 type Remedy = (error: unknown) => void
 
 /** `isWaiting`: the command outlasts failures, so it prints their remedy as they occur. */
-function secureConnections(flags: SecurityFlags, isWaiting: boolean): Remedy {
-  const settings = resolveSecurity(flags, process.env)
-  const warning = settings.secretFile && exposedFileWarning(settings.secretFile)
-  if (warning) note(`warning: ${warning}`)
+async function secureConnections(flags: SecurityFlags, isWaiting: boolean): Promise<Remedy> {
+  const settings = await resolveSecurity(flags, process.env)
+  if (settings.secretFile !== undefined) {
+    const { exposedFileWarning } = await import('../config/credentials-file.ts')
+    const warning = exposedFileWarning(settings.secretFile)
+    if (warning !== undefined) note(`warning: ${warning}`)
+  }
   if (settings.endpoints !== undefined) process.env['DLEDGER_ENDPOINTS'] = settings.endpoints
   const printed = new Set<AccessFailure>()
   const print = (failure: AccessFailure | undefined): void => {

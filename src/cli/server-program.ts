@@ -1,9 +1,16 @@
 /** The commands of `dledger`. */
 import { Command } from 'commander'
-import { addBrokerCommand } from './server/broker-command.ts'
-import { addNamesrvCommand } from './server/namesrv-command.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
+import { addCommands, type CommandTable } from './command-table.ts'
 import { serverCommand } from './program-path.ts'
+
+const COMMANDS: CommandTable = [
+  [['dev'], async () => (await import('./dev/dev-command.ts')).addDevCommand],
+  [['init'], async () => (await import('./init/init-command.ts')).addInitCommand],
+  [['cert'], async () => (await import('./cert/cert-command.ts')).addCertCommand],
+  [['broker'], async () => (await import('./server/broker-command.ts')).addBrokerCommand],
+  [['namesrv'], async () => (await import('./server/namesrv-command.ts')).addNamesrvCommand],
+]
 
 const EXAMPLES = `Examples:
   dledger dev                  run a development cluster on this machine
@@ -11,15 +18,13 @@ const EXAMPLES = `Examples:
   dledger namesrv -c ns.yaml   run a name server
 `
 
-/** `addTools` adds the commands that are listed before the servers. */
-export function serverProgram(addTools?: (program: Command) => void): Command {
+/** The program with the commands that `args` need; by default, with all. */
+export async function serverProgram(args: readonly string[] = []): Promise<Command> {
   const program = new Command(serverCommand())
     .description('Runs message brokers and name servers.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
     .addHelpText('before', EXAMPLES)
 
-  addTools?.(program)
-  addBrokerCommand(program)
-  addNamesrvCommand(program)
+  await addCommands(program, COMMANDS, args)
   return program
 }

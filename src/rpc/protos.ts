@@ -219,13 +219,16 @@ function prefixOf(name: string): string {
   return prefix ?? broken('the name is missing in the definition files', { name })
 }
 
+/** Parses the files of a package in order, until one defines `name`. For a package, it parses them all. */
 function rootOf(name: string): protobuf.Root {
   const prefix = prefixOf(name)
-  const known = roots.get(prefix)
-  if (known !== undefined) return known
-  const root = new protobuf.Root()
-  root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
-  root.loadSync([...(FILES[prefix] ?? [])]).resolveAll()
+  const root = roots.get(prefix) ?? new protobuf.Root()
   roots.set(prefix, root)
+  root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
+  for (const file of FILES[prefix] ?? []) {
+    if (root.files.includes(join(PROTO_FOLDER, file))) continue
+    if (root.lookup(name) !== null) break
+    root.loadSync(file).resolveAll()
+  }
   return root
 }

@@ -3,7 +3,6 @@ import { type Command, Help, type Option } from 'commander'
 import { cliProgram } from '../../src/cli/cli-program.ts'
 import { allCommands } from '../../src/cli/run-program.ts'
 import { serverProgram } from '../../src/cli/server-program.ts'
-import { addToolCommands } from '../../src/cli/tool-commands.ts'
 import { table, withGenerated } from '../support/generated-tables.ts'
 
 export const REFERENCE_PATH = 'docs/reference/cli.md'
@@ -12,13 +11,14 @@ export const REFERENCE_PATH = 'docs/reference/cli.md'
 const COMMON_COMMANDS_MIN = 10
 
 const help = new Help()
+const cli = await cliProgram()
+const server = await serverProgram()
 
 /** The page with current tables between its `generated` markers. Throws when a marker is missing. */
 export function withCurrentTables(page: string): string {
-  const cli = cliProgram()
   const common = commonOptions(cli)
   return withGenerated(page, {
-    dledger: commandTable(serverProgram(addToolCommands), new Set()),
+    dledger: commandTable(server, new Set()),
     'common options': [...common].map((text) => `- ${text}`).join('\n'),
     'dledger-cli': commandTable(cli, common),
   })

@@ -12,15 +12,6 @@ import { note, say } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { findBrokers, readEach, remotingAddressOf, type SelectionOptions } from './broker-selection.ts'
 
-/** They only read, and cover every broker group that the name servers list. */
-export const MQADMIN_COMMANDS: readonly string[] = [
-  'clusterList',
-  'brokerStatus',
-  'topicList',
-  'topicStatus',
-  'topicRoute',
-]
-
 interface TopicOptions extends SelectionOptions {
   readonly topic: string
   /** The name of `clusterName` in `topicStatus`. */

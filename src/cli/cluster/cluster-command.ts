@@ -62,7 +62,7 @@ export function addClusterCommand(program: Command): void {
 
 async function join(names: readonly string[], options: JoinOptions): Promise<void> {
   const { groupProfile: profile, dryRun = false } = options
-  const otherSecurity = profile === undefined ? undefined : resolveSecurity({ profile }, {})
+  const otherSecurity = profile === undefined ? undefined : await resolveSecurity({ profile }, {})
   const result = await joinGroups({ targets: await targetsOf(names, options), otherSecurity, dryRun })
   const hint =
     result.joined.length === 0 ? '' : ` To spread existing topics: ${cliCommand()} topic extend --all`

@@ -30,7 +30,7 @@ export interface ExistingGroup {
 }
 
 /** Throws `UsageError`, or `BrokerError` CONFIG_INVALID for a file that cannot be used. */
-export function readExistingCluster(directory: string): ExistingCluster {
+export async function readExistingCluster(directory: string): Promise<ExistingCluster> {
   const [first, ...others] = memberConfigsIn(directory).map((file) => loadBrokerConfig(file))
   if (first === undefined) {
     throw new UsageError(
@@ -42,7 +42,8 @@ export function readExistingCluster(directory: string): ExistingCluster {
     cluster,
     groups: [groupOf(first), ...others.map(groupOf)],
     nameServers,
-    administrator: tls === undefined ? undefined : administratorIn(join(directory, SECRET_FILES.profile)),
+    administrator:
+      tls === undefined ? undefined : await administratorIn(join(directory, SECRET_FILES.profile)),
     isOfflineCa: tls !== undefined && tls.caKey === undefined,
   }
 }
@@ -57,8 +58,8 @@ function groupOf({ group, members, remoting, mqtt, amqp }: BrokerConfig): Existi
   }
 }
 
-function administratorIn(profile: string): Credentials {
-  const { credentials } = resolveSecurity({ profile }, {})
+async function administratorIn(profile: string): Promise<Credentials> {
+  const { credentials } = await resolveSecurity({ profile }, {})
   if (credentials === undefined) throw new UsageError(`${profile} has no accessKey and secretKey`)
   return credentials
 }

@@ -192,7 +192,7 @@ function examples(): string {
 }
 
 async function init(given: InitOptions): Promise<void> {
-  const existing = given.join === undefined ? undefined : readExistingCluster(given.join)
+  const existing = given.join === undefined ? undefined : await readExistingCluster(given.join)
   const options = existing === undefined ? given : inherit(given, existing)
   if (options.out === '') throw new UsageError('--out is empty: give a directory')
   if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')

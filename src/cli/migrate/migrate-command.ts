@@ -55,7 +55,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
   const { from: nameServers, fromCluster: cluster, fromProfile: profile, topics } = options
   if (profile === '') throw new UsageError('--from-profile is empty: give a file')
   // The environment holds the credentials for the new cluster.
-  const security = profile === undefined ? {} : resolveSecurity({ profile }, {})
+  const security = profile === undefined ? {} : await resolveSecurity({ profile }, {})
   const [dryRun, force] = [options.dryRun === true, options.force === true]
   using display = progressFor(options)
   const settings = { ...options, old: { nameServers, cluster, security }, topics, dryRun, force }

@@ -6,8 +6,6 @@ import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
-import { parseBrokerConfig } from '../../config/config-file.ts'
-import { PROFILE_KEYS, readSecretFile } from '../../config/credentials-file.ts'
 import type { Environment } from '../../config/environment.ts'
 import {
   ACCESS_KEY,
@@ -63,7 +61,10 @@ export function securityOptions(): Option[] {
 }
 
 /** Reads the profile and checks the TLS files. Throws `UsageError`, or `BrokerError` CONFIG_INVALID for a profile. */
-export function resolveSecurity(flags: SecurityFlags, environment: Environment): SecuritySettings {
+export async function resolveSecurity(
+  flags: SecurityFlags,
+  environment: Environment,
+): Promise<SecuritySettings> {
   for (const [flag, value] of Object.entries({
     profile: flags.profile,
     ca: flags.ca,
@@ -73,7 +74,7 @@ export function resolveSecurity(flags: SecurityFlags, environment: Environment):
     if (value === '') throw new UsageError(`--${flag} is empty: give a file`)
   }
   const file = flags.profile ?? (environment['DLEDGER_PROFILE'] || undefined)
-  const profile = file === undefined ? undefined : readProfileOrDirectory(file)
+  const profile = file === undefined ? undefined : await readProfileOrDirectory(file)
   const isProfileFirst = flags.profile !== undefined
   const variables: Layer = {
     origin: 'DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY',
@@ -122,15 +123,17 @@ function credentialsOf(
 }
 
 /** The output directory of `init` stands for the profile in it. That of an open group has none, only addresses. */
-function readProfileOrDirectory(path: string): Layer {
+async function readProfileOrDirectory(path: string): Promise<Layer> {
   const [config] = memberConfigsIn(path)
   if (config === undefined) return readProfile(path)
+  const { parseBrokerConfig } = await import('../../config/config-file.ts')
   const { members, tls } = parseBrokerConfig(readFileSync(config, 'utf8'), config)
   if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))
   return { origin: path, endpoints: members.map(({ client }) => client).join(','), tls: false }
 }
 
-function readProfile(file: string): Layer {
+async function readProfile(file: string): Promise<Layer> {
+  const { PROFILE_KEYS, readSecretFile } = await import('../../config/credentials-file.ts')
   const values = readSecretFile(file, PROFILE_KEYS, ['endpoints'])
   const invalid = (reason: string): BrokerError =>
     new BrokerError('CONFIG_INVALID', `the profile ${file} is invalid: ${reason}`)

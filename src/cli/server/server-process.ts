@@ -3,6 +3,7 @@
  * returns memory after a burst, stops in order on SIGINT, SIGTERM or when its parent is gone, and never goes on
  * after an error that nobody expected.
  */
+import { setFlagsFromString } from 'node:v8'
 import type { ChildMessage } from '../../config/config.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
@@ -48,6 +49,7 @@ export async function runServer(
   reloader: { reload(): Promise<boolean> },
   start: (failed: (error: unknown) => void) => Promise<Running>,
 ): Promise<void> {
+  tuneCollector()
   const failed = (error: unknown): void => {
     logger.error({ error }, 'the process cannot continue')
     giveUp(error, flush)
@@ -86,6 +88,16 @@ export async function runServer(
   await running.close()
   logger.info({}, 'stopped')
   leave(0, flush)
+}
+
+/** Call it after the code has loaded: once a flag changes, V8 rejects the precompiled code of Node's own modules. */
+function tuneCollector(): void {
+  // By default V8 starts a full collection once the heap and external buffers have doubled. A member's heap is small and
+  // messages flow through buffers, so collections would dominate: they took half of a follower's time.
+  setFlagsFromString('--heap-growing-percent=200')
+  // After a burst, V8 may allocate short-lived objects directly in the old generation from then on. In one process in
+  // four this hit the per-call objects, adding 10 MB/s of old garbage and making minor collections five times slower.
+  setFlagsFromString('--no-allocation-site-pretenuring')
 }
 
 /** Calls `told` at the first signal or when the parent is gone. The result aborts at a later signal, or without a parent. */

@@ -8,7 +8,7 @@ import { cliProgram } from '../../../src/cli/cli-program.ts'
 import { allNodes, commandTree } from '../../../src/cli/completion/command-tree.ts'
 import { type Shell, SHELL_SCRIPTS } from '../../../src/cli/completion/shell-scripts.ts'
 
-const TREE = commandTree(cliProgram())
+const TREE = commandTree(await cliProgram())
 const SHELL_MS_MAX = 100_000
 
 /** The arguments before Tab, and after it. The working directory has the file `operator.yaml`. */

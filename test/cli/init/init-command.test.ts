@@ -253,7 +253,7 @@ test('by default everything is on, and no secret is printed or readable by other
   })
   expect(loadNamesrvConfig(join(out, 'a', 'namesrv.yaml')).peerTls.mode).toBe('required')
   const user = readCredentialsFile(join(out, 'a', 'first-user.yaml'))
-  expect(resolveSecurity({ profile: join(out, 'admin.yaml') }, {})).toMatchObject({
+  expect(await resolveSecurity({ profile: join(out, 'admin.yaml') }, {})).toMatchObject({
     credentials: user,
     endpoints: 'a:8081',
     tls: { caPath: join(out, 'ca.crt') },
@@ -356,7 +356,7 @@ test('groups on the same hosts get their own ports, directories and leaders, and
   expect(steps).toContain('-c /etc/dledger/member-broker-3.yaml --cluster-id prod-broker-3\n')
   expect(steps.match(/^.*dledger-join.*$/gm)).toEqual([expect.stringContaining('ssh -t a ')])
   for (const name of readdirSync(join(out, 'a'))) expect(textOf('a', name)).not.toContain('prod-')
-  expect(resolveSecurity({ profile: out }, {}).endpoints).toBe('a:8081,b:8081,c:8081')
+  expect((await resolveSecurity({ profile: out }, {})).endpoints).toBe('a:8081,b:8081,c:8081')
   execFileSync('sh', ['-n', join(out, 'a', 'install.sh')])
 })
 

@@ -23,27 +23,27 @@ const VARIABLES = {
   DLEDGER_CA: otherCa,
 }
 
-test('without settings, or with empty variables, calls are unsigned and in plaintext', () => {
+test('without settings, or with empty variables, calls are unsigned and in plaintext', async () => {
   const empty = { DLEDGER_ACCESS_KEY: '', DLEDGER_SECRET_KEY: '', DLEDGER_CA: '', DLEDGER_PROFILE: '' }
-  expect(resolveSecurity({}, empty)).toEqual({})
+  expect(await resolveSecurity({}, empty)).toEqual({})
 })
 
-test('--profile wins over the variables, and its paths are relative to it', () => {
-  expect(resolveSecurity({ profile }, VARIABLES)).toMatchObject({
+test('--profile wins over the variables, and its paths are relative to it', async () => {
+  expect(await resolveSecurity({ profile }, VARIABLES)).toMatchObject({
     credentials: { accessKey: 'admin', secretKey: '007' },
     endpoints: 'a:1,b:2',
     tls: { caPath: ca },
   })
 })
 
-test('the variables win over DLEDGER_PROFILE, and flags over both', () => {
+test('the variables win over DLEDGER_PROFILE, and flags over both', async () => {
   const environment = { ...VARIABLES, DLEDGER_PROFILE: profile }
-  expect(resolveSecurity({}, environment)).toMatchObject({
+  expect(await resolveSecurity({}, environment)).toMatchObject({
     credentials: { accessKey: 'app', secretKey: 'hunter2' },
     endpoints: undefined,
     tls: { caPath: otherCa },
   })
-  expect(resolveSecurity({ ca }, environment).tls?.caPath).toBe(ca)
+  expect((await resolveSecurity({ ca }, environment)).tls?.caPath).toBe(ca)
 })
 
 test.each([
@@ -56,19 +56,21 @@ test.each([
   [{ profile: file('half.yaml', 'secretKey: hunter2') }, {}, '"accessKey" is not'],
   [{ profile: file('maybe.yaml', 'tls: hunter2') }, {}, '"tls" must be true or false'],
   [{ profile: file('both.yaml', 'tls: false\nca: ca.crt') }, {}, '"tls" is false, but'],
-])('bad settings are named without their values (%#)', (flags, environment, message) => {
-  expect(() => resolveSecurity(flags, environment)).toThrow(message)
-  expect(() => resolveSecurity(flags, environment)).not.toThrow('hunter2')
+])('bad settings are named without their values (%#)', async (flags, environment, message) => {
+  await expect(resolveSecurity(flags, environment)).rejects.toThrow(message)
+  await expect(resolveSecurity(flags, environment)).rejects.not.toThrow('hunter2')
 })
 
-test('the directory of init stands for its profile, or for the members of an open group', () => {
+test('the directory of init stands for its profile, or for the members of an open group', async () => {
   const member = 'id: 1\ndata: /data\nmembers: [{ id: 1, client: "vm1:8081", peer: "vm1:40911" }]\n'
   mkdirSync(join(root, 'conf', 'vm1'), { recursive: true })
   const directory = join(root, 'conf')
   file('conf/vm1/member.yaml', member)
-  expect(resolveSecurity({ profile: directory }, { DLEDGER_CA: ca })).toEqual({ endpoints: 'vm1:8081' })
+  expect(await resolveSecurity({ profile: directory }, { DLEDGER_CA: ca })).toEqual({ endpoints: 'vm1:8081' })
 
   file('conf/vm1/member.yaml', `${member}tls: { cert: /member.crt, key: /member.key }\n`)
   const admin = file('conf/admin.yaml', 'accessKey: admin\nsecretKey: s\nendpoints: [a:1]\nca: ../ca.crt\n')
-  expect(resolveSecurity({}, { DLEDGER_PROFILE: directory })).toEqual(resolveSecurity({ profile: admin }, {}))
+  expect(await resolveSecurity({}, { DLEDGER_PROFILE: directory })).toEqual(
+    await resolveSecurity({ profile: admin }, {}),
+  )
 })
