@@ -71,6 +71,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'overloads of members with a memory limit (--megabytes 512 --cgroup DIR --seconds 10 --small-seconds 150 --only NAMES)',
   ],
   ['idle', 'memory when idle, at the peak of a burst and after it (--seconds 10 --after 300 --baseline DIR)'],
+  [
+    'startup',
+    'time and CPU of commands and of the start of a member against `node -e 0` (--rounds 11 --baseline DIR)',
+  ],
   ['machine', 'commands that the state machine applies a second'],
 ]
 
