@@ -19,7 +19,10 @@ module.exports = function launch(program) {
   }
   if (printedVersion()) return
   const commonJs = main.replace(/js$/, 'cjs')
-  if (existsSync(commonJs)) return require(commonJs)
+  if (existsSync(commonJs)) {
+    require(commonJs)
+    return
+  }
   import(pathToFileURL(main).href).catch((error) => {
     console.error(error)
     process.exitCode = 1
@@ -31,7 +34,7 @@ function printedVersion() {
   if (process.argv.length !== 3 || !['--version', '-V'].includes(process.argv[2])) return false
   try {
     return writeSync(1, `${require('../package.json').version}\n`) > 0
-  } catch (_error) {
+  } catch {
     return false
   }
 }
