@@ -7,7 +7,7 @@
  * breaks stay, for stack traces. The package also ships each library whole, with its license and its data files.
  */
 import { createRequire } from 'node:module'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { rolldown } from 'rolldown'
 
 /** No process needs these packages to start. */
@@ -32,7 +32,7 @@ const installedDirname = {
 }
 
 // Bundles are written beside the entry points, so that module-relative paths, such as to .proto files, still resolve.
-const dir = join(process.argv[2] ?? 'dist', 'cli')
+const dir = resolve(process.argv[2] ?? 'dist', 'cli')
 // CommonJS starts faster, but reaches other chunks through property lookups, which a server's hot paths should avoid.
 await bundle('dledger', join(dir, 'dledger.js'), 'esm')
 await bundle('dledger-cli', join(dir, 'dledger-cli.js'), 'cjs')
@@ -42,6 +42,8 @@ async function bundle(name, entry, format) {
   const extension = format === 'cjs' ? 'cjs' : 'js'
   const build = await rolldown({
     input: { [name]: entry },
+    // Chunk hashes cover the module paths, which must not include the name of the temporary build directory.
+    cwd: dir,
     platform: 'node',
     // grpc-js needs the loader only for services that no program offers.
     external: (id, importer) =>

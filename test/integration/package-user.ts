@@ -12,8 +12,7 @@ import { CHECKOUT, type InstalledPackage, publicDirectory, UNPRIVILEGED } from '
 const exec = promisify(execFile)
 const RUN_MS_MAX = 60_000
 /** What .gitignore names, and the large directories that the build does not read. */
-const NOT_CLONED =
-  /^(?:\.git|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|jepsen-like|bench)$/
+const NOT_CLONED = /^(?:\.git|\.dledger|\.interop|node_modules|dist(?:-.*)?|coverage|.*-runs|test|bench)$/
 export const CHECKOUT_COMMAND = /npm run cli|npm start|node bin\//
 
 /** A user's program. The expected error proves that the types are not `any`. */
