@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { eventually } from '../../harness/wait.ts'
 
 const ROOT = join(import.meta.dirname, '..', '..')
@@ -91,6 +91,19 @@ test('--resume repeats only the parts that have not passed on the same files in 
   expect((await run('--resume', '--full')).ran).toEqual(['test', 'b'])
   write('source', 'two')
   expect((await run('--resume')).ran).toEqual(['test', 'b'])
+})
+
+test('--resume repeats a part whose command has changed with the environment', async () => {
+  const { run, write } = repository({})
+  write(
+    'scripts/ci/parts.mjs',
+    `export const partsOf = (_, seed) => [{ name: 'a', secondsMax: 100, command: '${PASS} #' + seed }]`,
+  )
+  onTestFinished(() => void vi.unstubAllEnvs())
+  for (const seed of ['1', '2']) {
+    vi.stubEnv('PROPERTY_SEED', seed)
+    expect(await run('--resume')).toMatchObject({ code: 0, ran: ['a'] })
+  }
 })
 
 test('the result of a part is not kept if the files changed while it ran', async () => {
