@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { main } from './run.ts'
 
 test.each([
@@ -10,6 +10,16 @@ test.each([
   using log = vi.spyOn(console, 'log').mockReturnValue()
   expect(await main(args.split(' '))).toBe(1)
   expect(log).toHaveBeenCalledWith(line)
+})
+
+test('a worker that dies is a failure of its own, which names the seed', async () => {
+  const exitAtFirstJob = "await new Promise(() => process.on('message', () => process.exit(3)))"
+  vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(exitAtFirstJob)}`)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  using log = vi.spyOn(console, 'log').mockReturnValue()
+  expect(await main('--first 7 --seeds 1 --workers 1'.split(' '))).toBe(1)
+  expect(log).toHaveBeenCalledWith(expect.stringMatching(/^FAIL seed 7 .*: its process ended with 3$/))
+  expect(log).toHaveBeenLastCalledWith('0 passed, 2 failed')
 })
 
 test('a seed that is not a number is refused', async () => {
