@@ -6,7 +6,7 @@ import { relative } from 'node:path'
 const SLOWEST_FILES = 15
 
 /**
- * A part without a result did not run, and counts as one failure.
+ * A part without a result did not start or was interrupted, and counts as one failure.
  * @param {import('./parts.mjs').Part[]} parts
  * @param {Map<string, Result>} results
  * @param {number} totalSeconds
@@ -34,7 +34,7 @@ export function summaryOf(parts, results, totalSeconds) {
  * @param {Result | undefined} result
  */
 function partLine(name, result) {
-  if (result === undefined) return timed(0, `${name.padEnd(16)} NOT RUN; continue with --resume`)
+  if (result === undefined) return timed(0, `${name.padEnd(16)} NOT FINISHED; continue with --resume`)
   const verdict = result.failed > 0 ? 'FAILED' : result.isResumed ? 'ok in an earlier run' : 'ok'
   return timed(result.seconds, `${name.padEnd(16)} ${verdict}`)
 }

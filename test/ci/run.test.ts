@@ -119,7 +119,7 @@ test('an interrupted run fails, reports what did not run, and can be resumed', a
   const { child, ended } = start()
   await eventually(() => expect(existsSync(join(root, 'begun.log'))).toBe(true))
   child.kill('SIGINT')
-  const output = expect.stringMatching(/ b +NOT RUN.*\n.* c +NOT RUN/)
+  const output = expect.stringMatching(/ b +NOT FINISHED.*\n.* c +NOT FINISHED/)
   expect(await ended).toMatchObject({ code: 1, ran: ['a', 'b'], output })
   expect(await run('--resume')).toMatchObject({ code: 0, ran: ['b', 'c'] })
 })
