@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 14
+export const NEWEST_LEVEL = 15
 
 /** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -73,6 +73,9 @@ export const MQTT_LEVEL = 13
 
 /** Adds AMQP 1.0 (`amqp/`), and claims without a deadline. */
 export const AMQP_LEVEL = 14
+
+/** Adds the rules for finite resources and restarting clients that docs/reference/machine-formats.md lists. */
+export const RESOURCES_LEVEL = 15
 
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
