@@ -9,6 +9,7 @@ import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockWithDeferredTimers } from '../base/deferred-timers.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
+import { Scheduler } from '../base/scheduler.ts'
 import { paddedToBlock } from '../dledger/log/block-padding.ts'
 import { DLedgerServer, type RaftCore, type RoleChange } from '../dledger/server.ts'
 import type { LoggedMembers } from '../dledger/membership/known-members.ts'
@@ -118,6 +119,8 @@ export interface BrokerOptions {
   readonly admit?: (command: EncodedCommand) => BrokerError | null
   readonly memory?: MemoryAdmission | undefined
   readonly schedule?: (run: () => void) => void
+  /** Overrides `TURN_UNITS`. */
+  readonly turnUnits?: number | undefined
 }
 
 /** Callbacks to the owner of a broker. */
@@ -182,6 +185,8 @@ export class Broker {
   readonly unreadable: UnreadableMessages
   /** The clock for client timeouts, many of which may expire together. */
   readonly clientClock: Clock
+  /** Every scan of the member runs under this scheduler, including those of the front ends. */
+  readonly scheduler: Scheduler
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
   readonly #deduplicator: Deduplicator
@@ -212,6 +217,8 @@ export class Broker {
     this.#clock = clock
     const turns = new Turns(() => clock.mono(), options.schedule ?? setImmediate)
     this.clientClock = clockWithDeferredTimers(clockInTurns(clock, turns))
+    const scheduler = new Scheduler(clock, options.schedule ?? setImmediate, options.turnUnits)
+    this.scheduler = scheduler
     this.#events = events
     const traffic = new Traffic({
       view: machine,
