@@ -347,6 +347,7 @@ export class Broker {
       expiryTime,
       passed: () => this.#driver.poke(),
       room: () => groupSpace.room(),
+      hasSpace: () => groupSpace.hasSpace,
     })
     this.#checker = new TransactionChecker({
       settings,

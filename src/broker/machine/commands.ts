@@ -26,7 +26,7 @@ import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
-import type { Compact } from './retention/compaction.ts'
+import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { SetNameValue } from './names/name-values.ts'
 import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
@@ -348,6 +348,7 @@ export type Command =
   | Advance
   | Floor
   | Compact
+  | PassFloor
   | Trim
   | Purge
   | PurgeTimers

@@ -136,6 +136,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [CLASSIC_KINDS.setConsumeMode]: [ECOSYSTEM_LEVEL],
   [CLASSIC_KINDS.setPopped]: [ECOSYSTEM_LEVEL],
   [CLASSIC_KINDS.setQueueMapping]: [ECOSYSTEM_LEVEL],
+  // passFloor.
+  137: [RESOURCES_LEVEL],
   // compact, purge and purgeTimers.
   102: [OPERATIONS_LEVEL],
   103: [OPERATIONS_LEVEL],

@@ -22,7 +22,7 @@ import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/comman
 import type { Claim, ClaimInOrder, Command, Reply } from './commands.ts'
 import { deadLetter, forwardDead } from './consume/dead-letters.ts'
 import { commandEnd, readEntryHeader } from './codec/entry-codec.ts'
-import { compact, dropPages, floor, trim } from './retention/floor.ts'
+import { compact, dropPages, floor, passFloor, trim } from './retention/floor.ts'
 import { purge, purgeTimers } from './retention/purge.ts'
 import { stateFaults } from './invariants.ts'
 import { forward, startForward, stopForward } from './forward/forward.ts'
@@ -336,6 +336,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return { type: 'done' }
     case 'floor':
       return floor(state, command)
+    case 'passFloor':
+      return passFloor(state, command)
     case 'compact':
       return compact(state, command)
     case 'purge':

@@ -8,47 +8,19 @@
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MOVED_MESSAGES_MAX } from '../../base/limits.ts'
-import type { Logger } from '../../base/ports.ts'
-import type { RetainedLog } from '../../dledger/log/retained-log.ts'
-import { proposeUntilFinished } from '../bulk-driver.ts'
-import { encodeCommand } from '../machine/index.ts'
 import { OPERATIONS_LEVEL } from '../machine/levels.ts'
-import { moveHeld } from '../mqtt/held-mover.ts'
 import { trimFilters } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
-import { TimerMover } from '../timer/timer-mover.ts'
-import { TransactionMover } from '../transaction/transaction-mover.ts'
-import { type CompactionLimit, planSegments, type SegmentCost } from './compaction-plan.ts'
-import type { DiskRoom } from './group-disk-space.ts'
-import { type Extent, LiveData, type LiveDataOptions } from './live-data.ts'
-import { MessageMover } from './message-mover.ts'
+import { type CompactionLimit, planSegments } from './compaction-plan.ts'
+import type { FloorRaiser, FloorRaiserOptions } from './floor-raiser.ts'
 
-const POLL_MS = 100
 /** How long a step waits for the previous segment to be deleted. */
 const DELETION_MS_MAX = 60_000
-/** How long a step waits for space, because the other members delete a segment and report it a little later. */
-const ROOM_MS_MAX = 10_000
-const MIB = 1024 * 1024
 
-/** Moves up the data of an embedded state machine, which is retained regardless of age. */
-export interface PartMover {
-  /** Re-appends the data that the machine needs from below `target`. Data that changed meanwhile may remain. */
-  moveAbove(target: LogPosition): Promise<void>
-  /** What `moveAbove` would copy. */
-  extentsBelow(target: LogPosition): Iterable<Extent>
-}
-
-export interface CompactionOptions extends LiveDataOptions {
-  readonly retained: RetainedLog
-  readonly logger: Logger
-  readonly ledgers: () => PartMover | null
+export interface CompactionOptions extends Pick<FloorRaiserOptions, 'view' | 'log' | 'retained' | 'room'> {
+  readonly raiser: FloorRaiser
   /** Whether the log is kept for members that lag. */
   readonly waitsForMembers: () => boolean
-  readonly room: () => Promise<DiskRoom>
-  /** Runs work while nothing else moves messages or the floor. */
-  readonly exclusively: <T>(work: () => Promise<T>) => Promise<T>
-  /** Called after the floor has risen. */
-  readonly passed: () => void
 }
 
 export interface CompactionRequest {
@@ -69,22 +41,20 @@ export interface CompactionPlan {
 
 export class Compaction {
   readonly #options: CompactionOptions
-  readonly #live: LiveData
   #stepping: Promise<void> | undefined
 
   constructor(options: CompactionOptions) {
     this.#options = options
-    this.#live = new LiveData(options)
   }
 
   /** Changes nothing. Throws NOT_IMPLEMENTED before the upgrade is complete. */
   async plan(request: CompactionRequest): Promise<CompactionPlan> {
-    const { retained, room } = this.#options
+    const { retained, room, raiser } = this.#options
     await this.#begin()
     const { segmentBytes } = retained.span
-    const floor = this.#start
+    const floor = raiser.start
     const { end, limit } = this.#bound(request)
-    const costs = await this.#costs(floor, Math.max(floor, end))
+    const costs = await raiser.costs(end, { pointerRoom: this.#pointerRoom })
     const { segments, ...plan } = planSegments({
       costs,
       limit,
@@ -104,38 +74,26 @@ export class Compaction {
       this.#stepping = undefined
     })
     await this.#stepping
-    return this.#start
-  }
-
-  /** Completes the rise that the state marks as a compaction. The caller must hold off retention. */
-  async finish(): Promise<void> {
-    const { view, log, reader, logger, passed } = this.#options
-    const target = view.compactedTo
-    await new TimerMover(view, log, reader).move(target)
-    const mover = new MessageMover(view, log, reader, target, [])
-    // Repeated until a whole search finds nothing, because the floor drops what is left.
-    while ((await mover.moveAll(this.#live.messages(() => target))) > 0);
-    await new TransactionMover(view, log, reader).moveAll(target)
-    await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
-    logger.info({ floor: target, movedBytes: view.movedBytes }, 'segment compacted')
-    passed()
+    return this.#options.raiser.start
   }
 
   async #step(request: CompactionRequest & { readonly target: number }): Promise<void> {
-    const { view, retained, exclusively } = this.#options
+    const { view, retained, raiser } = this.#options
     await this.#begin()
     await this.#awaitDeletion()
-    const start = this.#start
+    const { start } = raiser
     if (start >= request.target) return
     const end = (start + retained.span.segmentBytes) as LogPosition
     await trimFilters(this.#options, 1)
-    if (view.floors.rising < end) await this.#admit(request, start, end)
-    await exclusively(() => this.#compact(end))
+    if (view.floors.rising < end) await this.#admit(request, end)
+    await raiser.raise(end)
+    if (view.floors.position < end)
+      throw new BrokerError('BUSY', 'retention or a ledger changed the oldest segment meanwhile; try again')
     await this.#awaitDeletion()
   }
 
-  /** Throws unless the segment may be compacted, and its copies fit the memory and the disks. */
-  async #admit(request: CompactionRequest, start: number, end: LogPosition): Promise<void> {
+  /** Throws unless the segment may be compacted, and its copies fit the memory. */
+  async #admit(request: CompactionRequest, end: LogPosition): Promise<void> {
     const bound = this.#bound(request)
     if (end > bound.end) {
       // Retryable, because a new leader does not know what a member has until it answers.
@@ -149,26 +107,11 @@ export class Compaction {
         'the oldest segment is not compacted, because it is still being written',
       )
     }
-    const [{ bytes, newPointers } = { bytes: 0, newPointers: 0 }] = await this.#costs(start, end)
+    const newPointers = (await this.#options.raiser.costs(end))[0]?.newPointers ?? 0
     if (newPointers > Math.max(0, this.#pointerRoom)) {
       const message = `compacting the oldest segment would move ${newPointers} more messages, and at most ${MOVED_MESSAGES_MAX} can be moved at a time`
       throw new BrokerError('LIMIT_REACHED', message)
     }
-    if (bytes > 0) await this.#awaitRoom(bytes)
-  }
-
-  async #compact(end: LogPosition): Promise<void> {
-    const { view, log, reader, ledgers } = this.#options
-    if (view.floors.rising === view.floors.position && view.floors.position < end) {
-      if ((view.neededByPart ?? end) < end) await ledgers()?.moveAbove(end)
-      // Timers move first, because none can fire from below a rising floor.
-      await new TimerMover(view, log, reader).move(end)
-      await moveHeld(this.#options, end)
-      await log.propose(encodeCommand({ type: 'compact', position: end }))
-    }
-    if (view.isCompacting) await this.finish()
-    if (view.floors.position < end)
-      throw new BrokerError('BUSY', 'retention or a ledger changed the oldest segment meanwhile; try again')
   }
 
   async #begin(): Promise<void> {
@@ -177,14 +120,6 @@ export class Compaction {
     if (view.level >= OPERATIONS_LEVEL) return
     const message = `compaction needs format level ${OPERATIONS_LEVEL}, and the group is at level ${view.level}: upgrade every member first`
     throw new BrokerError('NOT_IMPLEMENTED', message)
-  }
-
-  /** The start of the oldest segment that is still needed. */
-  get #start(): number {
-    const { view, retained } = this.#options
-    const { start, segmentBytes } = retained.span
-    const floor = Math.max(view.floors.position, start)
-    return floor - (floor % segmentBytes)
   }
 
   get #pointerRoom(): number {
@@ -201,47 +136,13 @@ export class Compaction {
     return isHeld ? { end: shared, limit: 'laggingMember' } : { end: newest, limit: 'newestSegment' }
   }
 
-  #costs(start: number, end: number): Promise<SegmentCost[]> {
-    const { retained, ledgers } = this.#options
-    const { segmentBytes } = retained.span
-    return this.#live.costs({
-      start,
-      segments: (end - start) / segmentBytes,
-      segmentBytes,
-      pointerRoom: this.#pointerRoom,
-      ledgerPages: ledgers()?.extentsBelow(end as LogPosition) ?? [],
-    })
-  }
-
   /** Without this wait, a backup that holds the log would let the copies pile up. */
-  async #awaitDeletion(): Promise<void> {
-    const { retained } = this.#options
-    for (let waitedMs = 0; retained.span.start < this.#start; waitedMs += POLL_MS) {
-      if (waitedMs >= DELETION_MS_MAX) {
-        const message =
-          'the leader has not deleted its old segments yet: a backup or a state transfer may be reading them'
-        throw new BrokerError('BUSY', message)
-      }
-      await this.#pause()
-    }
-  }
-
-  async #awaitRoom(bytes: number): Promise<void> {
-    for (let waitedMs = 0; ; waitedMs += POLL_MS) {
-      const room = await this.#options.room()
-      if (room.bytes >= bytes) return
-      if (waitedMs >= ROOM_MS_MAX) {
-        const missing = Math.ceil((bytes - room.bytes) / MIB)
-        const message = `the disk of member ${room.member} needs ${missing} MiB more for the copies from the oldest segment`
-        throw new BrokerError('DISK_FULL', message)
-      }
-      await this.#pause()
-    }
-  }
-
-  async #pause(): Promise<void> {
-    const { clock, log } = this.#options
-    await new Promise<void>((resolve) => clock.timer(POLL_MS, resolve))
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+  #awaitDeletion(): Promise<void> {
+    const { retained, raiser } = this.#options
+    const message =
+      'the leader has not deleted its old segments yet: a backup or a state transfer may be reading them'
+    return raiser.waitOut(DELETION_MS_MAX, async () =>
+      retained.span.start < raiser.start ? new BrokerError('BUSY', message) : undefined,
+    )
   }
 }

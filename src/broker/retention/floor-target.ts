@@ -10,8 +10,6 @@ export interface FloorRequest {
   readonly segmentBytes: number
   /** Extra log that is retained for lagging members. */
   readonly awayBytes: number
-  /** The upper bound of one step. Rule: not below `least`. */
-  readonly stepEnd: number
 }
 
 /**
@@ -19,8 +17,8 @@ export interface FloorRequest {
  * `awayBytes` beyond the target. A member that lags further gets a state transfer (dledger/state).
  */
 export function floorTarget(request: FloorRequest): number {
-  const { target, least, sharedEnd, segmentBytes, awayBytes, stepEnd } = request
+  const { target, least, sharedEnd, segmentBytes, awayBytes } = request
   const up = (bytes: number): number => Math.ceil(bytes / segmentBytes) * segmentBytes
   const shared = up(sharedEnd - segmentBytes)
-  return Math.max(least, Math.min(target, stepEnd, Math.max(shared, target - up(awayBytes))))
+  return Math.max(least, Math.min(target, Math.max(shared, target - up(awayBytes))))
 }

@@ -123,7 +123,10 @@ export class GroupDiskSpace {
     const known = await this.#poll(await this.#options.own.currentSpace())
     return [...known]
       .filter(([member]) => !this.#spared.has(member))
-      .map(([member, space]) => ({ member, bytes: space.freeBytes - LAST_SHARE * space.reserveBytes }))
+      .map(([member, space]) => ({
+        member,
+        bytes: Math.max(0, space.freeBytes - LAST_SHARE * space.reserveBytes),
+      }))
       .reduce((least, room) => (room.bytes < least.bytes ? room : least))
   }
 

@@ -1,5 +1,5 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
-import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
@@ -38,20 +38,23 @@ export interface Survey {
   readonly pointerRoom: number
   /** The pages of ledgers in these segments. */
   readonly ledgerPages: Iterable<Extent>
+  /** Leaves out the messages that groups hold below the minimum of a queue. */
+  readonly omitsStranded?: boolean
 }
 
 export class LiveData {
   readonly #options: LiveDataOptions
-  readonly #late: LatePointers
+  readonly late: LatePointers
   #visited = 0
 
   constructor(options: LiveDataOptions) {
     this.#options = options
-    this.#late = new LatePointers(options.view, options.reader)
+    this.late = new LatePointers(options.view, options.reader)
   }
 
   /** The cost of compacting each segment. */
-  async costs({ start, segments, segmentBytes, pointerRoom, ledgerPages }: Survey): Promise<SegmentCost[]> {
+  async costs(survey: Survey): Promise<SegmentCost[]> {
+    const { start, segments, segmentBytes, pointerRoom, ledgerPages, omitsStranded = false } = survey
     const { view, log, reader } = this.#options
     const costs = Array.from({ length: segments }, () => ({ bytes: 0, newPointers: 0 }))
     const end = (): LogPosition => (start + costs.length * segmentBytes) as LogPosition
@@ -74,17 +77,37 @@ export class LiveData {
     )
     for await (const place of this.messages(end)) {
       if (place.offset < (needed.get(place.queue) ?? 0)) continue
+      if (omitsStranded && place.offset < (view.queue(place.queue)?.minOffset ?? 0)) continue
       const pointer = await reader.readablePointer(place.queue, place.offset)
-      if (pointer === undefined || !mustMove(view, place, pointer, end())) continue
+      if (pointer === undefined) continue
       const isNew = view.movedPointer(place.queue, place.offset) === undefined
-      // A message that only its group still holds is moved by the first rise of the floor, wherever it is.
-      const isHeld = isNew && place.offset < (view.queue(place.queue)?.minOffset ?? 0)
-      add(isHeld ? { position: start, size: pointer.size } : pointer, isNew ? 1 : 0)
+      add(pointer, isNew ? 1 : 0)
     }
     for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
     for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
     for (const { fields } of view.mqtt.held.values()) add(fields, 0)
     return costs
+  }
+
+  /** The copies of the stranded messages that are needed since `since`, if `floor` raises the floor to `end`. */
+  async strandedBytes(end: LogPosition, since: Millis): Promise<number> {
+    const { view, reader } = this.#options
+    let bytes = 0
+    for (const place of Array.from(view.stranded(since))) {
+      const pointer = await reader.readablePointer(place.queue, place.offset)
+      if (pointer !== undefined && mustMove(view, place, pointer, end))
+        bytes += pointer.size + MOVE_OVERHEAD_BYTES
+      await this.#pace()
+    }
+    return bytes
+  }
+
+  /** As `messages`, without the stranded messages whose bytes lie above `end`. */
+  async *messagesBelow(end: LogPosition): AsyncGenerator<QueuePlace> {
+    for await (const place of this.messages(() => end)) {
+      const pointer = await this.#options.reader.readablePointer(place.queue, place.offset)
+      if (pointer !== undefined && pointer.position < end) yield place
+    }
   }
 
   /**
@@ -93,9 +116,9 @@ export class LiveData {
    */
   async *messages(end: () => LogPosition): AsyncGenerator<QueuePlace> {
     const { view } = this.#options
-    this.#late.prune()
+    this.late.prune()
     for (const queue of Array.from(view.queues(), (one) => one.queue)) {
-      for (const offsets of [this.#late.below(queue, end()), this.#sentBelow(queue, end)]) {
+      for (const offsets of [this.late.below(queue, end()), this.#sentBelow(queue, end)]) {
         for await (const offset of offsets) {
           yield { queue, offset }
           await this.#pace()

@@ -1,12 +1,9 @@
 /**
- * Raises the retention floor on the leader when the oldest segment exceeds the retention time or the log exceeds the
- * retention size. This is RocketMQ's fileReservedTime, decided once for all members.
+ * Decides on the leader what has expired, and how far the floor rises: past the segments that exceed the retention time
+ * or the retention size. This is RocketMQ's fileReservedTime, decided once for all members.
  *
- * Rule: a message is removed only when the floor passes the point at which it entered its queue, or when its topic's
+ * Rule: a message is removed only when the floor's target passes the point at which it entered its queue, or when a
  * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
- *
- * A round follows the steps in docs/reference/machine-formats.md, "The retention floor". Each step is an idempotent
- * command, so this leader or the next one restarts an interrupted round.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
@@ -14,27 +11,27 @@ import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
-import { proposeUntilFinished } from '../bulk-driver.ts'
-import { encodeCommand, PART_MOVES_LEVEL } from '../machine/index.ts'
+import { PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
-import { Compaction, type PartMover } from './compaction.ts'
+import { Compaction } from './compaction.ts'
+import { FloorRaiser, type PartMover } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/view.ts'
-import { moveHeld } from '../mqtt/held-mover.ts'
+import { positionByTime } from '../query/position-by-time.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
-import { LatePointers } from './late-pointers.ts'
-import { MessageMover } from './message-mover.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { TimerMover } from '../timer/timer-mover.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 
 const HOUR_MS = 3_600_000
+/** How late a message in a retained segment may expire: this share of the retention time, up to the maximum. Each trim visits all queues. */
+const AGED_SLACK_SHARE = 1 / 100
+const AGED_SLACK_MS_MAX = 600_000
 
 export interface RetentionOptions {
   readonly config: RetentionConfig
@@ -49,6 +46,8 @@ export interface RetentionOptions {
   /** Called after the floor has risen, to resume work that waited for it. */
   readonly passed: () => void
   readonly room: () => Promise<DiskRoom>
+  /** False while sends are refused for lack of disk space. */
+  readonly hasSpace: () => boolean
 }
 
 /** What retention deletes under some configuration, once no member lags. */
@@ -63,29 +62,24 @@ export class Retention {
   readonly compaction: Compaction
   readonly #options: RetentionOptions
   readonly #rounds: LeaderJob
-  readonly #late: LatePointers
+  readonly #raiser: FloorRaiser
   #ledgers: PartMover | null = null
   /** Settles when the rounds, purges and compaction steps that were started so far have ended. */
   #idle: Promise<unknown> = Promise.resolve()
   #isHeldByLedgers = false
-  /** This round's target was capped by `#stepEnd`, so another step may follow. */
-  #isStep = false
-  #givenUp = 0
+  /** The start of the retention time when `#trimAged` last ran. */
+  #agedSince = 0
   /** The format level at which this leader last searched for unreadable messages; 0 before it has. */
   #searchedLevel = 0
 
   constructor(options: RetentionOptions) {
     this.#options = options
-    this.#late = new LatePointers(options.view, options.reader)
     const { clock, logger } = options
     const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#exclusively(work)
     this.purge = new TopicPurge({ ...options, exclusively })
-    this.compaction = new Compaction({
-      ...options,
-      exclusively,
-      ledgers: () => this.#ledgers,
-      waitsForMembers: () => options.config.awayBytes > 0,
-    })
+    this.#raiser = new FloorRaiser({ ...options, exclusively, ledgers: () => this.#ledgers })
+    const waitsForMembers = (): boolean => options.config.awayBytes > 0
+    this.compaction = new Compaction({ ...options, raiser: this.#raiser, waitsForMembers })
     const phrase = 'retention failed'
     this.#rounds = new LeaderJob({
       name: 'retention',
@@ -108,8 +102,7 @@ export class Retention {
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
       await this.#findUnreadable()
-      // One step at a time, so that at most one segment of data exists both as original and as moved copy.
-      while (await this.#exclusively(() => this.#round()));
+      await this.#round()
     } finally {
       this.#logLosses(before)
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore
@@ -141,7 +134,7 @@ export class Retention {
 
   /** Messages in flight or parked that were lost for lack of move budget under this leader, counted per group. */
   get givenUp(): number {
-    return this.#givenUp
+    return this.#raiser.givenUp
   }
 
   stop(): void {
@@ -162,7 +155,10 @@ export class Retention {
     let trims: Trim['queues'] = []
     if (bytes > 0) trims = (await trimmer.plan(await this.#markAt(position), since)).queues
     else if (this.#hasCompacted) trims = await trimmer.planCompacted(await this.#markAt(floor), since)
-    return { bytes, minOffsets: new Map(trims.map(({ queue, minOffset }) => [queue, minOffset])) }
+    const aged = await this.#agedMark(since)
+    if (aged !== undefined) trims = [...trims, ...(await trimmer.plan(aged, since)).queues]
+    const ascending = trims.toSorted((one, next) => one.minOffset - next.minOffset)
+    return { bytes, minOffsets: new Map(ascending.map(({ queue, minOffset }) => [queue, minOffset])) }
   }
 
   /**
@@ -174,54 +170,65 @@ export class Retention {
     const { level } = view
     if (level === this.#searchedLevel) return
     for (const queue of Array.from(view.queues(), (one) => one.queue)) {
-      for await (const offset of this.#late.below(queue, view.floors.position)) {
+      for await (const offset of this.#raiser.live.late.below(queue, view.floors.position)) {
         await reader.readablePointer(queue, offset)
       }
     }
     this.#searchedLevel = level
   }
 
-  /** True if another round should follow immediately. */
-  async #round(): Promise<boolean> {
-    const { view, log, reader, logger, passed } = this.#options
-    this.#isStep = false
-    if (view.isCompacting) {
-      await this.compaction.finish()
-      return false
-    }
-    const { position: floor, rising } = view.floors
-    const target = rising > floor ? rising : await this.#target(floor)
-    const since = millis(Math.max(0, this.#options.expiryTime() - this.#retentionMs))
+  async #round(): Promise<void> {
+    const { view, log, reader, logger, expiryTime } = this.#options
+    const since = millis(Math.max(0, expiryTime() - this.#retentionMs))
     const trimmer = new QueueTrimmer(view, log, reader, logger)
-    const transactions = new TransactionMover(view, log, reader)
-    await transactions.expireParked(since, logger)
-    const isMoving = target > floor && (await this.#isFreeOfLedgers(target))
-    if (isMoving) {
-      const mark = await this.#markAt(target)
-      const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
-      // Timers move first, because none can fire from below a rising floor.
-      await new TimerMover(view, log, reader).move(target)
-      await moveHeld(this.#options, target)
-      await log.propose(encodeCommand({ type: 'floor', rising: target, position: floor }))
-      const mover = new MessageMover(view, log, reader, target, await trimmer.trim(mark, since))
-      this.#logLeft(since)
-      await mover.moveUnexpired(this.#late)
-      await mover.moveNeeded(since, budget, trimmer)
-      await transactions.moveAll(target)
-      const missed = view.missedInAll
-      const left = await this.#countLeftBelow(target, since)
-      await proposeUntilFinished(log, { type: 'floor', rising: target, position: target })
-      this.#logDropped(left)
-      const messages = view.missedInAll - missed
-      if (messages > 0)
-        logger.warn({ messages }, 'retention deleted messages that were blocked by earlier ones')
-      logger.info({ floor: target, movedBytes: view.movedBytes }, 'retention floor moved')
-      passed()
+    await this.#exclusively(() => new TransactionMover(view, log, reader).expireParked(since, logger))
+    try {
+      await this.#raiseFloor(since)
+    } finally {
+      // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
+      await this.#exclusively(async () => {
+        if (this.#hasCompacted) await trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
+        await this.#trimAged(trimmer, since)
+        await trimmer.trimTopics(expiryTime())
+        await trimmer.dropPages()
+      })
     }
-    if (this.#hasCompacted) await trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
-    await trimmer.trimTopics(this.#options.expiryTime())
-    await trimmer.dropPages()
-    return isMoving && this.#isStep
+  }
+
+  async #raiseFloor(since: Millis): Promise<void> {
+    const { view } = this.#options
+    if (view.isCompacting) return this.#raiser.raise(view.compactedTo)
+    const mark = await this.#exclusively(async () => {
+      const { position: floor, rising } = view.floors
+      if (view.isCompacting) return undefined
+      const target = rising > floor ? rising : await this.#target(floor)
+      return target > floor ? this.#markAt(target) : undefined
+    })
+    if (mark === undefined) return
+    const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
+    await this.#raiser.raise(mark.position, { mark, since, budget })
+  }
+
+  /** Trims the expired messages of segments that stay, such as the newest one, which a quiet group never fills. */
+  async #trimAged(trimmer: QueueTrimmer, since: Millis): Promise<void> {
+    const slackMs = Math.min(AGED_SLACK_MS_MAX, this.#retentionMs * AGED_SLACK_SHARE)
+    if (Math.abs(since - this.#agedSince) < slackMs) return
+    const mark = await this.#agedMark(since)
+    if (mark !== undefined) await trimmer.trim(mark, since)
+    this.#agedSince = since
+  }
+
+  /** The end of the entries from before `since`; `undefined` if there is none above the floor. */
+  async #agedMark(since: Millis): Promise<FloorMark | undefined> {
+    const { retained } = this.#options
+    const start = this.#raiser.start as LogPosition
+    const inLast = await positionByTime((position) => retained.bodiesFrom(position), start, since)
+    const last = inLast > start ? await retained.bodyAround(inLast) : undefined
+    if (last === undefined) return undefined
+    const position = (last.position + last.body.byteLength) as LogPosition
+    const { setBackMs } = this.#options.view
+    const stampMs = await earliestStamp(retained.bodiesFrom(position), { now: since, setBackMs })
+    return { position, stampMs: millis(Math.min(since, stampMs)) }
   }
 
   async #markAt(position: LogPosition): Promise<FloorMark> {
@@ -255,40 +262,6 @@ export class Retention {
     }
   }
 
-  /** Counts the needed messages that raising the floor now would lose for lack of budget. Ignores acks in flight. */
-  async #countLeftBelow(target: LogPosition, since: Millis): Promise<number> {
-    const { view, reader } = this.#options
-    let count = 0
-    for (const { queue, offset } of Array.from(view.stranded(since))) {
-      if ((view.movedPointer(queue, offset)?.position ?? 0) >= target) continue
-      if ((await reader.readablePointer(queue, offset)) !== undefined) count++
-    }
-    return count
-  }
-
-  #logDropped(messages: number): void {
-    if (messages === 0) return
-    const { view, logger } = this.#options
-    this.#givenUp += messages
-    const facts = { messages, movedBytes: view.movedBytes }
-    logger.warn(facts, 'retention had no room for messages that groups still needed')
-  }
-
-  /** Logs abandoned messages. Their groups received them once, so they do not count as missed. */
-  #logLeft(since: Millis): void {
-    const { view, logger } = this.#options
-    const messages = [...view.stranded()].length - [...view.stranded(since)].length
-    if (messages > 0)
-      logger.warn({ messages }, 'retention deletes unacknowledged messages that no consumer received again')
-  }
-
-  /** Moves ledger entries up. False if some remain below `target`; the next round then continues. */
-  async #isFreeOfLedgers(target: LogPosition): Promise<boolean> {
-    const { view } = this.#options
-    if ((view.neededByPart ?? target) < target) await this.#ledgers?.moveAbove(target)
-    return (view.neededByPart ?? target) >= target
-  }
-
   get #retentionMs(): number {
     return this.#options.config.hours * HOUR_MS
   }
@@ -313,7 +286,7 @@ export class Retention {
 
   /**
    * The start of the first retained segment. The newest segment is always retained, as is up to `awayBytes` more for
-   * lagging members. A member that lags further gets a state transfer (dledger/state).
+   * lagging members unless the disks are full. A member that lags further gets a state transfer (dledger/state).
    */
   async #target(floor: LogPosition): Promise<LogPosition> {
     const { config, retained: kept } = this.#options
@@ -321,26 +294,11 @@ export class Retention {
     const target = await this.#ownTarget(floor)
     const least = Math.max(floor, start)
     const { sharedEnd } = kept
-    const { awayBytes } = config
-    const stepEnd = this.#stepEnd
-    const next = floorTarget({ target, least, sharedEnd, segmentBytes, awayBytes, stepEnd })
-    this.#isStep = next === stepEnd
-    return next as LogPosition
+    const awayBytes = this.#options.hasSpace() ? config.awayBytes : 0
+    return floorTarget({ target, least, sharedEnd, segmentBytes, awayBytes }) as LogPosition
   }
 
-  /**
-   * The end of one step of moving ledger entries up. Originals and copies coexist in the log for a while, so a step
-   * covers about one segment.
-   */
-  get #stepEnd(): number {
-    const { retained: kept, view } = this.#options
-    const { segmentBytes } = kept.span
-    const { neededByPart: needed, retainedByPart } = view
-    if (needed === undefined || retainedByPart <= segmentBytes) return Number.POSITIVE_INFINITY
-    return needed - (needed % segmentBytes) + segmentBytes
-  }
-
-  /** As `#target`, ignoring lagging members and the step limit. */
+  /** As `#target`, ignoring lagging members. */
   async #ownTarget(floor: LogPosition): Promise<number> {
     const { config, retained: kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span

@@ -3,8 +3,8 @@ import { floorTarget } from '../../../src/broker/retention/floor-target.ts'
 
 const S = 100
 
-function targetOf(target: number, sharedEnd: number, awayBytes: number, least = 0, stepEnd = 99 * S): number {
-  return floorTarget({ target, least, sharedEnd, segmentBytes: S, awayBytes, stepEnd })
+function targetOf(target: number, sharedEnd: number, awayBytes: number, least = 0): number {
+  return floorTarget({ target, least, sharedEnd, segmentBytes: S, awayBytes })
 }
 
 test('the floor is where retention wants it when every member has what stays', () => {
@@ -22,10 +22,4 @@ test('what a member lacks that is behind is kept, as far as the configuration sa
 test('the floor never goes down', () => {
   expect(targetOf(8 * S, 0, 10 * S, 4 * S)).toBe(4 * S)
   expect(targetOf(2 * S, 9 * S, 0, 4 * S)).toBe(4 * S)
-})
-
-test('a step is part of the way to where the floor may go, not of where retention wants it', () => {
-  expect(targetOf(8 * S, 9 * S, 0, S, 2 * S)).toBe(2 * S)
-  expect(targetOf(8 * S, 0, 4 * S, S, 2 * S)).toBe(2 * S)
-  expect(targetOf(8 * S, 0, 7 * S, 0, 2 * S)).toBe(S)
 })

@@ -116,6 +116,8 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       return { type: 'advance' }
     case COMMAND_KINDS.floor:
       return { type: 'floor', rising: readPosition(body), position: readPosition(body) }
+    case COMMAND_KINDS.passFloor:
+      return { type: 'passFloor', position: readPosition(body) }
     case COMMAND_KINDS.compact:
       return { type: 'compact', position: readPosition(body) }
     case COMMAND_KINDS.trim:

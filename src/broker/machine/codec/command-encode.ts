@@ -170,6 +170,7 @@ export const COMMAND_KINDS = {
   ...MQTT_KINDS,
   ...AMQP_KINDS,
   compact: 102,
+  passFloor: 137,
   purge: 103,
   purgeTimers: 104,
 } as const satisfies Record<Command['type'], number>
@@ -392,6 +393,7 @@ function writeBody(
       into.uint64(command.rising).uint64(command.position)
       return
     case 'compact':
+    case 'passFloor':
       into.uint64(command.position)
       return
     case 'trim':

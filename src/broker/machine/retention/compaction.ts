@@ -2,7 +2,7 @@
  * Marks a rise of the floor as a compaction: every message below it is moved, and none expires. The mark is replicated,
  * so that a leader that finds the rise unfinished does not complete it as retention would.
  *
- * Command 102 compact: u64 position.
+ * Command 102 compact, 137 passFloor: u64 position.
  * Compaction row: u8 version, u64 position, then to its end for each segment with copies: u64 position, u64 bytes.
  */
 import type { LogPosition } from '../../../base/brand.ts'
@@ -10,9 +10,15 @@ import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_COMPACTION } from '../rows/tables.ts'
 
-/** Raises the rising floor for a compaction. A `floor` command completes the rise. */
+/** Raises the rising floor for a compaction. A `floor` or `passFloor` command completes the rise. */
 export interface Compact {
   readonly type: 'compact'
+  readonly position: LogPosition
+}
+
+/** Raises the floor and drops no message. The leader has moved everything that is needed from below the position. */
+export interface PassFloor {
+  readonly type: 'passFloor'
   readonly position: LogPosition
 }
 

@@ -14,7 +14,7 @@ import { BULK_LEVEL, ORDER_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
-import type { Compact } from './compaction.ts'
+import type { Compact, PassFloor } from './compaction.ts'
 import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
 import type { MachineState } from '../state.ts'
@@ -44,6 +44,13 @@ export function floor(state: MachineState, command: Floor): Reply {
   pruneLosses(state)
   if (!dropMessagesBelow(state, passed)) return unfinished(state)
   state.floor = passed
+  return DONE
+}
+
+/** Completes a rise as `floor` does, but keeps the stranded messages, whose pages still lead to their bytes. */
+export function passFloor(state: MachineState, { position }: PassFloor): Reply {
+  const reached = Math.min(position, state.rising, neededByTransactions(state) ?? position)
+  if (reached > state.floor) state.floor = reached as LogPosition
   return DONE
 }
 

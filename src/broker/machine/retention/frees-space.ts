@@ -9,6 +9,7 @@ import { COMMAND_KINDS } from '../codec/command-encode.ts'
 
 const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.floor,
+  COMMAND_KINDS.passFloor,
   COMMAND_KINDS.compact,
   COMMAND_KINDS.trim,
   COMMAND_KINDS.purge,

@@ -91,6 +91,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'deadLetter':
         return this.#deadLetter(command.groupId, command.queue, command.items)
       case 'redriveSelected':
+      case 'passFloor':
       case 'compact':
       case 'purge':
       case 'purgeTimers':

@@ -163,6 +163,7 @@ export const SAMPLES: readonly Command[] = [
   { type: 'floor', rising: FAR as LogPosition, position: 0 as LogPosition },
   { type: 'trim', queues: [] },
   { type: 'trim', queues: [{ queue: 3, minOffset: offset(FAR) }] },
+  { type: 'passFloor', position: 4_096 as LogPosition },
   { type: 'compact', position: 4_096 as LogPosition },
   { type: 'purge', queues: [{ queue: 3, minOffset: offset(FAR) }] },
   { type: 'moveUp', items: [] },
