@@ -64,7 +64,7 @@ export class Administration {
       clock,
       logger,
     })
-    this.storage = new StorageOperations(broker.retention, calls)
+    this.storage = new StorageOperations(broker, calls)
     this.transactions = new TransactionOperations(
       new TransactionAdmin(machine, log, reader, operations),
       calls,

@@ -14,7 +14,7 @@ import { QueryAdmin } from './query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Relative to the data directory. */
-const FOLDER = 'index'
+export const INDEX_FOLDER = 'index'
 
 export interface MemberQueriesOptions {
   readonly dataFolder: string
@@ -63,10 +63,12 @@ export class MemberQueries {
     const { broker, clock, logger } = options
     const directory = new IndexDirectory(options)
     const { reader } = broker
+    await broker.diskGuard.measuredSpace()
     const applied = (): LogIndex => broker.machine.appliedIndex
+    const isDiskScarce = (): boolean => broker.diskGuard.isScarce
     const recreate = (reason: string): Promise<Kv> => directory.recreate(reason)
     const openOn = (kv: Kv): Promise<MessageIndex> =>
-      MessageIndex.open({ kv, recreate, view: broker.machine, reader, applied, clock, logger })
+      MessageIndex.open({ kv, recreate, view: broker.machine, reader, applied, isDiskScarce, clock, logger })
     let index: MessageIndex
     try {
       index = await openOn(await directory.open())
@@ -92,7 +94,7 @@ class IndexDirectory {
   #kv: Kv | undefined
 
   constructor(options: MemberQueriesOptions) {
-    this.#path = join(options.dataFolder, FOLDER)
+    this.#path = join(options.dataFolder, INDEX_FOLDER)
     this.#options = options
   }
 

@@ -1,11 +1,14 @@
 /** Purges and compaction, on any member. Every operation runs on the leader. */
 import { z } from 'zod'
-import type { Retention } from '../broker/retention/retention.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Broker } from '../broker/broker.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { json } from '../routing/calls/codecs.ts'
 import type {
   CompactionPlan,
   CompactRequest,
+  CompactResponse,
+  MemberLog,
   PlanCompactionRequest,
   PurgeTopicRequest,
   PurgeTopicResponse,
@@ -25,16 +28,19 @@ const COMPACT = {
   ...leaderCall('storage/compact', json(compaction.extend({ target: z.number() })), json(z.number())),
   ...LONG,
 }
+const MEMBER_LOGS = leaderRead('storage/memberLogs', json(z.object({})), json<MemberLog[]>())
 
 export class StorageOperations {
   readonly #calls: Calls
 
-  constructor(retention: Pick<Retention, 'purge' | 'compaction'>, calls: Calls) {
+  constructor(broker: Broker, calls: Calls) {
+    const { retention } = broker
     this.#calls = calls
     calls.serve(PREVIEW_PURGE, ({ name }) => retention.purge.preview(name))
     calls.serve(PURGE, ({ name }) => retention.purge.run(name))
     calls.serve(PLAN, (request) => retention.compaction.plan(request))
     calls.serve(COMPACT, (request) => retention.compaction.step(request))
+    calls.serve(MEMBER_LOGS, () => memberLogs(broker))
   }
 
   purgeTopic({ name, dryRun }: PurgeTopicRequest): Promise<PurgeTopicResponse> {
@@ -45,8 +51,24 @@ export class StorageOperations {
     return this.#calls.toLeader(PLAN, { ignoreLagging })
   }
 
-  /** Compacts one segment, and returns the start of the log. */
-  compact({ target, ignoreLagging }: CompactRequest): Promise<number> {
-    return this.#calls.toLeader(COMPACT, { target, ignoreLagging })
+  /** Compacts one segment. */
+  async compact({ target, ignoreLagging }: CompactRequest): Promise<CompactResponse> {
+    const floor = await this.#calls.toLeader(COMPACT, { target, ignoreLagging })
+    const members = await this.#calls.toLeader(MEMBER_LOGS, {}).catch((error: unknown) => {
+      if (error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED') return []
+      throw error
+    })
+    return { floor, members }
   }
+}
+
+async function memberLogs(broker: Broker): Promise<MemberLog[]> {
+  const { id: ownId, peers } = broker.log.status
+  const spaces = (await broker.groupSpace.poll()).set(ownId, broker.diskSpace)
+  return [ownId, ...peers.map(({ peer }) => peer)]
+    .sort((one, other) => one - other)
+    .map((id) => {
+      const log = spaces.get(id)?.log
+      return log === undefined ? { id } : { id, start: log.start, logBytes: log.end - log.start }
+    })
 }

@@ -43,7 +43,8 @@ import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
 import { WritePermission } from './groups/write-permission.ts'
-import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
+import { FloorLearner } from './retention/floor-learner.ts'
+import { type DiskSpace, GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { GroupReclaimer } from './catalog/group-reclaimer.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
 import { LeaderClock } from './clock/leader-clock.ts'
@@ -53,7 +54,7 @@ import { LiteOperations } from './lite/lite-operations.ts'
 import { type BrokerMachine, isMessageTraffic, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import { isAddressedSend, sentTopicId } from './machine/dedupe/send-command.ts'
-import { OPERATIONS_LEVEL } from './machine/levels.ts'
+import { OPERATIONS_LEVEL, RESOURCES_LEVEL } from './machine/levels.ts'
 import type { DedupeWindow, LiteTaken } from './machine/view.ts'
 import { MessageReader } from './queue/message-reader.ts'
 import { UnreadableMessages } from './queue/unreadable-messages.ts'
@@ -196,6 +197,7 @@ export class Broker {
   readonly #amqpLeader: AmqpLeader
   readonly #amqpChanges: ChangeJournal
   readonly #amqpMaintenance: LeaderJob
+  readonly #floorLearner: FloorLearner
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
   readonly #checker: TransactionChecker
@@ -233,7 +235,9 @@ export class Broker {
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
         const entry = this.time.encodeEntry(commands)
         // Entries with messages are not padded, so they stay in the page cache for the index and for consumers.
-        return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
+        const body = commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
+        this.groupSpace.appended(body.size)
+        return body
       },
       refusalOf: (command) =>
         this.activation.refusalOf(command) ??
@@ -247,7 +251,12 @@ export class Broker {
         (machine.mqtt.filters.size === 0 || !isAddressedSend(command)) &&
         !(sentCount(command) > 0 && machine.amqp.byFeed.has(-sentTopicId(command))),
       intercept: (command, append) => this.#deduplicator.propose(command, append),
-      hasRoom: () => this.diskGuard.hasRoom,
+      admitsAppend: (leader, bytes, backlogBytes) => {
+        // A leader of an earlier version copies without a check for room, and would use up the last reserve.
+        const checksRoom = (options.peerLevels.levelOf(leader) ?? 0) >= RESOURCES_LEVEL
+        return this.diskGuard.admit(bytes, checksRoom ? backlogBytes : Number.POSITIVE_INFINITY)
+      },
+      isDiskScarce: () => this.diskGuard.isScarce,
       checkpointSpareBytes: checkpointSpareBytes(
         options.diskReserveBytes,
         options.log.start.span.segmentBytes,
@@ -295,6 +304,12 @@ export class Broker {
       clock,
     })
     const { groupSpace } = this
+    this.#floorLearner = new FloorLearner({
+      own: this.diskGuard,
+      spaces: options.peerSpaces,
+      retained: log.retained,
+      clock,
+    })
     const protocols = new GroupProtocols({ view: machine, log, clock })
     this.receivers = new Receivers({
       view: machine,
@@ -520,6 +535,12 @@ export class Broker {
     ].map(({ health }) => health)
   }
 
+  /** What this member reports to its peers. */
+  get diskSpace(): DiskSpace {
+    const { start, end } = this.log.retained.span
+    return { ...this.diskGuard.space, log: { floor: this.machine.floor, start, end } }
+  }
+
   /** On the leader: how long the earliest pending timer has been due. */
   get timersOverdueMs(): number {
     return this.#timers.overdueMs
@@ -543,6 +564,7 @@ export class Broker {
 
   async start(): Promise<void> {
     await this.diskGuard.start()
+    this.#floorLearner.start()
     this.clocks.start()
     this.log.start()
     this.usage.refresh()
@@ -569,6 +591,7 @@ export class Broker {
     this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
+    this.#floorLearner.stop()
     this.usage.stop()
     await this.log.close()
   }

@@ -10,7 +10,7 @@ import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import { DledgerError, type Outcome } from './dledger-error.ts'
 import type { AddressBook } from './endpoints.ts'
-import { describeError } from './error-description.ts'
+import { describeError, moreInformative } from './error-description.ts'
 import { isTransient, publicError } from './error-mapping.ts'
 
 const BACKOFF_MS_MIN = 50
@@ -83,6 +83,7 @@ export class Connection {
     const failedHandshakes = new Set<string>()
     const scope = this.scope(options.signal)
     let outcome: Outcome = 'none'
+    let reported: unknown
     try {
       for (let attempts = 1, backoffMs = BACKOFF_MS_MIN; !scope.signal.aborted; attempts++) {
         const address = this.#address()
@@ -94,6 +95,7 @@ export class Connection {
           return await attempt(channels, request, address)
         } catch (thrown) {
           error = publicError(thrown)
+          reported = moreInformative(reported, thrown)
           const isTimeout = thrown instanceof BrokerError && thrown.code === 'TIMEOUT'
           // The last attempt can be too short for any answer, so its timeout does not replace an earlier reason.
           if (!isTimeout || !failures.has(address)) {
@@ -123,7 +125,8 @@ export class Connection {
         if (clock.mono() >= deadline) {
           const reasons = [...failures].map(([member, reason]) => `${member}: ${reason}`).join('; ')
           const message = `no member completed the request within ${timeoutMs} ms (${reasons})`
-          throw new DledgerError(error.code, message, { outcome, cause: error.cause })
+          const { code, cause } = publicError(reported)
+          throw new DledgerError(code, message, { outcome, cause })
         }
       }
       throw this.interruption(outcome)

@@ -28,6 +28,20 @@ export function describeError(error: BrokerError, waitedMs: number): string {
   return rowOf(error)?.[2] ?? describeTlsFailure(error) ?? error.message
 }
 
+/** Of the errors of two members, the one that says more about the cause; the later one if they say as much. */
+export function moreInformative<Thrown>(earlier: Thrown | undefined, later: Thrown): Thrown {
+  return earlier !== undefined && rankOf(earlier) > rankOf(later) ? earlier : later
+}
+
+/** From a member that is down, over one that is silent or knows no leader, to one that gives its reason for a refusal. */
+function rankOf(error: unknown): number {
+  if (!(error instanceof BrokerError)) return 4
+  if (describeTlsFailure(error) !== undefined) return 3
+  if (networkFailureOf(error) !== undefined) return 0
+  if (error.code === 'NO_LEADER' || error.code === 'NOT_LEADER') return 2
+  return error.code === 'TIMEOUT' || error.outcome === 'unknown' ? 1 : 4
+}
+
 /** The failure of the caller's own connection behind an error or one of its causes. */
 export function networkFailureOf(error: unknown): NetworkFailure | undefined {
   if (!(error instanceof BrokerError) || OTHER_GROUP.test(error.message)) return undefined

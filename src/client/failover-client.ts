@@ -7,7 +7,7 @@ import { openClient, type RequestOptions, type ServiceClient } from '../rpc/clie
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
 import { describeTlsFailure } from './access-failure.ts'
-import { describeError } from './error-description.ts'
+import { describeError, moreInformative } from './error-description.ts'
 
 /** Errors of one address that say nothing about the others. */
 const NEXT_CODES: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
@@ -80,13 +80,15 @@ export class FailoverClient<Calls extends CallTypes> {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
-        // No request leaves before the handshake, and its failure says more than a member that is down.
+        // No request leaves before the handshake.
         const isTlsFailure = describeTlsFailure(error) !== undefined
-        if (isTlsFailure || describeTlsFailure(last) === undefined) last = error
+        last = moreInformative(last, error)
         if (error.outcome === 'unknown' && !isTlsFailure) outcome = 'unknown'
       }
     }
-    const summary = refusals === this.addresses.length ? 'every member refused' : 'no member could answer'
+    const refusers =
+      refusals === this.addresses.length ? 'every member' : `${refusals} of ${this.addresses.length} members`
+    const summary = refusals === 0 ? 'no member could answer' : `${refusers} refused`
     throw this.#nobody(summary, last, outcome, options.timeoutMs)
   }
 

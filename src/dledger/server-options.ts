@@ -34,8 +34,10 @@ export interface DLedgerOptions<Reply> {
     command: EncodedCommand,
     append: (command: EncodedCommand) => Promise<Applied<Reply>>,
   ) => Promise<Applied<Reply>>
-  /** Whether this member has disk space for more entries. If not, incoming ones are dropped. Default: true. */
-  readonly hasRoom?: () => boolean
+  /** Whether this member has disk space for an append (`decodeIncoming`). If not, it is dropped. Default: true. */
+  readonly admitsAppend?: (leader: NodeId, bytes: number, backlogBytes: number) => boolean
+  /** Whether index files must wait for disk space. Default: false. */
+  readonly isDiskScarce?: () => boolean
   /** The free disk space that a checkpoint must leave. Default: that of one write to the log. */
   readonly checkpointSpareBytes?: number
   /** Whether to withhold entries from this peer for now. Default: false. */

@@ -129,6 +129,7 @@ export class DLedgerServer<Reply> {
       ...options,
       ...options.states,
       tables: this.#tables,
+      makeRoom: (floor) => this.retained.releaseBelow(floor),
       settled: () => this.retained.drained(),
       message: (from, message) => this.#input({ type: 'message', from, message }),
       report: (peer, index, ok) => this.#input({ type: 'snapshotReported', peer, index, ok }),
@@ -221,7 +222,11 @@ export class DLedgerServer<Reply> {
 
   /** Handles a peer's Raft message, given as a frame body. */
   received(from: NodeId, body: Uint8Array): void {
-    const message = decodeIncoming(this.#log, body, this.#options.hasRoom)
+    const message = decodeIncoming(
+      this.#log,
+      body,
+      (bytes, backlogBytes) => this.#options.admitsAppend?.(from, bytes, backlogBytes) ?? true,
+    )
     if (message === null) return
     if (typeof message !== 'string') this.#input({ type: 'message', from, message })
     else this.#options.logger.warn({ peer: from, reason: message }, 'peer message refused')

@@ -8,6 +8,7 @@ import { mqttFrontEnd } from '../mqtt/front-end.ts'
 import { proxyFrontEnd } from '../proxy/front-end.ts'
 import { remotingFrontEnd } from '../remoting/front-end.ts'
 import { drainClients } from '../routing/drain.ts'
+import { keepBallast } from '../dledger/log/start-space.ts'
 import { PeerLink } from '../routing/peer-link.ts'
 import type { RpcServer } from '../rpc/transport/server.ts'
 import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
@@ -121,6 +122,15 @@ class Member implements RunningMember {
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
       registrar.run(stop),
+      keepBallast(
+        {
+          disk: parts.storage.disk,
+          reserveBytes: parts.config.log.diskReserveBytes,
+          clock,
+          logger: parts.logger,
+        },
+        stop,
+      ),
       drainClients({ cluster, clock, startDraining: () => server.startDraining() }, stop),
     ])
     if (parts.config.log.scrubPeriodMs > 0) this.#scrubbing = parts.scrub.run(stop)

@@ -7,8 +7,9 @@ import { confMismatch } from './group-name.ts'
 /** TLS changes are followed until `stop` aborts. */
 export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promise<void> {
   const { link, broker, founding, registrar } = parts
+  await broker.diskGuard.measuredSpace()
   link.calls.serve(SPACE_CALL, async () => ({
-    ...(await broker.diskGuard.measuredSpace()),
+    ...broker.diskSpace,
     isStopping: broker.log.requests.isStopping,
   }))
   link.calls.serve(STATE_CALL, (request, _signal, from) => broker.log.states.answer(nodeId(from.id), request))

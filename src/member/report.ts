@@ -35,6 +35,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     links: parts.links,
     overload: parts.overload,
     refusalOf: (peer, isConnected) => parts.connections.refusalOf(peer, isConnected),
+    memoryRefusal: parts.memoryLimit.group.exhaustion()?.message,
     memoryProblems: parts.memoryLimit.problems(),
     foundingProblems: parts.founding.problems(),
     clientWarnings: parts.admin.clients.warnings,

@@ -6,6 +6,8 @@
  */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+import { INDEX_FOLDER } from '../admin/member-queries.ts'
+import { rethrowInvariant } from '../base/assert.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -16,6 +18,7 @@ import type { BrokerMachine } from '../broker/machine/index.ts'
 import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
+import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
 import { openOrFetchState } from '../dledger/snapshot/state-fetcher.ts'
 import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
 import { recoverTables } from '../dledger/tables/table-recovery.ts'
@@ -69,12 +72,17 @@ export async function openStorage(
   link: StorageLink,
   rebuilds: Rebuilds = new Rebuilds(),
 ): Promise<MemberStorage> {
+  const disk = new NodeDisk(config.dataFolder)
+  // The lock reports a directory that is unusable.
+  await makeRoomForLock(disk).catch(rethrowInvariant)
   const lock = await FolderLock.take(config.dataFolder)
   const closers = [() => lock.release()]
   try {
     const warning = await restrictDataDirectory(config.dataFolder)
     if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
-    const disk = new NodeDisk(config.dataFolder)
+    await makeRoomForStart({ disk, clock, logger }, () =>
+      LevelKv.destroy(join(config.dataFolder, INDEX_FOLDER)),
+    )
     const file = config.members.map((member) => nodeId(member.id)).sort((a, b) => a - b)
     const clusterId = config.bootstrap ?? config.join
     const members = config.join === undefined ? file : []

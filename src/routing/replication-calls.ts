@@ -80,8 +80,8 @@ export const CLOCK_CALL: Call<void, Millis> = {
 }
 
 /**
- * Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves, and u8 1 only while the
- * member is stopping. Older versions ignore that byte.
+ * Reply: u64 free bytes on the disk of the member's data directory, u64 bytes that it reserves, u8 1 while the member is
+ * stopping, then u64 floor, u64 start and u64 end of its log. Older versions omit and ignore the later fields.
  */
 export const SPACE_CALL: Call<void, DiskSpace> = {
   ...TO_PEER,
@@ -89,14 +89,19 @@ export const SPACE_CALL: Call<void, DiskSpace> = {
   address: { envelope: 'peer', id: 29 },
   request: EMPTY,
   reply: {
-    encode: ({ freeBytes, reserveBytes, isStopping }) => [
+    encode: ({ freeBytes, reserveBytes, isStopping, log }) => [
       new Writer(16).uint64(Math.min(freeBytes, Number.MAX_SAFE_INTEGER)).uint64(reserveBytes).done(),
-      ...(isStopping === true ? [Uint8Array.of(1)] : []),
+      ...(isStopping === true || log !== undefined ? [Uint8Array.of(isStopping === true ? 1 : 0)] : []),
+      ...(log === undefined
+        ? []
+        : [new Writer(24).uint64(log.floor).uint64(log.start).uint64(log.end).done()]),
     ],
     decode: (bytes) => {
       const reader = new Reader(bytes)
       const space = { freeBytes: reader.uint64(), reserveBytes: reader.uint64() }
-      return reader.left > 0 && reader.uint8() === 1 ? { ...space, isStopping: true } : space
+      const isStopping = reader.left > 0 && reader.uint8() === 1
+      const log = reader.left > 0 && { floor: reader.uint64(), start: reader.uint64(), end: reader.uint64() }
+      return { ...space, ...(isStopping && { isStopping }), ...(log && { log }) }
     },
   },
   timeoutMs: 1_000,

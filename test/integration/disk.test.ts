@@ -152,9 +152,10 @@ possible('after one topic has filled all disks, a purge and a compaction bring s
   const refused = await run('produce', topic, 'refused')
   expect(refused.text).toContain('MiB left and keeps 64 MiB')
   expect(refused.text).not.toContain('unknown')
+  expect(await run('status')).toMatchObject({ code: 2, text: expect.stringContaining('REFUSING SENDS') })
   expect(await run('topic', 'purge', 'noisy')).toMatchObject({ code: 64 })
   expect((await run('topic', 'purge', 'noisy', '--yes')).text).toContain('Purged 36 messages')
-  expect(await run('log', 'compact')).toMatchObject({ code: 0, text: expect.stringContaining('Freed about') })
+  expect(await run('log', 'compact')).toMatchObject({ code: 0, text: expect.stringMatching(/(Freed about 6\d.* on member \d.*\n?){3}/) })
 
   await running.healthy()
   await until('sends are taken again', WAIT_MS_MAX, async () => {
@@ -199,9 +200,9 @@ possible(
       await send()
       return acknowledged.length >= enough
     })
-    await expectEndsAgain(leader)
-    clear(leader.dataFolder)
     leader.start()
+    await until('it runs on the full disk', WAIT_MS_MAX, async () => (await leader.admin.describeMember()) !== undefined)
+    clear(leader.dataFolder)
     await running.healthy()
     const names = (await client.drain(topic, 'g', acknowledged.length)).map((message) =>
       message.body.toString().replace(/\.+$/, ''),
@@ -212,10 +213,3 @@ possible(
     await running.sameDigest()
   },
 )
-
-/** Started on the full disk it ends at once and says why. */
-async function expectEndsAgain(member: Member): Promise<void> {
-  const { code, text } = await startInVain(member)
-  expect(code).toBeGreaterThan(0)
-  expect(text).toMatch(/^error: .*no space left on device.*$/i)
-}

@@ -7,6 +7,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../../base/ports.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../broker/machine/index.ts'
 import { readCheckpointIndex, readCheckpointRows } from '../../dledger/tables/checkpoint-file.ts'
+import { refusePartial } from '../../dledger/log/partial-marker.ts'
 import { membersOf } from '../../dledger/membership/forced-recovery.ts'
 import type { Identity } from '../../dledger/membership/identity-store.ts'
 import { readLogBase } from '../../dledger/log/log-base.ts'
@@ -97,6 +98,7 @@ export interface VerifiedTables {
  * no rows at all. Changes nothing. Throws DATA_DAMAGED when there is none.
  */
 export async function verifiedTables(disk: Disk, kv: Kv | undefined): Promise<VerifiedTables> {
+  await refusePartial(disk)
   const base = await readLogBase(disk)
   const sources: (() => KvRows)[] = []
   if (kv !== undefined) sources.push(() => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END))

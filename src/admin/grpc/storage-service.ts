@@ -9,6 +9,6 @@ export function storageMethods(storage: StorageOperations): readonly Method[] {
   return typedService<StorageCalls>('dledger.v1.Storage', {
     PurgeTopic: (_context, request) => storage.purgeTopic(request),
     PlanCompaction: async (_context, request) => ({ plans: [await storage.planCompaction(request)] }),
-    Compact: async (_context, request) => ({ floor: await storage.compact(request) }),
+    Compact: (_context, request) => storage.compact(request),
   })
 }

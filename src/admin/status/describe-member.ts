@@ -72,6 +72,8 @@ export interface MemberFacts {
   readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
   /** A memory limit that is too small, or that has refused sends, in sentences. */
   readonly memoryProblems: readonly string[]
+  /** Why a leader refuses all sends for lack of memory. */
+  readonly memoryRefusal?: string | undefined
   /** Why this member does not found its group yet, in sentences. */
   readonly foundingProblems: readonly string[]
   /** What is odd about the clients, in sentences: known on the leader only. */
@@ -103,6 +105,9 @@ export function describeMember(
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
   const peers = peerStates(facts)
+  const sendRefusal = broker.diskGuard.low
+    ? "the leader's disk is nearly full"
+    : (broker.groupSpace.refusal ?? facts.memoryRefusal)
   const backupMs = lastBackupMs(broker.machine)
   const brokerGroups = recordedGroups(facts.links)
   return {
@@ -145,6 +150,7 @@ export function describeMember(
     ...(Number.isFinite(descriptorLimit) ? { descriptorLimit } : {}),
     memoryLimitBytes: config.memory?.limitBytes ?? 0,
     diskReserveBytes: config.log.diskReserveBytes,
+    ...(broker.log.leading && sendRefusal !== undefined && { sendRefusal }),
     logTimeSkewMs: broker.time.skewMs,
     formatLevel: broker.machine.level,
     formatLevelKnown: NEWEST_LEVEL,
@@ -228,6 +234,7 @@ function problemsOf(facts: MemberFacts): string[] {
     ...facts.clientWarnings,
     ...facts.overload.problems(),
     ...facts.memoryProblems,
+    ...(facts.broker.log.leading && facts.memoryRefusal !== undefined ? [facts.memoryRefusal] : []),
   )
   const { lagging } = facts.broker.activation
   if (lagging !== null) problems.push(lagging)

@@ -45,12 +45,12 @@ export interface Finding {
   readonly advice?: string
 }
 
-/** From good to bad. The exit codes of `status` are 0 to 3 in this order. */
-export const VERDICTS = ['healthy', 'degraded', 'no leader', 'unreachable'] as const
+/** From good to bad. */
+export const VERDICTS = ['healthy', 'degraded', 'refusing sends', 'no leader', 'unreachable'] as const
 
 /**
- * healthy: all is well. degraded: writes work, but something is wrong. no leader: somebody answers, but nothing
- * can be written now. unreachable: nobody answers.
+ * healthy: all is well. degraded: writes work, but something is wrong. refusing sends: the leader lacks disk space or
+ * memory for any send. no leader: somebody answers, but nothing can be written now. unreachable: nobody answers.
  */
 export type Verdict = (typeof VERDICTS)[number]
 

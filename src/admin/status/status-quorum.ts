@@ -90,7 +90,7 @@ export function replicationLagOf(id: number, leader: MemberStatus | undefined): 
 }
 
 /** A member without its disk reserve does not count toward the majority that sends need. */
-function isDiskFull(state: MemberStatus | undefined): boolean {
+export function isDiskFull(state: MemberStatus | undefined): boolean {
   return state !== undefined && state.diskFreeBytes < (state.diskReserveBytes ?? 0)
 }
 

@@ -15,7 +15,7 @@ import {
   type Verdict,
 } from './status-facts.ts'
 import { availabilityFindings, warningsOf } from './status-findings.ts'
-import { type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
+import { isDiskFull, majorityOf, type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
 import { denialFinding, securityNotesOf } from './status-security.ts'
 
 /** The commands that advice names. */
@@ -58,7 +58,16 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
 function verdictOf(answering: readonly MemberFacts[], quorum: Quorum, findings: readonly Finding[]): Verdict {
   if (answering.length === 0) return 'unreachable'
   if (quorum.missing !== '') return 'no leader'
+  if (refusesSends(quorum)) return 'refusing sends'
   return findings.length === 0 ? 'healthy' : 'degraded'
+}
+
+/** The disks decide too, because the leader may be out of reach or of a version that reports no refusal. */
+function refusesSends({ voters, leaderId, replicating }: Quorum): boolean {
+  const leader = voters.find(({ id }) => id === leaderId)?.status
+  if (leader?.sendRefusal !== undefined || isDiskFull(leader)) return true
+  const storing = voters.filter((voter) => replicating.includes(voter) && !isDiskFull(voter.status))
+  return voters.some(({ status }) => isDiskFull(status)) && storing.length < majorityOf(voters.length)
 }
 
 function nobody(facts: GroupFacts, { dev }: Commands): Finding[] {

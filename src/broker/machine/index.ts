@@ -16,7 +16,7 @@ export {
 export { isMessageTraffic } from './codec/message-traffic.ts'
 export { sentCount } from './dedupe/send-command.ts'
 export { forwardedType } from './forward/forwards.ts'
-export { freesSpace } from './retention/frees-space.ts'
+export { freesSpace, isCopy } from './retention/frees-space.ts'
 export {
   attributesOf,
   backoffFault,

@@ -55,6 +55,8 @@ export interface MessageIndexOptions {
   readonly reader: MessageReader
   /** This member's applied index. */
   readonly applied: () => LogIndex
+  /** The backfill waits while this is true. */
+  readonly isDiskScarce?: () => boolean
   readonly clock: Clock
   readonly logger: Logger
   /** Overrides `RUN_WORDS`. Must be at least the maximum number of words of one message. */
@@ -227,6 +229,7 @@ export class MessageIndex {
   /** Indexes one round of the lagging queues. False if its words could not be stored. */
   async #backfill(): Promise<boolean> {
     const { reader, clock } = this.#options
+    if (this.#options.isDiskScarce?.() === true) return false
     const queues = this.#dueQueues()
     if (queues.length === 0) return true
     const startedMono = clock.mono()

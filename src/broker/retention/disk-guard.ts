@@ -1,7 +1,7 @@
 /**
  * Refuses sends before the disk is full. Reads, acknowledgements, elections and retention continue within the reserve,
- * and sends resume when retention has freed space. A follower accepts no more entries when the reserve is nearly used
- * up, because a failed write would stop it.
+ * and sends resume when retention has freed space. The last part of the reserve is kept for the small entries that
+ * free space, because a failed write stops the member.
  *
  * Members on one file system each count an equal share of its size and free space, so their reserves and quotas add up.
  */
@@ -10,8 +10,19 @@ import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 
 const CHECK_EVERY_MS = 1_000
-/** A follower accepts no entries while less than this share of its reserve is free. */
+/** The last reserve, as a share of the reserve. */
 export const LAST_SHARE = 1 / 16
+/** A member with less than this share of its reserve free gets no entries while the others form a majority. */
+export const SPARED_SHARE = 1 / 4
+
+/**
+ * What copies may take of a disk: all but the last reserve. Of a disk that something else has filled beyond that, they
+ * may take half of the rest, or one small message would keep a whole segment from being deleted.
+ */
+export function roomOf(space: { readonly freeBytes: number; readonly reserveBytes: number }): number {
+  const roomBytes = space.freeBytes - LAST_SHARE * space.reserveBytes
+  return roomBytes >= 0 ? roomBytes : space.freeBytes / 2
+}
 
 /**
  * The part of the reserve that a checkpoint must leave free: the last share, and the copies that a compaction makes of
@@ -28,7 +39,10 @@ export class DiskGuard {
   readonly #sharedBy: number
   readonly #logger: Logger
   readonly #clock: Clock
+  #measuredBytes = Number.POSITIVE_INFINITY
+  /** The measured free space, less the entries that were appended since. */
   #freeBytes = Number.POSITIVE_INFINITY
+  #refusedMono = Number.NEGATIVE_INFINITY
   #totalBytes = 0
   #isStopped = false
   #cancelTimer: () => void = () => undefined
@@ -67,9 +81,28 @@ export class DiskGuard {
     return this.#freeBytes < this.#reserveBytes
   }
 
-  /** Whether there is space for any further log entry. */
-  get hasRoom(): boolean {
-    return this.#freeBytes >= LAST_SHARE * this.#reserveBytes
+  /** The disk is so full that this member may not receive entries. Work that can wait must not write to it. */
+  get isScarce(): boolean {
+    const hasRefused = this.#clock.mono() - this.#refusedMono < 2 * CHECK_EVERY_MS
+    return hasRefused || this.#freeBytes < SPARED_SHARE * this.#reserveBytes
+  }
+
+  /** Counts log entries at once, because a fast writer can fill the reserve between two measurements. */
+  appended(bytes: number): void {
+    this.#freeBytes = Math.max(0, this.#freeBytes - bytes)
+  }
+
+  /**
+   * Whether a follower stores an append of `bytes`, which then counts as appended. The follower uses its last reserve
+   * only if half of its free space holds `backlogBytes`, all that it lacks: otherwise it could not help to commit anything.
+   */
+  admit(bytes: number, backlogBytes: number): boolean {
+    const fits =
+      this.#freeBytes - bytes >= LAST_SHARE * this.#reserveBytes ||
+      this.#freeBytes - backlogBytes >= this.#measuredBytes / 2
+    if (fits) this.appended(bytes)
+    else this.#refusedMono = this.#clock.mono()
+    return fits
   }
 
   /** Checks now and then every second. */
@@ -93,10 +126,11 @@ export class DiskGuard {
   }
 
   async #check(): Promise<void> {
-    const wasLow = this.low
+    const wasLow = this.#measuredBytes < this.#reserveBytes
     try {
       const { freeBytes, totalBytes } = await this.#disk.space()
-      this.#freeBytes = Math.floor(freeBytes / this.#sharedBy)
+      this.#measuredBytes = Math.floor(freeBytes / this.#sharedBy)
+      this.#freeBytes = this.#measuredBytes
       this.#totalBytes = Math.floor(totalBytes / this.#sharedBy)
       this.health.clear()
     } catch (error) {

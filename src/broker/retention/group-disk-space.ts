@@ -2,23 +2,25 @@
  * The leader's view of free disk space across the group. A commit needs the disks of a majority, so sends are refused
  * unless a majority has its reserve. While the others form a majority, a member with a nearly full disk is spared: it
  * gets no more entries, stays up, and catches up when it has space again. Otherwise the last part of the reserve is
- * kept for commands that free space. A follower without that part accepts no entries (`disk-guard.ts`), which would
- * block even retention. A leader without its reserve hands over to a member that has space.
+ * kept for commands that free space. A leader without its reserve hands over to a member that has space.
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import { type DiskGuard, LAST_SHARE } from './disk-guard.ts'
-import { freesSpace } from '../machine/index.ts'
+import { type DiskGuard, LAST_SHARE, roomOf, SPARED_SHARE } from './disk-guard.ts'
+import type { EncodedCommand } from '../../dledger/replication/proposals.ts'
+import { freesSpace, isCopy } from '../machine/index.ts'
 
 const ASK_EVERY_MS = 1_000
-/** A member with less than this share of its reserve free is spared. */
-const SPARED_SHARE = 1 / 4
 /** Unless a majority has this share of its reserve free, the log accepts only commands that free space. */
 const CRITICAL_SHARE = 1 / 8
 /** A member needs this share of its reserve to be handed the leadership. The surplus prevents repeated handovers. */
 const SUCCESSOR_SHARE = 9 / 8
+/** The same if the leader's disk is scarce, where it could not store the copies that free space. */
+const RESCUER_SHARE = 1 / 2
+/** Between polls, the members' space is estimated again whenever the log has grown by this share of the reserve. */
+const ESTIMATE_SHARE = 1 / 64
 const MIB = 1024 * 1024
 
 /** The disk of a member's data directory. */
@@ -28,9 +30,11 @@ export interface DiskSpace {
   readonly reserveBytes: number
   /** The member would refuse a handover, which blocks proposals until it times out. */
   readonly isStopping?: boolean
+  /** The floor that the member has applied, and the positions of its log. Absent from a member of an earlier version. */
+  readonly log?: { readonly floor: number; readonly start: number; readonly end: number }
 }
 
-/** What the fullest disk can take before its member accepts no more entries. Can be negative. */
+/** The copies that the leader and a majority can store, and the member that limits them. */
 export interface DiskRoom {
   readonly member: NodeId
   readonly bytes: number
@@ -58,6 +62,9 @@ const UNREPORTED: DiskSpace = { freeBytes: Number.POSITIVE_INFINITY, reserveByte
 
 export class GroupDiskSpace {
   readonly #options: GroupDiskSpaceOptions
+  /** The members that answered the latest poll, and the growth of the log that their figures do not include. */
+  #known: ReadonlyMap<NodeId, DiskSpace> = new Map()
+  #appendedBytes = 0
   #refusal: string | null = null
   /** Rule: only with a refusal. */
   #isReserveExhausted = false
@@ -83,9 +90,30 @@ export class GroupDiskSpace {
   }
 
   /** The error for a command that must not enter the log now; otherwise `null`. */
-  refusalOf(command: { readonly chunks: readonly Uint8Array[] }): BrokerError | null {
-    if (!this.#isReserveExhausted || freesSpace(command)) return null
-    return new BrokerError('DISK_FULL', `${this.#refusal}; the remaining space is reserved for retention`)
+  refusalOf(command: EncodedCommand): BrokerError | null {
+    const { own } = this.#options
+    if (this.#isReserveExhausted && !freesSpace(command))
+      return new BrokerError('DISK_FULL', `${this.#refusal}; the remaining space is reserved for retention`)
+    const isInLastReserve = own.low && !hasShare(own.space, LAST_SHARE)
+    if (isInLastReserve && (!freesSpace(command) || command.size > roomOf(own.space))) {
+      const message = `the leader's disk has ${Math.floor(own.space.freeBytes / MIB)} MiB left; the remaining space is reserved for retention`
+      return new BrokerError('DISK_FULL', message)
+    }
+    if (!isCopy(command)) return null
+    // A step has checked its room, but other entries and other files can take that room meanwhile.
+    const { member, bytes } = this.#roomIn(this.#estimate())
+    if (command.size <= bytes) return null
+    return new BrokerError('DISK_FULL', `the disk of member ${member} has no room for copies of old messages`)
+  }
+
+  /** Called for each entry that this leader appends. */
+  appended(bytes: number): void {
+    const { own } = this.#options
+    own.appended(bytes)
+    this.#appendedBytes += bytes
+    const { reserveBytes } = own.space
+    if (this.#known.size > 0 && reserveBytes > 0 && this.#appendedBytes > ESTIMATE_SHARE * reserveBytes)
+      this.#evaluate(this.#estimate())
   }
 
   /** The members that currently get no entries. Never includes the leader. */
@@ -118,16 +146,36 @@ export class GroupDiskSpace {
     return !this.#options.own.low && this.#refusal === null
   }
 
-  /** Asks the members now. Those that are spared or do not answer get no entries, and are left out. */
+  /** Asks the members now. */
   async room(): Promise<DiskRoom> {
-    const known = await this.#poll(await this.#options.own.currentSpace())
+    const epoch = this.#epoch
+    await this.#options.own.currentSpace()
+    const known = await this.poll()
+    if (epoch === this.#epoch && this.#known.size > 0) this.#evaluate(known)
+    return this.#roomIn(known)
+  }
+
+  /** A minority without room does not hold the group back: it stops replicating, and learns the floor from its peers. */
+  #roomIn(known: ReadonlyMap<NodeId, DiskSpace>): DiskRoom {
+    const { ownId, own } = this.#options
+    const voters = this.#options.voters()
+    const leader = { member: ownId, bytes: roomOf(own.space) }
     return [...known]
-      .filter(([member]) => !this.#spared.has(member))
-      .map(([member, space]) => ({
-        member,
-        bytes: Math.max(0, space.freeBytes - LAST_SHARE * space.reserveBytes),
-      }))
-      .reduce((least, room) => (room.bytes < least.bytes ? room : least))
+      .filter(([member]) => voters.includes(member) && !this.#spared.has(member))
+      .map(([member, space]) => ({ member, bytes: roomOf(space) }))
+      .sort((one, other) => other.bytes - one.bytes)
+      .slice(0, Math.floor(voters.length / 2) + 1)
+      .reduce((least, room) => (room.bytes < least.bytes ? room : least), leader)
+  }
+
+  #estimate(): Map<NodeId, DiskSpace> {
+    const { ownId, own } = this.#options
+    const spaces = new Map<NodeId, DiskSpace>()
+    for (const [id, space] of this.#known) {
+      const writtenBytes = this.#spared.has(id) ? 0 : this.#appendedBytes
+      spaces.set(id, { ...space, freeBytes: Math.max(0, space.freeBytes - writtenBytes) })
+    }
+    return spaces.set(ownId, own.space)
   }
 
   /** Called when this member becomes the leader. Polls the other members now and every second. */
@@ -138,6 +186,7 @@ export class GroupDiskSpace {
   stop(): void {
     this.#epoch++
     this.#cancelTimer()
+    this.#known = new Map()
     this.#refusal = null
     this.#isReserveExhausted = false
     this.#spared = new Set()
@@ -145,28 +194,31 @@ export class GroupDiskSpace {
   }
 
   async #round(epoch: number): Promise<void> {
-    const { own, clock } = this.#options
-    const known = await this.#poll(own.space)
+    const { clock } = this.#options
+    const known = await this.poll()
     if (epoch !== this.#epoch) return
     this.#evaluate(known)
     this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
-  async #poll(ownSpace: DiskSpace): Promise<Map<NodeId, DiskSpace>> {
-    const { spaces, ownId } = this.#options
-    const known = new Map<NodeId, DiskSpace>([[ownId, ownSpace]])
+  /** Asks the members now. Those that do not answer are left out. */
+  async poll(): Promise<Map<NodeId, DiskSpace>> {
+    const { spaces, ownId, own } = this.#options
+    const known = new Map<NodeId, DiskSpace>([[ownId, own.space]])
     const ask = async (peer: NodeId): Promise<void> => {
       const space = await spaces.ask(peer).catch(unreported)
       if (space !== undefined) known.set(peer, space)
     }
     await Promise.all(spaces.peers().map(ask))
-    return known
+    return known.set(ownId, own.space)
   }
 
   /** A member that did not answer does not count toward a majority. */
   #evaluate(known: ReadonlyMap<NodeId, DiskSpace>): void {
     const { ownId, spaces } = this.#options
     const voters = this.#options.voters()
+    this.#known = known
+    this.#appendedBytes = 0
     const suffice = (share: number): boolean =>
       voters.filter((voter) => hasShare(known.get(voter), share)).length > voters.length / 2
     const without = (share: number): NodeId[] =>
@@ -179,8 +231,9 @@ export class GroupDiskSpace {
     const silent = spaces.peers().filter((id) => this.#spared.has(id) && !known.has(id))
     const spared = suffice(SPARED_SHARE) ? [...without(SPARED_SHARE), ...silent] : []
     this.#spared = new Set(spared.filter((id) => id !== ownId))
+    const successorShare = hasShare(known.get(ownId), SPARED_SHARE) ? SUCCESSOR_SHARE : RESCUER_SHARE
     const isUnfit = (id: NodeId): boolean =>
-      known.get(id)?.isStopping === true || !hasShare(known.get(id), id === ownId ? 1 : SUCCESSOR_SHARE)
+      known.get(id)?.isStopping === true || !hasShare(known.get(id), id === ownId ? 1 : successorShare)
     this.#unfitToLead = new Set([ownId, ...spaces.peers()].filter(isUnfit))
   }
 }

@@ -4,7 +4,13 @@ import type { Command } from 'commander'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { MOVED_MESSAGES_MAX } from '../../base/limits.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
-import type { CompactionPlan, PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
+import type {
+  CompactionPlan,
+  CompactResponse,
+  MemberLog,
+  PurgeTopicResponse,
+  StorageCalls,
+} from '../../rpc/generated/storage-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
 import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 import { openFailoverClient } from '../clients/connections.ts'
@@ -25,6 +31,8 @@ const CALL = { timeoutMs: 65_000 }
 const RETRYABLE: readonly ErrorCode[] = ['TIMEOUT', 'CLOSED', 'NO_LEADER', 'NOT_LEADER', 'BUSY']
 const RETRY_PAUSE_MS = 1_000
 const STEP_MS_MAX = 600_000
+/** How often the command asks whether every member has deleted the segments, before it reports. */
+const DELETION_POLLS_MAX = 15
 
 /** What to do about each limit of a plan, except the newest segment. */
 const LIMITS: Readonly<Record<string, string>> = {
@@ -36,6 +44,15 @@ const LIMITS: Readonly<Record<string, string>> = {
 }
 
 type Client = FailoverClient<StorageCalls>
+
+/** What a compaction did on one member. Only the id is known of a member that does not report. */
+interface MemberResult {
+  readonly id: number
+  readonly freedBytes?: number
+  readonly logBytes?: number
+  /** The member has deleted all compacted segments. */
+  readonly isComplete?: boolean
+}
 
 interface PurgeOptions extends CommonOptions {
   readonly dryRun?: true
@@ -105,6 +122,7 @@ async function compact(options: CompactOptions): Promise<void> {
   await withStorage(options, async (client) => {
     const request = { ...scopeOf(options), ignoreLagging }
     const { plans } = reportCoverage(await client.call('PlanCompaction', request, CALL))
+    const members: (MemberResult & Pick<CompactionPlan, 'brokerGroup'>)[] = []
     for (const plan of plans) {
       const prefix = plan.brokerGroup === undefined ? '' : `${plan.brokerGroup}: `
       const remedy = LIMITS[plan.limit]
@@ -115,10 +133,16 @@ async function compact(options: CompactOptions): Promise<void> {
       if (dryRun) continue
       if (!hasWork && remedy !== undefined) process.exitCode = EXIT.failed
       if (!hasWork) continue
-      await carryOut(client, plan, options)
-      if (!json) say(`${prefix}Freed about ${bytesText(plan.freedBytes)} on each member.`)
+      const results = await carryOut(client, plan, options)
+      const { brokerGroup } = plan
+      members.push(
+        ...results.map((result) => (brokerGroup === undefined ? result : { ...result, brokerGroup })),
+      )
+      if (json) continue
+      if (results.length === 0) say(`${prefix}Freed about ${bytesText(plan.freedBytes)} on the leader.`)
+      for (const result of results) say(prefix + resultText(result))
     }
-    if (json) say(JSON.stringify({ dryRun, plans }))
+    if (json) say(JSON.stringify({ dryRun, plans, members }))
   })
 }
 
@@ -129,23 +153,49 @@ function planText({ floor, target, logBytes, copiedBytes, freedBytes }: Compacti
 }
 
 /** Asks for one step after another, so that an interrupt ends the compaction with the current segment. */
-async function carryOut(client: Client, plan: CompactionPlan, options: CompactOptions): Promise<void> {
+async function carryOut(
+  client: Client,
+  plan: CompactionPlan,
+  options: CompactOptions,
+): Promise<MemberResult[]> {
   const { target, brokerGroup } = plan
   const brokerGroups = brokerGroup === undefined ? [] : [brokerGroup]
-  const request = { target, ignoreLagging: options.ignoreLagging === true, brokerGroups }
+  const request = { ignoreLagging: options.ignoreLagging === true, brokerGroups }
   using progress = progressFor(options)
-  let advancedMs = performance.now()
-  for (let { floor } = plan; floor < target; ) {
+  const step = async (floor: number, to: number): Promise<CompactResponse> => {
     const text = `Compacting: ${bytesProgressText(floor - plan.floor, target - plan.floor)}`
     progress.update(text)
-    try {
-      floor = (await client.call('Compact', request, CALL)).floor
-      advancedMs = performance.now()
-    } catch (error) {
-      const isRetryable = error instanceof BrokerError && RETRYABLE.includes(error.code)
-      if (!isRetryable || performance.now() - advancedMs > STEP_MS_MAX) throw error
-      if (error.code !== 'TIMEOUT') progress.update(`${text}; waiting: ${error.message}`)
-      await sleep(RETRY_PAUSE_MS)
+    for (const beganMs = performance.now(); ; await sleep(RETRY_PAUSE_MS)) {
+      try {
+        return await client.call('Compact', { ...request, target: to }, CALL)
+      } catch (error) {
+        const isRetryable = error instanceof BrokerError && RETRYABLE.includes(error.code)
+        if (!isRetryable || performance.now() - beganMs > STEP_MS_MAX) throw error
+        if (error.code !== 'TIMEOUT') progress.update(`${text}; waiting: ${error.message}`)
+      }
     }
   }
+  // A step whose target is reached only reports.
+  const before = await step(plan.floor, plan.floor)
+  let after = before
+  while (after.floor < target) after = await step(after.floor, target)
+  const isPending = ({ start = target }: MemberLog): boolean => start < target
+  for (let polls = 0; polls < DELETION_POLLS_MAX && after.members.some(isPending); polls++) {
+    await sleep(RETRY_PAUSE_MS)
+    after = await step(target, target)
+  }
+  return after.members.map((member) => {
+    const { id, logBytes } = member
+    const bytesBefore = before.members.find((one) => one.id === id)?.logBytes
+    if (logBytes === undefined || bytesBefore === undefined) return { id }
+    return { id, freedBytes: Math.max(0, bytesBefore - logBytes), logBytes, isComplete: !isPending(member) }
+  })
+}
+
+function resultText({ id, freedBytes, logBytes = 0, isComplete }: MemberResult): string {
+  if (freedBytes === undefined)
+    return `Member ${id} did not report what it freed: check ${cliCommand()} status.`
+  const rest =
+    isComplete === true ? '' : ' It deletes the rest when it has caught up and no backup reads its log.'
+  return `Freed about ${bytesText(freedBytes)} on member ${id}, whose log has ${bytesText(logBytes)} now.${rest}`
 }

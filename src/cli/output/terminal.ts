@@ -19,7 +19,7 @@ const CSI = '\u001b['
  * the form of a colour code, so tables give it no width.
  */
 const TRUSTED_CSI = `${CSI}${randomInt(1e13, 1e14)};`
-const COLOURS = { healthy: 32, degraded: 33, 'no leader': 31, unreachable: 31 } as const
+const COLOURS = { healthy: 32, degraded: 33, 'refusing sends': 31, 'no leader': 31, unreachable: 31 } as const
 
 /** Clears the terminal when it is part of the text given to `say`. */
 export const CLEAR_SCREEN = `${TRUSTED_CSI}H${TRUSTED_CSI}J`

@@ -7,12 +7,19 @@ import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { openStatusClient } from './status-client.ts'
 import { gather } from '../../admin/status/status-gather.ts'
-import { type GroupVerdict, VERDICTS, worstOf } from '../../admin/status/status-facts.ts'
+import { type GroupVerdict, type Verdict, worstOf } from '../../admin/status/status-facts.ts'
 import { judgeCluster } from '../../admin/status/cluster-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
 import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
 const WAIT_MS_DEFAULT = 60_000
+const EXIT_CODES: Readonly<Record<Verdict, number>> = {
+  healthy: 0,
+  degraded: 1,
+  'refusing sends': 2,
+  'no leader': 2,
+  unreachable: 3,
+}
 
 const EXAMPLES = `Examples:
   dledger-cli status                             check the development cluster
@@ -21,7 +28,8 @@ const EXAMPLES = `Examples:
   dledger-cli status --wait healthy              wait up to --timeout (default: 60s)
   dledger-cli status --json                      print JSON for scripts
 
-Exit codes: 0 healthy, 1 degraded, 2 no leader, 3 unreachable, 64 usage error.
+Exit codes: 0 healthy, 1 degraded, 2 no leader or refusing sends,
+3 unreachable, 64 usage error.
 With --wait: 0 when the verdict is reached, otherwise the code of the last verdict.
 `
 
@@ -113,6 +121,5 @@ export function watchSeconds(text: string): number {
 }
 
 function codeOf(groups: readonly GroupVerdict[]): number {
-  const place = VERDICTS.indexOf(worstOf(groups.map((group) => group.verdict)))
-  return place < 0 ? EXIT.failed : place
+  return EXIT_CODES[worstOf(groups.map((group) => group.verdict))]
 }

@@ -103,6 +103,7 @@ function Verdict({ verdict }: { readonly verdict: string | undefined }): JSX.Ele
 function describe(verdict: string | undefined): readonly [string, Tone] {
   if (verdict === 'healthy') return [t.healthy, 'good']
   if (verdict === 'degraded') return [t.degraded, 'warn']
+  if (verdict === 'refusing sends') return [t.refusingSends, 'bad']
   if (verdict === 'no leader') return [t.noLeader, 'bad']
   if (verdict === 'unreachable') return [t.unreachable, 'bad']
   return [t.noVerdict, 'neutral']

@@ -12,6 +12,7 @@ const READ_BYTES_MAX = 64 * 1024
 export interface RetainedLogOptions extends FloorKeeperOptions {
   /** The leader's replication progress for each peer. */
   readonly peers: () => readonly PeerProgress[]
+  readonly isDiskScarce?: () => boolean
 }
 
 export class RetainedLog {
@@ -84,13 +85,18 @@ export class RetainedLog {
   /** Call it after applying entries: segments may have become deletable, or ready for an index file. */
   onApplied(): void {
     this.#floor.onApplied()
-    this.#log.indexer.onApplied(this.#options.machine.appliedIndex)
+    this.#log.indexer.onApplied(this.#options.machine.appliedIndex, this.#options.isDiskScarce?.())
+  }
+
+  /** See `FloorKeeper.releaseBelow`. */
+  releaseBelow(floor: LogPosition): void {
+    this.#floor.releaseBelow(floor)
   }
 
   /** Retries postponed work periodically. */
   tick(): void {
     this.#floor.tick()
-    this.#log.indexer.onApplied(this.#options.machine.appliedIndex)
+    this.#log.indexer.onApplied(this.#options.machine.appliedIndex, this.#options.isDiskScarce?.())
   }
 
   /** Resolves when no work is in progress. */

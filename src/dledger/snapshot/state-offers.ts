@@ -12,13 +12,19 @@ import { unlessAborted } from './unless-aborted.ts'
 
 /** The interval at which an offer is repeated to poll the peer. */
 const ASK_EVERY_MS = 500
+/** The same after a refusal. Each such offer freezes a new snapshot, and segments are deleted in between. */
+const ASK_REFUSER_EVERY_MS = 2_000
 
 export interface StateOffersOptions {
   readonly link: StateLink
   readonly clock: Clock
   readonly logger: Logger
   /** The head of a snapshot at this index or later. */
-  readonly stateAt: (needed: LogIndex) => Promise<StateHead>
+  readonly stateAt: (needed: LogIndex, peer: NodeId) => Promise<StateHead>
+  /** The peer does not read that snapshot. */
+  readonly release: (peer: NodeId) => Promise<void>
+  /** Whether retention keeps the entries after this one. */
+  readonly isAboveFloor: (index: LogIndex) => boolean
   /** Whether the core, as leader of this term, still waits for this peer to get a snapshot. */
   readonly isNeeded: (peer: NodeId, term: Term) => boolean
   /** If `ok`, the peer has everything up to `index`; otherwise no progress is known. */
@@ -50,20 +56,26 @@ export class StateOffers {
 
   /** Never rejects. */
   async #run(peer: NodeId, needed: LogIndex, term: Term): Promise<void> {
-    const { logger, isNeeded, report, signal, clock } = this.#options
+    const { logger, isNeeded, report, release, signal, clock } = this.#options
     logger.info({ peer, index: needed }, 'peer needs a snapshot')
     let refused: string | null = null
     while (!signal.aborted && isNeeded(peer, term)) {
       const answer = await this.#ask(peer, needed, term)
       if (answer?.type === 'has') {
         logger.info({ peer, index: answer.index }, 'peer has the snapshot')
-        return report(peer, answer.index, true)
+        report(peer, answer.index, true)
+        // Otherwise the hold keeps the entries that the peer needs next.
+        if (this.#options.isAboveFloor(answer.index)) await release(peer)
+        return
       }
       if (answer?.type === 'refused' && answer.reason !== refused) {
         refused = answer.reason
         logger.warn({ peer, reason: refused }, 'peer refuses a snapshot')
       }
-      await clock.sleep(ASK_EVERY_MS, signal).catch(() => undefined)
+      if (answer?.type === 'refused') await release(peer)
+      await clock
+        .sleep(answer?.type === 'refused' ? ASK_REFUSER_EVERY_MS : ASK_EVERY_MS, signal)
+        .catch(() => undefined)
       // The core probes the peer, and requests another offer if necessary.
       if (answer === undefined) return report(peer, needed, false)
     }
@@ -73,7 +85,7 @@ export class StateOffers {
   async #ask(peer: NodeId, needed: LogIndex, term: Term): Promise<OfferAnswer | undefined> {
     const { link, stateAt, logger, signal } = this.#options
     try {
-      const head = await stateAt(needed)
+      const head = await stateAt(needed, peer)
       const call = link.call(peer, encodeStateCall({ type: 'offer', term, needed, head }))
       return decodeOfferAnswer(await unlessAborted(call, signal))
     } catch (error) {

@@ -4,7 +4,7 @@
  * to install it.
  */
 import { assert, rethrowInvariant } from '../../base/assert.ts'
-import type { LogIndex, NodeId } from '../../base/brand.ts'
+import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
@@ -27,6 +27,8 @@ export interface StateReceiverOptions extends IncomingStateOptions {
   readonly committedIndex: () => LogIndex
   /** Passes a complete snapshot, offered by the leader `from`, to the core. */
   readonly ready: (from: NodeId, offer: StateOffer, mark: SnapshotMark) => void
+  /** Called if a snapshot may not fit the disk, with a committed floor below which the local log may be deleted. */
+  readonly makeRoom?: (floor: LogPosition) => void
   readonly signal: AbortSignal
 }
 
@@ -70,7 +72,11 @@ export class StateReceiver {
       if (this.#running === null && this.#mayHoldOld) this.#start(() => this.#discard())
       return { type: 'has', index }
     }
-    if (refusal !== null) return { type: 'refused', reason: refusal }
+    if (refusal !== null) {
+      if (this.#running === null && this.#incoming === null && this.#mayHoldOld)
+        this.#start(() => this.#discard())
+      return { type: 'refused', reason: refusal }
+    }
     this.#from = from
     if (this.#running === null) {
       const incoming = this.#incoming
@@ -90,6 +96,8 @@ export class StateReceiver {
     if (this.#incoming !== null || this.#running !== null) return null
     const { freeBytes } = await disk.space()
     const bytes = end - base.position
+    // The rows, whose size is unknown, need space too.
+    if (freeBytes <= 2 * bytes + segmentBytes) this.#options.makeRoom?.(base.position)
     return freeBytes > bytes ? null : `the log has ${bytes} bytes, and only ${freeBytes} are free`
   }
 

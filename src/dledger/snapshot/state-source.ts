@@ -1,5 +1,5 @@
 /** Serves snapshots to peers. One is held at a time, shared by all receivers and released when idle. */
-import type { LogIndex } from '../../base/brand.ts'
+import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { FrozenState } from './frozen-state.ts'
@@ -19,7 +19,8 @@ export class StateSource {
   readonly #options: StateSourceOptions
   #held: FrozenState | null = null
   #freezing: Promise<FrozenState> | null = null
-  #askedAt = 0
+  /** The time of each receiver's latest request. */
+  readonly #askedAt = new Map<NodeId, number>()
   #cancelTimer: (() => void) | null = null
   #closed = false
 
@@ -28,8 +29,8 @@ export class StateSource {
   }
 
   /** The head of a snapshot at `needed` or later. */
-  async atLeast(needed: LogIndex): Promise<StateHead> {
-    this.#asked()
+  async atLeast(needed: LogIndex, peer: NodeId): Promise<StateHead> {
+    this.#asked(peer)
     if (this.#held !== null && this.#held.head.index < needed) await this.#releaseHeld()
     if (this.#held !== null) return this.#held.head
     this.#freezing ??= this.#freeze().finally(() => {
@@ -39,13 +40,23 @@ export class StateSource {
   }
 
   /** A page of rows. Rejects with CANCELLED if the snapshot has been released. */
-  async rows({ index, after, bytesMax }: RowsRequest): Promise<Uint8Array> {
+  async rows({ index, after, bytesMax }: RowsRequest, peer: NodeId): Promise<Uint8Array> {
     const held = this.#held
     if (held === null || held.head.index !== index) {
       throw new BrokerError('CANCELLED', `The snapshot at entry ${index} is no longer available.`)
     }
-    this.#asked()
+    this.#asked(peer)
     return readPage(held.rows, after, bytesMax)
+  }
+
+  /** The peer does not read the snapshot. A held snapshot keeps this member from deleting segments. */
+  async release(peer: NodeId): Promise<void> {
+    this.#askedAt.delete(peer)
+    if (this.#isIdle) await this.#releaseHeld()
+  }
+
+  get #isIdle(): boolean {
+    return this.#options.clock.mono() - Math.max(...this.#askedAt.values()) >= IDLE_MS
   }
 
   async close(): Promise<void> {
@@ -72,13 +83,13 @@ export class StateSource {
     await held?.release()
   }
 
-  #asked(): void {
+  #asked(peer: NodeId): void {
     const { clock } = this.#options
-    this.#askedAt = clock.mono()
+    this.#askedAt.set(peer, clock.mono())
     if (this.#cancelTimer !== null || this.#closed) return
     const checkIdle = (): void => {
       this.#cancelTimer = null
-      if (clock.mono() - this.#askedAt >= IDLE_MS) void this.#releaseHeld()
+      if (this.#isIdle) void this.#releaseHeld()
       else this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
     }
     this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)

@@ -8,6 +8,7 @@ import type { StateMachine } from '../../base/state-machine.ts'
 import type { InMessage, InstallSnapshot, Raft, SnapshotMark } from '../../raft/index.ts'
 import type { LogSource } from '../repair/repair-codec.ts'
 import type { LogStore } from '../log/log-store.ts'
+import { refusePartial } from '../log/partial-marker.ts'
 import type { TableStore } from '../tables/table-store.ts'
 import { type FrozenState, StateFreezer } from './frozen-state.ts'
 import type { ExamineRows } from './incoming-state.ts'
@@ -38,6 +39,8 @@ export interface StateTransferOptions extends StateOptions {
   readonly logger: Logger
   /** Resolves when no segment deletion is in progress. */
   readonly settled: () => Promise<void>
+  /** As in `StateReceiverOptions`. */
+  readonly makeRoom: (floor: LogPosition) => void
   /** Delivers a message to the core. */
   readonly message: (from: NodeId, message: InMessage) => void
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
@@ -55,7 +58,7 @@ export class StateTransfer {
     const { raft, clock, message, report, link } = options
     const { signal } = this.#stop
     const logger = options.logger.child({ part: 'state' })
-    this.#settled = options.settled
+    this.#settled = () => options.settled().then(() => refusePartial(options.disk))
     this.#freezer = new StateFreezer({ ...options, configurationAt: (index) => raft.configurationAt(index) })
     this.#source = new StateSource({ freeze: () => this.freeze(), clock })
     this.#offers = new StateOffers({
@@ -64,7 +67,9 @@ export class StateTransfer {
       logger,
       signal,
       report,
-      stateAt: (needed) => this.#source.atLeast(needed),
+      stateAt: (needed, peer) => this.#source.atLeast(needed, peer),
+      release: (peer) => this.#source.release(peer),
+      isAboveFloor: (index) => index + 1 >= options.log.start.firstOfSegment(options.machine.floor),
       isNeeded: (peer, term) => {
         const status = raft.status()
         if (status.term !== term) return false
@@ -100,8 +105,8 @@ export class StateTransfer {
   async answer(from: NodeId, request: Uint8Array): Promise<Uint8Array> {
     this.#stop.signal.throwIfAborted()
     const call = decodeStateCall(request)
-    if (call.type === 'rows') return this.#source.rows(call)
-    if (call.type === 'wanted') return encodeHead(await this.#source.atLeast(call.needed))
+    if (call.type === 'rows') return this.#source.rows(call, from)
+    if (call.type === 'wanted') return encodeHead(await this.#source.atLeast(call.needed, from))
     return encodeOfferAnswer(await this.#receiver.offered(from, call))
   }
 

@@ -10,6 +10,8 @@ import type { Clock, Disk, Logger } from '../../base/ports.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
 import { CheckpointKeeper } from './checkpoint-keeper.ts'
 import type { LogStore } from '../log/log-store.ts'
+import { segmentStart } from '../log/files/segment.ts'
+import { setPartial } from '../log/partial-marker.ts'
 import type { ExamineRows } from '../snapshot/incoming-state.ts'
 import type { TableStore } from './table-store.ts'
 
@@ -39,6 +41,10 @@ export class FloorKeeper {
   readonly #options: FloorKeeperOptions
   /** The floor that was tried last: after a full disk only a higher one is tried before `#retryMono`. */
   #tried = 0
+  /** Segments below this position may be deleted even if the machine's floor is lower. */
+  #released = 0
+  /** The marker of a partial log may exist. */
+  #mayBePartial = true
   #retryMono: number | undefined
   #working: Promise<void> | undefined
 
@@ -52,10 +58,28 @@ export class FloorKeeper {
   onApplied(): void {
     const { machine, log, heldFrom } = this.#options
     if (this.checkpoint.isStopped) return
-    const floor = logPosition(Math.min(machine.floor, heldFrom() ?? machine.floor))
+    const allowed = Math.max(machine.floor, this.#released)
+    const floor = logPosition(Math.min(allowed, heldFrom() ?? allowed))
     if (this.#working !== undefined || floor <= this.#tried || !log.start.canDropBelow(floor)) return
     this.#tried = floor
-    this.#working = this.#drop(floor).finally(() => {
+    this.#run(this.#drop(floor))
+  }
+
+  /**
+   * Deletes the applied segments below a committed floor that this member has no room to receive. Raft relies on no
+   * applied entry (thesis 5.1). The tables may still point into these segments, but the member cannot be elected before
+   * it has the entries up to that floor, which move or delete all such messages (thesis 3.6.1).
+   */
+  releaseBelow(floor: LogPosition): void {
+    const { machine, log } = this.#options
+    const lastApplied = Math.max(0, log.start.endOf(machine.appliedIndex) - 1)
+    const end = segmentStart(Math.min(floor, lastApplied), log.start.span.segmentBytes)
+    this.#released = Math.max(this.#released, end)
+    this.onApplied()
+  }
+
+  #run(work: Promise<void>): void {
+    this.#working = work.finally(() => {
       this.#working = undefined
       // The floor may have moved meanwhile, and an idle group applies no further entry to trigger this.
       this.onApplied()
@@ -69,7 +93,15 @@ export class FloorKeeper {
       this.#tried = 0
     }
     this.onApplied()
+    this.#endPartial()
     this.checkpoint.tick()
+  }
+
+  #endPartial(): void {
+    const { machine, log, disk, failed } = this.#options
+    if (!this.#mayBePartial || this.#working !== undefined || machine.floor < log.start.span.start) return
+    this.#mayBePartial = false
+    this.#run(setPartial(disk, false).catch(failed))
   }
 
   /** Resolves when no work is in progress. */
@@ -79,12 +111,16 @@ export class FloorKeeper {
   }
 
   async #drop(wanted: LogPosition): Promise<void> {
-    const { log, tables, logger, failed, dropped } = this.#options
+    const { log, tables, disk, machine, logger, failed, dropped } = this.#options
     const floor = await this.#checkpointed(wanted)
     if (this.checkpoint.isStopped) return
     if (floor === undefined) return this.#retryLater(wanted)
     this.#tried = floor
     try {
+      if (floor > machine.floor) {
+        this.#mayBePartial = true
+        await setPartial(disk, true)
+      }
       await tables.flushDurably()
       await log.start.dropBelow(floor)
       dropped(log.base.index)

@@ -75,7 +75,7 @@ export class GroupMemory {
 
   /** Admits a write that adds `messages` to the deduplication window, or returns BUSY with outcome none. */
   admit(messages: number): BrokerError | null {
-    const exhausted = this.#exhaustion()
+    const exhausted = this.exhaustion()
     if (exhausted !== null) {
       this.refused.add({ reason: exhausted.message })
       return exhausted
@@ -100,7 +100,8 @@ export class GroupMemory {
     this.#peerRefusal = null
   }
 
-  #exhaustion(): BrokerError | null {
+  /** The refusal of every send while a member's memory is exhausted. */
+  exhaustion(): BrokerError | null {
     const own = this.#options.own()
     if (!own.isExhausted) return this.#peerRefusal
     this.#ownRefusal ??= exhaustedError(this.#options.ownId, own)
@@ -133,7 +134,7 @@ export class GroupMemory {
   #applyPlan(): void {
     const { dedupeIds, setInFlightCapacity, clock } = this.#options
     const plan = this.#smallestPlan()
-    setInFlightCapacity(this.#exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
+    setInFlightCapacity(this.exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
     const ids = dedupeIds()
     if (ids === undefined || !Number.isFinite(plan.dedupeIds)) this.#quota = undefined
     else if (plan.dedupeIds !== this.#quota?.bucket.idsMax) {

@@ -153,6 +153,8 @@ export interface MemberStatus {
   readonly memoryLimitBytes?: number
   /** The free space below which sends are refused. Absent from a member of an older version. */
   readonly diskReserveBytes?: number
+  /** Only from a leader that refuses every send for lack of disk space or memory: the reason. */
+  readonly sendRefusal?: string
   /** On the leader: log time minus the majority's time, or minus its own clock while no majority agrees. */
   readonly logTimeSkewMs: number
   /** Absent from a member of an older version. */

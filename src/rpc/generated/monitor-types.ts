@@ -23,7 +23,7 @@ export type MonitorCalls = {
 export type GetStatusRequest = Readonly<Record<string, never>>
 
 export interface ClusterStatus {
-  /** The worst verdict of the groups: healthy, degraded, no leader or unreachable. */
+  /** The worst verdict of the groups: healthy, degraded, refusing sends, no leader or unreachable. */
   readonly verdict: string
   /** Sorted by name. */
   readonly groups: readonly BrokerGroupStatus[]

@@ -78,4 +78,13 @@ export interface CompactRequest {
 
 export interface CompactResponse {
   readonly floor: number
+  /** Every member after the step, by id. Empty if the leader is of an older version. */
+  readonly members: readonly MemberLog[]
+}
+
+export interface MemberLog {
+  readonly id: number
+  /** Where the member's log starts, and its size. Absent if the member does not answer or is of an older version. */
+  readonly start?: number
+  readonly logBytes?: number
 }

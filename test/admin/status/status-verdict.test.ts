@@ -28,6 +28,14 @@ describe('healthy', () => {
     expect(judge(up(1), up(2, { diskFreeBytes: 100, diskReserveBytes: 100 }), up(3)).margin).toBe(1)
   })
 
+  test('a group that refuses every send is worse than degraded', () => {
+    const full = { diskFreeBytes: 99, diskReserveBytes: 100, problems: ['the disk is nearly full'] }
+    expect(judge(up(1), up(2, full), up(3)).verdict).toBe('degraded')
+    expect(judge(up(1), up(2, full), up(3, full)).verdict).toBe('refusing sends')
+    expect(judge(up(1, full), up(2), up(3)).verdict).toBe('refusing sends')
+    expect(judge(up(1, { sendRefusal: 'no memory' }), up(2), up(3)).verdict).toBe('refusing sends')
+  })
+
   test('a learner counts for nothing that has to do with votes', () => {
     const members = [1, 2, 3, 4].map((id) => {
       const role = id === 4 ? 'learner' : 'voter'

@@ -126,19 +126,19 @@ describe('messages in a segment that is older than the retention time', () => {
     const fresh = await send(sim, 10)
     await sim.run(20_000, 1_000)
     const { minOffset } = queue(sim)
-    expect(minOffset).toBeGreaterThan(SEGMENT_MESSAGES / 2)
-    expect(minOffset).toBeLessThan(old.length)
+    expect(minOffset).toBe(old.length)
+    expect(sim.broker.machine.floor).toBeGreaterThan(0)
     expect(await receiveAll(sim)).toEqual([...old, ...fresh].slice(minOffset))
     expect(queue(sim).firstPage).toBe(Math.floor(minOffset / 128))
   })
 
-  test('stay while one of them is younger', async () => {
+  test('expire in the newest segment too, which stays for the younger ones', async () => {
     const sim = await start(BY_TIME)
     await send(sim, SEGMENT_MESSAGES / 2)
     await sim.run(2 * HOUR_MS, 5_000)
     await send(sim, SEGMENT_MESSAGES)
-    await sim.run(20_000, 1_000)
-    expect(queue(sim).minOffset).toBe(0)
+    await sim.run(60_000, 1_000)
+    expect([queue(sim).minOffset, sim.broker.machine.floor]).toEqual([SEGMENT_MESSAGES / 2, 0])
   })
 
   test('come again to their group when they are in flight, with the bytes that were sent', async () => {

@@ -77,7 +77,7 @@ export async function giver(count = 60): Promise<Giver> {
   const freezer = new StateFreezer({ log, tables, machine, configurationAt: () => MEMBERS })
   const frozen = await freezer.freeze(() => Promise.resolve())
   const source = new StateSource({ freeze: () => Promise.resolve(frozen), clock })
-  await source.atLeast(logIndex(1))
+  await source.atLeast(logIndex(1), nodeId(2))
   log.integrity.knowCommitted(() => log.lastIndex)
   const offer: StateOffer = { type: 'offer', term: term(2), needed: log.base.index, head: frozen.head }
   return { disk, log, kv, frozen, source, offer }
@@ -123,7 +123,7 @@ export class ReceiverLife {
           const call = decodeStateCall(request)
           if (call.type !== 'rows') throw new BrokerError('BAD_REQUEST', 'only rows are asked for')
           this.fetched.push(`rows after ${Buffer.from(call.after ?? []).toString()}`)
-          return from.source.rows({ ...call, bytesMax: 300 })
+          return from.source.rows({ ...call, bytesMax: 300 }, nodeId(2))
         },
       },
       source: {

@@ -133,7 +133,7 @@ describe('a receiver', () => {
         call: async (_to, request) => {
           const call = decodeStateCall(request)
           if (call.type !== 'rows') throw new BrokerError('BAD_REQUEST', 'only rows')
-          const page = (await from.source.rows({ ...call, bytesMax: 300 })).slice()
+          const page = (await from.source.rows({ ...call, bytesMax: 300 }, nodeId(2))).slice()
           if (++pages === 3) page[40] = (page[40] ?? 0) ^ 1
           return page
         },

@@ -32,7 +32,7 @@ async function started(
   let asks = 0
   const call = async (_to: unknown, request: Uint8Array): Promise<Uint8Array> => {
     const asked = decodeStateCall(request)
-    if (asked.type === 'rows') return from.source.rows(asked)
+    if (asked.type === 'rows') return from.source.rows(asked, PEER)
     if (asked.type === 'wanted' && ++asks >= 3) return encodeHead(from.frozen.head)
     throw new BrokerError('CANCELLED', 'there is no state yet')
   }

@@ -302,7 +302,7 @@ export class ServiceMember {
         diskReserveBytes: 0,
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
         peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : RELEASED_LEVEL) },
-        peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskGuard.space) },
+        peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskSpace) },
         states,
         relay: {
           check: (topic, id, stored) => Promise.resolve(this.#world.checkTransaction(topic, id, stored)),

@@ -3,9 +3,18 @@
  * they must include everything that a retention round proposes: a refused command ends the round before the floor has
  * risen.
  */
+import { MOVED_BYTES_TARGET } from '../../../base/limits.ts'
 import { ACCESS_KINDS } from '../access/access-codec.ts'
 import { CLUSTER_KINDS } from '../cluster/cluster-codec.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
+
+const COPYING: ReadonlySet<number> = new Set([
+  COMMAND_KINDS.moveUp,
+  COMMAND_KINDS.moveTimers,
+  COMMAND_KINDS.moveTransactions,
+  // moveEntries, of the ledgers.
+  69,
+])
 
 const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.floor,
@@ -15,9 +24,7 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.purge,
   COMMAND_KINDS.purgeTimers,
   COMMAND_KINDS.dropPages,
-  COMMAND_KINDS.moveUp,
-  COMMAND_KINDS.moveTimers,
-  COMMAND_KINDS.moveTransactions,
+  ...COPYING,
   COMMAND_KINDS.mqttMaintain,
   COMMAND_KINDS.amqpMaintain,
   // Deletion by age resumes only after the grace period is recorded.
@@ -37,14 +44,19 @@ const FREEING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.changeSettings,
   // A full group must still be able to join a new one and move its traffic there.
   ...Object.values(CLUSTER_KINDS),
-  // deleteLedger, trimLedger, expireLedgers and moveEntries, of the ledgers.
+  // deleteLedger, trimLedger and expireLedgers, of the ledgers.
   66,
   67,
   68,
-  69,
 ])
 
 /** Whether the encoded command is accepted on a full disk. */
 export function freesSpace({ chunks: [head] }: { readonly chunks: readonly Uint8Array[] }): boolean {
   return FREEING.has(head?.[0] ?? 0)
+}
+
+/** Whether the encoded command copies old data to the end of the log. MQTT maintenance is large only when it does. */
+export function isCopy(command: { readonly chunks: readonly Uint8Array[]; readonly size: number }): boolean {
+  const kind = command.chunks[0]?.[0] ?? 0
+  return COPYING.has(kind) || (kind === COMMAND_KINDS.mqttMaintain && command.size >= MOVED_BYTES_TARGET)
 }

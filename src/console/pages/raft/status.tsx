@@ -36,6 +36,7 @@ const t = strings({
   en: {
     healthy: 'Healthy',
     degraded: 'Degraded',
+    'refusing sends': 'Refusing sends',
     'no leader': 'No leader',
     unreachable: 'Unreachable',
     draining: 'Draining',
@@ -48,6 +49,7 @@ const t = strings({
   zh: {
     healthy: '健康',
     degraded: '降级',
+    'refusing sends': '拒绝发送',
     'no leader': '无 Leader',
     unreachable: '不可达',
     draining: '排空中',
@@ -59,7 +61,7 @@ const t = strings({
 })
 
 /** From good to bad. */
-const VERDICTS = ['healthy', 'degraded', 'no leader', 'unreachable'] as const
+const VERDICTS = ['healthy', 'degraded', 'refusing sends', 'no leader', 'unreachable'] as const
 const ROLE_TONES: Readonly<Record<Role, Tone>> = {
   leader: 'info',
   staleLeader: 'warn',

@@ -35,10 +35,10 @@ export class SegmentIndexer {
   }
 
   /** Reports progress of the applied index, which may free index pages and complete a segment. */
-  onApplied(applied: LogIndex): void {
+  onApplied(applied: LogIndex, isDiskScarce = false): void {
     const { index, durableIndex, clock } = this.#options
     index.settle(Math.min(applied, durableIndex()))
-    if (this.#working !== undefined) return
+    if (this.#working !== undefined || isDiskScarce) return
     const start = index.unindexed().find((one) => (this.#retryAt.get(one) ?? -Infinity) <= clock.mono())
     if (start === undefined) return
     this.#working = this.#write(start).finally(() => {

@@ -1,0 +1,40 @@
+/** Lets a follower whose disk takes no entries learn the group's floor from its peers, so that it can free space. */
+import { rethrowInvariant } from '../../base/assert.ts'
+import { logPosition } from '../../base/brand.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { RetainedLog } from '../../dledger/log/retained-log.ts'
+import type { DiskGuard } from './disk-guard.ts'
+import type { PeerSpaces } from './group-disk-space.ts'
+
+const ASK_EVERY_MS = 1_000
+
+export interface FloorLearnerOptions {
+  readonly own: DiskGuard
+  readonly spaces: PeerSpaces
+  readonly retained: Pick<RetainedLog, 'releaseBelow'>
+  readonly clock: Clock
+}
+
+export class FloorLearner {
+  readonly #options: FloorLearnerOptions
+  #cancelTimer: () => void = () => undefined
+
+  constructor(options: FloorLearnerOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    const { own, spaces, retained, clock } = this.#options
+    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => this.start())
+    if (!own.isScarce) return
+    // A floor that any member has applied is committed.
+    for (const peer of spaces.peers())
+      void spaces
+        .ask(peer)
+        .then(({ log }) => retained.releaseBelow(logPosition(log?.floor ?? 0)), rethrowInvariant)
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+}

@@ -1,0 +1,30 @@
+/**
+ * The empty file `log/partial`. It exists from before a lagging member deletes segments below the group's floor until it
+ * has applied that floor. Meanwhile its tables can point to deleted bytes whose copies it has not received.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import type { Disk } from '../../base/ports.ts'
+import { LOG_FOLDER } from './files/segment.ts'
+
+const NAME = 'partial'
+
+/** Durably creates or deletes the marker. */
+export async function setPartial(disk: Disk, isPartial: boolean): Promise<void> {
+  if (isPartial) await (await disk.open(`${LOG_FOLDER}/${NAME}`, { create: true })).close()
+  else if (await isMarked(disk)) await disk.remove(`${LOG_FOLDER}/${NAME}`)
+  else return
+  await disk.syncFolder(LOG_FOLDER)
+}
+
+/** Throws ILLEGAL_OPERATION if this member's data must not be the source of a backup, a snapshot or a recovery. */
+export async function refusePartial(disk: Disk): Promise<void> {
+  if (!(await isMarked(disk))) return
+  throw new BrokerError(
+    'ILLEGAL_OPERATION',
+    'This member deleted old segments to make room and has not caught up since, so it lacks messages. Use another member or a backup.',
+  )
+}
+
+async function isMarked(disk: Disk): Promise<boolean> {
+  return (await disk.list(LOG_FOLDER)).includes(NAME)
+}
