@@ -4,17 +4,24 @@
  */
 import type { LogIndex, LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
+import { DEDUPE_MS, QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
+import { readStoredHeader, type StoredHeader } from '../broker/machine/queue/stored-message.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { MessageFilter } from '../broker/filter/message-filter.ts'
 import type { MessageReader } from '../broker/queue/message-reader.ts'
 import type { MessageLocation } from '../broker/query/message-location.ts'
 import { positionByTime } from '../broker/query/position-by-time.ts'
 import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
-import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
 import {
-  retryTopicsOf,
+  holdsOldMessages,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../broker/machine/catalog/topics.ts'
+import {
   currentDeliveryStatesOf,
+  entriesUntil,
+  type LogTrace,
+  retryTopicsOf,
   traceLog,
   withClassicRetries,
 } from '../broker/query/trace.ts'
@@ -152,13 +159,22 @@ export class QueryAdmin {
     for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
     const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)
     const position = await this.#positionOf(found)
+    const scanning = AbortSignal.timeout(TRACE_MS_MAX)
+    const header = readStoredHeader(found.stored)
+    const hasWaited =
+      header?.messageType === MESSAGE_TYPE_DELAY || header?.messageType === MESSAGE_TYPE_TRANSACTION
     const { events, bytesRead, complete } = await traceLog(
       bodiesFrom,
       position,
       [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
       (stored) => Boolean(messageId) && storedMessage({ ...found, stored }, false).messageId === messageId,
-      AbortSignal.timeout(TRACE_MS_MAX),
+      scanning,
+      hasWaited ? undefined : header,
     )
+    const early = hasWaited ? await this.#traceRepeats(header, scanning) : undefined
+    const history = early?.events.length
+      ? [...early.events, ...events].sort((one, other) => one.atMs - other.atMs)
+      : events
     const groups: Draft<TraceGroup>[] = []
     for (const delivery of stands) {
       const { group, state, attempt, visibleAtMs, deadLetterTopic } = withClassicRetries(
@@ -180,14 +196,31 @@ export class QueryAdmin {
     return {
       message: storedMessage(found, false),
       groups,
-      events: events.map(({ groupId, visibleAtMs, ...event }) => ({
+      events: history.map(({ groupId, visibleAtMs, ...event }) => ({
         ...event,
-        group: view.groupById(groupId)?.name ?? `deleted group ${groupId}`,
+        group:
+          event.type === 'deduplicated' ? '' : (view.groupById(groupId)?.name ?? `deleted group ${groupId}`),
         visibleMs: visibleAtMs,
       })),
-      eventsComplete: complete && returned.length < QUERY_MESSAGES_MAX,
-      logBytesRead: bytesRead,
+      eventsComplete: complete && early?.complete !== false && returned.length < QUERY_MESSAGES_MAX,
+      logBytesRead: bytesRead + (early?.bytesRead ?? 0),
     }
+  }
+
+  /** A delayed or transactional message can be repeated long before it enters its queue, where the scan of a trace starts. */
+  async #traceRepeats(header: StoredHeader, signal: AbortSignal): Promise<LogTrace> {
+    const { view, bodiesFrom } = this.#options
+    const start = await positionByTime(bodiesFrom, view.floors.position, header.storedAtMs)
+    // Time without a leader extends the deduplication window.
+    const lastMs = header.storedAtMs + 2 * DEDUPE_MS
+    return traceLog(
+      (from) => entriesUntil(bodiesFrom(from), lastMs),
+      start,
+      [],
+      () => false,
+      signal,
+      header,
+    )
   }
 
   /** The one message that a trace asks for. */

@@ -34,6 +34,7 @@ import { ClientLiveness } from './consume/client-liveness.ts'
 import { DeadLetters } from './consume/dead-letter-operations.ts'
 import { DeadlineDriver } from './consume/deadline-driver.ts'
 import { Deduplicator } from './dedupe/deduplicator.ts'
+import { DroppedRepeats } from './dedupe/dropped-repeats.ts'
 import { windowExpiryJob } from './dedupe/window-expiry.ts'
 import type { LeaderJob } from './leader-job.ts'
 import { MessageRecall } from './timer/recall.ts'
@@ -190,6 +191,7 @@ export class Broker {
   readonly scheduler: Scheduler
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
+  readonly repeats: DroppedRepeats
   readonly #deduplicator: Deduplicator
   readonly #windowExpiry: LeaderJob
   readonly #mqttChanges: ChangeJournal
@@ -427,7 +429,8 @@ export class Broker {
       protocols,
     })
     const ledNow = (): number => this.time.ledNow()
-    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow })
+    this.repeats = new DroppedRepeats(log)
+    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow, repeats: this.repeats })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
     this.#windowExpiry = windowExpiryJob({ view: machine, log, ledNow, canWrite, clock, logger })
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
@@ -448,6 +451,7 @@ export class Broker {
       hasSpace: () => groupSpace.hasSpace,
       room: this.room,
       memory: options.memory,
+      repeats: this.repeats,
       storeTime: () => this.storeTime(),
     })
     this.mqtt = {
@@ -465,6 +469,7 @@ export class Broker {
       delays,
       directory: this.brokerGroups,
       deduplicator: this.#deduplicator,
+      repeats: this.repeats,
       space: groupSpace,
       room: this.room,
       memory: options.memory,
@@ -652,6 +657,7 @@ export class Broker {
   #applied(): void {
     this.#events.applied()
     this.users.applied()
+    this.#deduplicator.followLevel()
     this.brokerGroups.applied()
     this.usage.refresh()
     const effects = this.machine.takeEffects()

@@ -2,6 +2,7 @@
 import type { Core } from '../core/core.ts'
 import type { FrontEnd } from '../core/front-end.ts'
 import { revokedWillsJob } from './access/revoked-wills.ts'
+import { suspensionOf } from './access/session-access.ts'
 import { holderMetrics } from './admin/holder-metrics.ts'
 import { mqttService } from './admin/service.ts'
 import type { ClientService } from './client-service.ts'
@@ -17,7 +18,7 @@ export function mqttFrontEnd(core: Core): FrontEnd {
   return {
     grpc: mqttService(core.calls, core.homeGroup, async () => {
       const { MqttAdmin } = await import('./admin/mqtt-admin.ts')
-      return new MqttAdmin(core.broker, config.group)
+      return new MqttAdmin(core.broker, config.group, (one) => suspensionOf(core.access, one))
     }),
     metrics: () => (service === undefined ? [] : holderMetrics(service.holder)),
     facts: () => ({ jobs: [relay.health, wills.health] }),

@@ -2,14 +2,17 @@
 import {
   BYTES,
   choice,
+  converted,
   FLAG,
+  type Layout,
   list,
   NUMBER,
   optional,
   struct,
   TEXT,
-  converted,
 } from '../base/encoding/layout.ts'
+import { BrokerError } from '../base/errors.ts'
+import { MQTT_LEVEL } from '../broker/machine/levels.ts'
 import { batchLayout, CURSOR, DELIVERY, OPTIONS, RESULTS } from '../broker/machine/mqtt/mqtt-codec.ts'
 import { EVICTIONS } from '../broker/machine/mqtt/mqtt-rows.ts'
 import { PART_FIELDS, type Publication, type UserProperty } from '../broker/message/mqtt-message.ts'
@@ -19,6 +22,7 @@ import type {
   FeedMessage,
   FeedPage,
   MqttStore,
+  StoredReceipt,
   StoredSession,
   StoredSubscription,
   Submitted,
@@ -51,25 +55,19 @@ const SUBMIT = {
   ),
   target: 'leader',
 } as const
-const SESSION = call(
-  'session',
+const SESSION = sessionCall(
+  137,
+  NUMBER,
+  struct<StoredReceipt>({ packetId: NUMBER, fingerprint: optional(NUMBER) }),
+)
+/** For members that do not support `RESOURCES_LEVEL`. Its reply has no level and no fingerprints. */
+const FORMER_SESSION = sessionCall(
   131,
-  struct({ index: NUMBER, connection: NUMBER }),
-  optional(
-    struct<StoredSession>({
-      eviction: EVICTION,
-      receipts: list(NUMBER),
-      deliveries: list(DELIVERY),
-      subscriptions: list(
-        struct<StoredSubscription>({
-          text: TEXT,
-          options: OPTIONS,
-          feed: NUMBER,
-          feedEnd: NUMBER,
-          cursor: CURSOR,
-        }),
-      ),
-    }),
+  { write: () => undefined, read: () => MQTT_LEVEL },
+  converted(
+    NUMBER,
+    ({ packetId }: StoredReceipt) => packetId,
+    (packetId) => ({ packetId, fingerprint: undefined }),
   ),
 )
 const READ = call(
@@ -107,6 +105,7 @@ const CHANGES = {
 export function serveStore(calls: Calls, own: MqttStore): void {
   calls.serve(SUBMIT, (request, signal) => own.submit(request, signal))
   calls.serve(SESSION, (request, signal) => own.session(request, signal))
+  calls.serve(FORMER_SESSION, (request, signal) => own.session(request, signal))
   calls.serve(READ, (request, signal) => own.read(request, signal))
   calls.serve(RETAINED, (request, signal) => own.retained(request, signal))
   calls.serve(CHANGES, (request, signal) => own.changes(request, signal))
@@ -117,9 +116,35 @@ export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): M
   const { submitting, reading } = homeStore(calls, locator)
   return {
     submit: submitting(SUBMIT),
-    session: reading(SESSION),
+    session: (request, signal) =>
+      reading(SESSION)(request, signal).catch((error: unknown) => {
+        if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
+        return reading(FORMER_SESSION)(request, signal)
+      }),
     read: reading(READ),
     retained: reading(RETAINED),
     changes: reading(CHANGES),
   }
+}
+
+function sessionCall(
+  id: number,
+  level: Layout<number>,
+  receipt: Layout<StoredReceipt>,
+): ReturnType<typeof call<'session'>> {
+  const subscription = struct<StoredSubscription>({
+    text: TEXT,
+    options: OPTIONS,
+    feed: NUMBER,
+    feedEnd: NUMBER,
+    cursor: CURSOR,
+  })
+  const session = struct<StoredSession>({
+    eviction: EVICTION,
+    level,
+    receipts: list(receipt),
+    deliveries: list(DELIVERY),
+    subscriptions: list(subscription),
+  })
+  return call('session', id, struct({ index: NUMBER, connection: NUMBER }), optional(session))
 }

@@ -4,6 +4,7 @@ import { decodeCursor, encodeCursor } from '../../src/admin/browse-cursor.ts'
 import { searchPage } from '../../src/admin/search-page.ts'
 import { QUERIES_MAX } from '../../src/base/limits.ts'
 import { queueToken } from '../../src/broker/classic/message-token.ts'
+import { TOPIC_TYPE_MIXED } from '../../src/broker/machine/index.ts'
 import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
@@ -15,6 +16,7 @@ import type {
 import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
 import { delayed, message, requestKey, SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
+import { persistent, SimMqtt } from '../support/sim-mqtt.ts'
 import { storedFor } from '../support/stored.ts'
 
 const LARGE = 'x'.repeat(1_500_000)
@@ -248,4 +250,33 @@ test('a search fails if a member of an older version ignores its text', async ()
   await send(1, 'other')
   const older = (): Promise<MessagesResponse> => sim.finish(query('BrowseMessages', {}))
   await expect(searchPage(older, { contains: 'needle' })).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
+})
+
+test('a trace shows the dropped repeats of its message, also those before a delay has ended', async () => {
+  await sim.finish(sim.admin.createTopic('mixed', TOPIC_TYPE_MIXED, 1))
+  const deliveryTimestamp = { seconds: Math.floor(sim.broker.now() / 1000) + 5, nanos: 0 }
+  const [late, twice] = [
+    { messageId: 'late', messageType: 3, deliveryTimestamp },
+    { messageId: 'twice' },
+  ] as const
+  for (const system of [{ messageId: 'once' }, twice, twice, late, late]) {
+    const stored = storedFor(system, {}, 'body', sim.broker.now())
+    await sim.finish(
+      sim.broker.operations.send({ ...message('mixed', ''), messages: [stored], bytes: stored.byteLength }),
+    )
+  }
+  await sim.run(6_000, 500)
+  const device = await new SimMqtt(sim).connect(persistent('device'))
+  await device.publish('mixed/a', 'equal', { qos: 2 })
+  device.send(device.publishPacket('mixed/a', 'equal', { qos: 2, messageId: 7 }))
+  await device.next('pubrec')
+  await device.publish('mixed/a', 'equal', { qos: 2, messageId: 7, dup: true })
+  for (const [queueOffset, isRepeated] of [false, true, true, false, true].entries()) {
+    const { events } = await sim.finish(
+      query<TraceMessageResponse>('TraceMessage', { topic: 'mixed', queueId: 0, queueOffset }),
+    )
+    expect(events, `offset ${queueOffset}`).toMatchObject(
+      isRepeated ? [{ type: 'deduplicated', group: '' }] : [],
+    )
+  }
 })

@@ -19,7 +19,7 @@ const BUGS: readonly Bug[] = [
   [
     'broker/dedupe/deduplicator.ts',
     'stores a retry again whose original is in the window',
-    'view.mayBeStored(key) || ',
+    'this.#options.view.mayBeStored(key) || ',
     '',
   ],
   [

@@ -215,6 +215,15 @@ function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
     gauge('dedupe_window_milliseconds', 'The time span of the deduplication window.', reachMs),
     gauge('dedupe_messages', 'Messages in the deduplication window.', ids),
     counter('dedupe_conflicts_total', 'Messages that reused a message id with a different body.', conflicts),
+    {
+      type: 'counter',
+      name: `${PREFIX}dedupe_repeats_total`,
+      help: 'Sends that were acknowledged and not stored, because they repeated a stored message.',
+      samples: Object.entries(broker.repeats.counts).map(([protocol, value]) => ({
+        labels: { protocol },
+        value,
+      })),
+    },
   ]
 }
 

@@ -8,7 +8,7 @@ import { decodePerformative } from '../codec/decode.ts'
 import { HEARTBEAT } from '../codec/encode.ts'
 import { FrameReader } from '../codec/frame-reader.ts'
 import { type Open, ProtocolFault } from '../codec/performatives.ts'
-import { CONDITION, CONNECTION_ENDED, faultOf, faultOfError, NO_MEMORY } from './faults.ts'
+import { CONDITION, CONNECTION_ENDED, faultOf, faultOfError, isPassing, NO_MEMORY } from './faults.ts'
 import { FrameWriter } from './frame-writer.ts'
 import { Handshake } from './handshake.ts'
 import { checkOpen, faultOfOpen, IDLE_MS_MAX, isSole, openOf } from './open.ts'
@@ -256,7 +256,7 @@ export class Connection implements HeldConnection {
     this.#frames.clear()
     this.#memory.parkInput(0)
     try {
-      this.#sessions?.close(isLost)
+      this.#sessions?.close(isLost, typeof cause === 'object' && isPassing(cause))
     } finally {
       this.#requests.close()
       this.#answered()

@@ -51,3 +51,8 @@ export function faultOfError(error: unknown): Fault {
   if (error instanceof ProtocolFault) return faultOf(error.condition, error.message)
   return faultOf(CONDITION.internal, asBrokerError(error).message)
 }
+
+/** Whether a connection ends because its member stops or its user lacks a permission, which no message has caused. */
+export function isPassing({ condition }: Fault): boolean {
+  return condition === CONDITION.forced || condition === CONDITION.unauthorized
+}

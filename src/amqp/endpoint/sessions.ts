@@ -94,10 +94,11 @@ export class Sessions {
   }
 
   /** Ends the connection in the log, which ends its links and returns its unsettled deliveries. */
-  close(isLost: boolean): void {
+  close(isLost: boolean, isExcused: boolean): void {
     const { connection, requests, settlements, shared } = this.#host
     try {
       for (const session of this.#byChannel.values()) session.stop()
+      if (isExcused) for (const { unsettled } of this.#byChannel.values()) unsettled.excuseAll()
       settlements.flush()
     } finally {
       requests.submit({ type: 'close', connection, isLost }, () => shared.watch.delete(connection))

@@ -91,6 +91,11 @@ export class Unsettled {
     }
   }
 
+  /** Returns the claimed deliveries without using an attempt. */
+  excuseAll(): void {
+    for (const { feed, receipt } of this.#byId.values()) if (feed.isClaiming) feed.settle(receipt, 'excuse')
+  }
+
   /** The session has ended, and its channel may be reused. */
   close(): void {
     this.#isClosed = true

@@ -20,6 +20,14 @@ export const NUMBER: Layout<number> = {
 /** One byte, 0 or 1. */
 export const FLAG: Layout<boolean> = choice([false, true])
 
+/** A flag that was added to the end of a value. It is written only if set, so older values keep their bytes. */
+export const TRAILING_FLAG: Layout<boolean> = {
+  write: (into, isSet) => {
+    if (isSet) FLAG.write(into, true)
+  },
+  read: (from) => from.left > 0 && FLAG.read(from),
+}
+
 /** A u16 length and UTF-8. */
 export const TEXT: Layout<string> = {
   write: (into, text) => into.text16(text),

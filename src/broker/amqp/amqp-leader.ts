@@ -1,5 +1,4 @@
 /** Converts the requests of a batch into operations on the leader, and proposes it. */
-import { viewOf } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
@@ -7,6 +6,7 @@ import type { Signal } from '../../base/signal.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
+import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
 import {
   type Batch,
@@ -17,7 +17,7 @@ import {
   type StoredTransfer,
 } from '../machine/amqp/operations.ts'
 import type { Reply } from '../machine/commands.ts'
-import { keyAt } from '../machine/dedupe/message-key.ts'
+import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { type HomeLeaderOptions, requireHomeLeader } from '../mqtt/mqtt-leader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -28,6 +28,7 @@ import { Destinations, type DestinationsOptions } from './destinations.ts'
 import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-planner.ts'
 import { KeyedLocks } from './keyed-locks.ts'
 import { refusalOf } from './refusals.ts'
+import { Resends } from './resends.ts'
 
 /** After this many postponements a link's take waits for its turn, so that its consumer cannot starve. */
 const POSTPONED_TAKES_MAX = 3
@@ -43,7 +44,8 @@ export type AmqpLeaderOptions = HomeLeaderOptions &
   BatchSendsOptions &
   GrantPlannerOptions & {
     readonly log: Pick<ReplicatedLog, 'commitIndex' | 'waitApplied'>
-    readonly deduplicator: Pick<Deduplicator, 'proposeMixed'>
+    readonly deduplicator: Pick<Deduplicator, 'proposeMixed' | 'hasFormerKeys'>
+    readonly repeats: Pick<DroppedRepeats, 'report'>
   }
 
 /** The state of one batch's conversion. */
@@ -61,10 +63,12 @@ export class AmqpLeader {
   readonly #members = new KeyedLocks<string>()
   /** A batch is planned against the outcome of every earlier grant of its consumer groups. */
   readonly #groups = new KeyedLocks<number>()
+  readonly #resends: Resends
   #memory = new PlannerMemory()
 
   constructor(options: AmqpLeaderOptions) {
     this.#options = options
+    this.#resends = new Resends(options)
   }
 
   /** Other leaders will change what this one remembers. */
@@ -94,7 +98,8 @@ export class AmqpLeader {
     const { groups, postponed } = this.#scheduleTakes(batch)
     return this.#groups.run(groups, async () => {
       const planner = new GrantPlanner(this.#options, this.#memory, postponed)
-      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, planner))
+      const sends = new BatchSends(this.#options, destinations, batch)
+      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, sends, planner), sends)
     })
   }
 
@@ -126,12 +131,13 @@ export class AmqpLeader {
   async #convertFirst(
     batch: Batch<Request>,
     destinations: Destinations,
+    sends: BatchSends,
     planner: GrantPlanner,
   ): Promise<Operation[]> {
     const { view, memory } = this.#options
     const conversion = {
       destinations,
-      sends: new BatchSends(this.#options, destinations, batch),
+      sends,
       planner,
       hasMemory: view.amqp.memoryBytes < (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX),
     }
@@ -175,11 +181,15 @@ export class AmqpLeader {
   }
 
   /**
-   * Leaves out the sends whose messages were stored before, as after a client's failover. The sends of a transaction
+   * Leaves out the resends whose messages were stored before a client's failover. The sends of a transaction
    * always count, because an application repeats a transaction only if it wants them stored.
    */
-  #proposeNew(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
-    const { deduplicator, memory } = this.#options
+  async #proposeNew(
+    batch: Batch<Request>,
+    operations: readonly Operation[],
+    { identities }: BatchSends,
+  ): Promise<Applied<Reply>> {
+    const { deduplicator, memory, repeats } = this.#options
     const sends = operations.filter(isSendToTopic)
     const count = operations.reduce(
       (sum, one) => sum + (one.type === 'commit' ? one.messages.length : 0),
@@ -188,10 +198,22 @@ export class AmqpLeader {
     // The member repeats the batch, which slows its senders to the rate that the deduplication window allows.
     const throttled = count > 0 ? memory?.admit(count) : undefined
     if (throttled instanceof BrokerError) throw throttled
-    const keys = sends.map(({ message }) => keyAt(viewOf(message.stored), 0, message.topicId))
-    return deduplicator.proposeMixed(keys, (novelties) =>
-      this.#propose(batch, withoutDuplicates(operations, novelties)),
-    )
+    const keys = this.#resends.keysOf(sends, identities)
+    let novelties: readonly Novelty[] = []
+    const applied = await deduplicator.proposeMixed(keys, (found) => {
+      novelties = found
+      return this.#propose(batch, withoutDuplicates(operations, novelties))
+    })
+    const originals: MessageKey[] = []
+    for (const [at, { key }] of keys.entries()) {
+      const novelty = novelties[at]
+      if (novelty === 'repeated') break
+      if (typeof novelty !== 'object') continue
+      originals.push(novelty)
+      this.#resends.dropped(sends[at]?.connection ?? 0, key)
+    }
+    repeats.report('amqp', originals)
+    return applied
   }
 
   #propose(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
@@ -225,7 +247,7 @@ function withoutDuplicates(operations: readonly Operation[], novelties: readonly
   for (const operation of operations) {
     const novelty = isSendToTopic(operation) ? novelties[next++] : 'new'
     if (novelty === 'repeated') break
-    kept.push(novelty === 'stored' ? NOTHING : operation)
+    kept.push(novelty === 'new' ? operation : NOTHING)
   }
   return kept
 }

@@ -12,7 +12,8 @@ import {
   type Transfer,
 } from '../machine/amqp/operations.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_PRIORITY } from '../machine/index.ts'
-import type { TopicView } from '../machine/view.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
 import { type ConvertedTransfer, storeTransfer } from '../message/amqp-transfer.ts'
 import { batchIdPrefix, hex, type MemoryAdmission } from '../mqtt/mqtt-leader.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
@@ -21,8 +22,10 @@ import type { GroupSettings } from '../settings/group-settings.ts'
 import type { MessageRecall } from '../timer/recall.ts'
 import type { Destinations } from './destinations.ts'
 import { refusalOf } from './refusals.ts'
+import type { IdentityParts } from './resends.ts'
 
 export interface BatchSendsOptions {
+  readonly view: Pick<MachineView, 'level'>
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
   readonly room: Pick<RetainedBudget, 'require'>
   readonly delays: Pick<MessageRecall, 'admit'>
@@ -33,6 +36,8 @@ export interface BatchSendsOptions {
 }
 
 export class BatchSends {
+  /** For each stored message that has a JMS message id, what its identity covers. */
+  readonly identities = new Map<Uint8Array, IdentityParts>()
   readonly #options: BatchSendsOptions
   readonly #destinations: Destinations
   readonly #idPrefix: string
@@ -83,10 +88,12 @@ export class BatchSends {
   #store(
     { address, bytes }: Transfer,
     topic: TopicView | undefined,
-    { fields }: Connection,
+    { id, fields }: Connection,
   ): ConvertedTransfer {
-    const { settings, storeTime } = this.#options
-    return storeTransfer(bytes, {
+    const { view, settings, storeTime } = this.#options
+    const connection = view.level >= RESOURCES_LEVEL ? id : 0
+    const converted = storeTransfer(bytes, {
+      connection,
       topic,
       address,
       containerId: fields.containerId,
@@ -95,6 +102,9 @@ export class BatchSends {
       host: fields.peerAddress,
       delayMsMax: settings.value('messages.delayMsMax'),
     })
+    const { stored, sectionsHash } = converted
+    if (sectionsHash !== undefined) this.identities.set(stored, { connection, sectionsHash })
+    return converted
   }
 
   /** Judged once for the batch. Settlements are exempt, because consumers must be able to work off a backlog. */

@@ -14,11 +14,12 @@ import type { Applied, EncodedCommand } from '../../dledger/replication/proposal
 import { COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import type { Reply, SentMessage, TopicId } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
-import { keysOf, sentCount, withOnly } from '../machine/dedupe/send-command.ts'
+import { formerKeysOf, keysOf, sentCount, sentProtocol, withOnly } from '../machine/dedupe/send-command.ts'
 import { type Original, readSendPage, sendPageKey, type SendSlot } from '../machine/dedupe/send-page.ts'
-import { SPEED_LEVEL } from '../machine/levels.ts'
+import { RESOURCES_LEVEL, SPEED_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import type { DroppedRepeats } from './dropped-repeats.ts'
 import { PendingKeys } from './pending-keys.ts'
 import { ReusedIds } from './reused-ids.ts'
 
@@ -30,6 +31,7 @@ export interface DeduplicatorOptions {
   readonly log: Pick<ReplicatedLog, 'leading' | 'readRow'>
   /** The current led time. That of the view stands still while the log is idle. */
   readonly ledNow: () => number
+  readonly repeats: Pick<DroppedRepeats, 'report'>
 }
 
 interface Proposal {
@@ -37,8 +39,16 @@ interface Proposal {
   applied: Promise<Applied<Reply>> | undefined
 }
 
-/** `repeated`: an earlier message of the same command has an equal key. */
-export type Novelty = 'new' | 'stored' | 'repeated'
+/** A message that is stored under `key`, unless one of `originalKeys` is in the window. */
+export interface MixedSend {
+  readonly key: MessageKey
+  readonly originalKeys: readonly MessageKey[]
+}
+
+/** A key is that of the stored original. `repeated`: the original is an earlier message of the same command. */
+export type Novelty = 'new' | 'repeated' | MessageKey
+
+type KeyedOriginal = Original & { readonly key: MessageKey }
 
 type Pages = Map<number, readonly SendSlot[]>
 
@@ -50,6 +60,10 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
+  /** The led time at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
+  #formerKeysEndMs: number | undefined
+  /** A send has waited for a change of the level, and has the keys of the level before. */
+  #hasHeldSends = false
 
   constructor(options: DeduplicatorOptions) {
     this.#options = options
@@ -60,20 +74,38 @@ export class Deduplicator {
     return this.#reused.count
   }
 
+  /** Whether the window may hold keys from below `RESOURCES_LEVEL`, which cover only the id and the body. */
+  get hasFormerKeys(): boolean {
+    return this.#options.view.ledNow < (this.#formerKeysEndMs ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Call it after entries were applied. A member that has just started must assume that the level has just risen. */
+  followLevel(): void {
+    const { view } = this.#options
+    if (this.#formerKeysEndMs !== undefined || view.level < RESOURCES_LEVEL) return
+    const isUnused = view.dedupeWindow().ids === 0 && !this.#hasHeldSends
+    this.#formerKeysEndMs = isUnused ? 0 : view.ledNow + DEDUPE_MS
+  }
+
   /** As `ReplicatedLog.propose`. The reply to a send has a result for each message, also for those left out. */
   propose(command: EncodedCommand, append: Append): Promise<Applied<Reply>> {
     const { view } = this.#options
     if (command.chunks[0]?.[0] === COMMAND_KINDS.activate) return this.#activate(append(command))
     if (sentCount(command) === 0) return append(command)
+    this.#hasHeldSends ||= this.#activation !== undefined
     if (this.#activation !== undefined) return this.#activation.then(() => this.propose(command, append))
     const keys = view.level >= SPEED_LEVEL ? keysOf(command) : undefined
     if (keys === undefined) return append(command)
-    if (this.#turns.has(topicOf(keys))) return this.#proposeSlowly(command, keys, append)
+    const mayBeFormer =
+      this.hasFormerKeys && view.level >= RESOURCES_LEVEL && sentProtocol(command) === 'grpc'
+    const formerKeys = mayBeFormer ? formerKeysOf(command, keys) : NO_KEYS
+    if (this.#turns.has(topicOf(keys)) || formerKeys.some(this.#isSuspect))
+      return this.#proposeSlowly(command, keys, formerKeys, append)
     const proposal: Proposal = { applied: undefined }
     for (const key of keys) {
-      if (view.mayBeStored(key) || this.#pending.get(key) !== undefined) {
+      if (this.#isSuspect(key)) {
         this.#release(keys)
-        return this.#proposeSlowly(command, keys, append)
+        return this.#proposeSlowly(command, keys, formerKeys, append)
       }
       this.#pending.add(key, proposal)
     }
@@ -85,26 +117,31 @@ export class Deduplicator {
    * and must propose it before it yields.
    */
   async proposeMixed(
-    keys: readonly MessageKey[],
+    sends: readonly MixedSend[],
     propose: (novelties: readonly Novelty[]) => Promise<Applied<Reply>>,
   ): Promise<Applied<Reply>> {
-    const { view } = this.#options
+    const keys = sends.map(({ key }) => key)
+    const wanted = sends.flatMap(({ originalKeys }) => originalKeys)
     const proposeNew = (originals: readonly (Original | undefined)[]): Promise<Applied<Reply>> => {
       const proposal: Proposal = { applied: undefined }
-      const novelties = keys.map((key, at): Novelty => {
-        if (originals[at] !== undefined) return 'stored'
-        if (this.#pending.get(key) !== undefined) return 'repeated'
+      const stored = new Set(wanted.filter((_, at) => originals[at] !== undefined))
+      const novelties = sends.map(({ key, originalKeys }): Novelty => {
+        for (const original of originalKeys) {
+          if (stored.has(original)) return original
+          if (this.#pending.get(original) !== undefined) return 'repeated'
+        }
         this.#pending.add(key, proposal)
         return 'new'
       })
       // The executor turns a thrown error into a rejection, which releases the keys.
       return this.#track(proposal, keys, new Promise((resolve) => resolve(propose(novelties))))
     }
-    const isSuspect = (key: MessageKey): boolean =>
-      this.#pending.get(key) !== undefined || view.mayBeStored(key)
-    if (!keys.some(isSuspect)) return proposeNew([])
-    return (await this.#proposeAfter(undefined, keys, proposeNew)).applied
+    if (!wanted.some(this.#isSuspect)) return proposeNew([])
+    return (await this.#proposeAfter(undefined, wanted, proposeNew)).applied
   }
+
+  readonly #isSuspect = (key: MessageKey): boolean =>
+    this.#options.view.mayBeStored(key) || this.#pending.get(key) !== undefined
 
   /**
    * Sends wait while the level changes. Otherwise one that the leader left to `apply` could follow the activation in the
@@ -147,6 +184,7 @@ export class Deduplicator {
   #proposeSlowly(
     command: EncodedCommand,
     keys: readonly MessageKey[],
+    formerKeys: readonly MessageKey[],
     append: Append,
   ): Promise<Applied<Reply>> {
     const topicId = topicOf(keys)
@@ -154,9 +192,10 @@ export class Deduplicator {
     const end = (): void => {
       if (this.#turns.get(topicId) === turn) this.#turns.delete(topicId)
     }
-    const proposed = this.#proposeAfter(before, keys, (originals) =>
-      this.#proposeNew(command, keys, originals, append),
-    )
+    const proposed = this.#proposeAfter(before, [...keys, ...formerKeys], (found) => {
+      const originals = keys.map((_, at) => found[at] ?? found[keys.length + at])
+      return this.#proposeNew(command, keys, originals, append)
+    })
     const turn = Promise.allSettled([before, proposed]).then(end)
     this.#turns.set(topicId, turn)
     return proposed.then(({ applied }) => applied)
@@ -166,7 +205,7 @@ export class Deduplicator {
   async #proposeAfter(
     before: Promise<void> | undefined,
     keys: readonly MessageKey[],
-    proposeNew: (originals: readonly (Original | undefined)[]) => Promise<Applied<Reply>>,
+    proposeNew: (originals: readonly (KeyedOriginal | undefined)[]) => Promise<Applied<Reply>>,
   ): Promise<{ readonly applied: Promise<Applied<Reply>> }> {
     const { view, log } = this.#options
     const read: Pages = new Map()
@@ -206,18 +245,19 @@ export class Deduplicator {
     return value === null ? [] : readSendPage(value)
   }
 
-  #originalOf(key: MessageKey, slots: readonly SendSlot[]): Original | undefined {
+  #originalOf(key: MessageKey, slots: readonly SendSlot[]): KeyedOriginal | undefined {
     const { view, ledNow } = this.#options
     const now = ledNow()
     const slot = slots.find((slot) => slot.key.equals(key) && slot.stampMs + DEDUPE_MS > now)
-    return slot ?? view.originalBeforeUpgrade(key, now)
+    const original = slot ?? view.originalBeforeUpgrade(key, now)
+    return original && { ...original, key }
   }
 
   /** Proposes the first occurrence of each message that has no original, and completes the reply with the others. */
   async #proposeNew(
     command: EncodedCommand,
     keys: readonly MessageKey[],
-    originals: readonly (Original | undefined)[],
+    originals: readonly (KeyedOriginal | undefined)[],
     append: Append,
   ): Promise<Applied<Reply>> {
     const proposal: Proposal = { applied: undefined }
@@ -236,6 +276,8 @@ export class Deduplicator {
             append(fresh.length === keys.length ? command : withOnly(command, isNew)),
           )
     if (reply.type !== 'sent') return { index, reply }
+    const repeated = keys.flatMap((key, at) => (isNew[at] === true ? [] : (originals[at]?.key ?? key)))
+    this.#options.repeats.report(sentProtocol(command), repeated)
     let next = 0
     const messages = keys.map((key, at): SentMessage => {
       const original = originals[at]
@@ -249,6 +291,7 @@ export class Deduplicator {
   }
 }
 
+const NO_KEYS: readonly MessageKey[] = []
 const NOTHING_SENT: Reply = { type: 'sent', messages: [] }
 
 function topicOf(keys: readonly MessageKey[]): TopicId {

@@ -9,6 +9,7 @@ import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PartReply } from '../../base/state-machine.ts'
+import type { NoteRepeats } from './dedupe/note-repeats.ts'
 import type {
   ClientHash,
   Delivery,
@@ -361,6 +362,7 @@ export type Command =
   | AppendStaged
   | ChangeSettings
   | ReclaimGroups
+  | NoteRepeats
   | Fire
   | Recall
   | MoveTimers

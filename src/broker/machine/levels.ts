@@ -148,6 +148,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // amqpBatch and amqpMaintain.
   129: [AMQP_LEVEL],
   130: [AMQP_LEVEL],
+  // noteRepeats.
+  131: [RESOURCES_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

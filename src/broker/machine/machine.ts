@@ -333,6 +333,7 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       state.mayDangle = true
       return { type: 'done' }
     case 'advance':
+    case 'noteRepeats':
       return { type: 'done' }
     case 'floor':
       return floor(state, command)

@@ -38,7 +38,9 @@ export interface TransferContext {
   readonly address: string
   /** Of the sending connection. */
   readonly containerId: string
-  /** The id of a message that has no JMS message id. Rule: unique, or the message is dropped as a duplicate. */
+  /** The id of the sending connection. Absent or 0 below `RESOURCES_LEVEL`, where the identity covers only the message id. */
+  readonly connection?: number | undefined
+  /** The unique id of a message that has no JMS message id. */
   readonly fallbackId: string
   /** The store time. */
   readonly nowMs: number
@@ -55,6 +57,8 @@ export interface ConvertedTransfer {
   readonly priority: number
   /** The lower half of the hash of the group id, which chooses the queue as for other FIFO messages. */
   readonly groupHash: number | undefined
+  /** The hash of all sections but the body in identity B. `undefined` without a JMS message id, so for no resend. */
+  readonly sectionsHash: number | undefined
 }
 
 const JMS_MESSAGE_ID = new RegExp(`^ID:[ -~]{1,${MESSAGE_ID_BYTES_MAX - 3}}$`)
@@ -67,7 +71,7 @@ const nested = new WireWriter(256)
 
 /** Throws LIMIT_REACHED for a message that is too large, and WRONG_MESSAGE_TYPE or BAD_REQUEST for any other fault. */
 export function storeTransfer(bytes: Uint8Array, context: TransferContext): ConvertedTransfer {
-  const { topic, containerId, nowMs } = context
+  const { topic, containerId, connection = 0, nowMs } = context
   if (bytes.length === 0) throw new BrokerError('BAD_REQUEST', 'the message has no sections')
   const sections = readSections(bytes)
   const { header, head, bodyPrefix, body, footer, properties } = sections
@@ -95,7 +99,8 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   for (const [key, value] of userProperties)
     out.message(MESSAGE.userProperty, nested.clear().text(1, key).text(2, value))
   const systemStart = out.message(MESSAGE.system, system).length - system.length
-  out.bytes(AMQP_PART_FIELD, encoded(AMQP_PART, { containerId, header, head, bodyPrefix, footer }))
+  const part = encoded(AMQP_PART, { containerId, header, head, bodyPrefix, footer })
+  out.bytes(AMQP_PART_FIELD, part)
   const bodyStart = out.varint((MESSAGE.body << 3) | WIRE_BYTES).varint(body.length).length
 
   const isNormal = messageType === MESSAGE_TYPE_NORMAL
@@ -105,10 +110,11 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   stored.set(body, headerBytes + bodyStart)
   const identity = new MessageIdentity(containerId, context.address)
   const hash = groupId === '' ? undefined : hash64(utf8(groupId))
+  const sectionsHash = isJmsId && connection !== 0 ? crc32(part) : 0
   writeStoredHeader(stored, {
     messageType,
-    identityA: identity.first(id),
-    identityB: identity.second(id),
+    identityA: (identity.first(id) ^ connection) >>> 0,
+    identityB: (identity.second(id) ^ sectionsHash) >>> 0,
     bodyCrc: crc32(body),
     tagHash: tag === undefined ? 0 : tagHash(tag),
     rawLength: bodyStart + body.length,
@@ -124,7 +130,13 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
     value: messageType === MESSAGE_TYPE_PRIORITY ? priority : dueMs,
     hash: messageType === MESSAGE_TYPE_FIFO ? hash : undefined,
   })
-  return { stored, messageType, priority, groupHash: hash === undefined ? hash : Number(hash & 0xffff_ffffn) }
+  return {
+    stored,
+    messageType,
+    priority,
+    groupHash: hash === undefined ? hash : Number(hash & 0xffff_ffffn),
+    sectionsHash: isJmsId ? sectionsHash : undefined,
+  }
 }
 
 function dueMsOf(

@@ -109,7 +109,7 @@ export function storePublication(
   writeStoredHeader(stored, {
     messageType: isFifo ? MESSAGE_TYPE_FIFO : MESSAGE_TYPE_NORMAL,
     identityA: crc32(id),
-    identityB: mix(fnv(id, 0, id.length, FNV_START)),
+    identityB: publication.qos === 2 ? fingerprintOf(publication) : mix(fnv(id, 0, id.length, FNV_START)),
     bodyCrc: crc32(payload),
     tagHash: TAG_HASH,
     rawLength,
@@ -124,6 +124,23 @@ export function storePublication(
   })
   const queueHash = topic.messageType === MESSAGE_TYPE_PRIORITY ? 0 : Number(hash & 0xffff_ffffn)
   return { name, isRetained, expiryMs, topicId: topic.id, queueHash, stored }
+}
+
+/**
+ * A hash of what a client must keep when it repeats a publish. That excludes the topic alias, and the value of the expiry
+ * interval, which a bridge counts down.
+ */
+export function fingerprintOf({
+  clientId,
+  name,
+  isRetained,
+  expiryMs,
+  properties,
+  payload,
+}: MqttMessage): number {
+  const head = [clientId, name, isRetained, expiryMs !== undefined, properties.length].join('\0')
+  // With CRC-32, all payloads of one length that end in their own CRC-32 would have one fingerprint.
+  return mix(fnv(payload, 0, payload.length, crc32(properties, crc32(utf8(head)))))
 }
 
 /**

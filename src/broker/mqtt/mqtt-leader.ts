@@ -5,15 +5,19 @@ import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { MQTT_DEFAULT_TOPIC } from '../../base/mqtt/names.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable } from '../catalog/topic-rules.ts'
+import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/catalog/topics.ts'
+import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import { isMqttGroup } from '../machine/mqtt/election.ts'
 import {
   type Batch,
   type Operation,
   type Refusal,
   refusedAs,
+  type Repeat,
   type StoredPublication,
 } from '../machine/mqtt/operations.ts'
 import type { HeldMessage } from '../machine/mqtt/mqtt-rows.ts'
@@ -48,6 +52,7 @@ export interface MqttLeaderOptions extends HomeLeaderOptions {
   /** Absent without memory limits. */
   readonly memory: MemoryAdmission | undefined
   readonly storeTime: () => number
+  readonly repeats: Pick<DroppedRepeats, 'report'>
 }
 
 /** The state of one batch's conversion. */
@@ -81,11 +86,18 @@ export class MqttLeader {
       heldBytes: 0,
     }
     const operations = this.#firstPart(batch).map((operation, at) => this.#convert(operation, at, conversion))
+    const repeated = operations.filter((one) => one.type === 'repeat').map((one) => this.#originalOf(one))
     const { index, reply } = await log.propose(encodeCommand({ ...batch, type: 'mqttBatch', operations }))
+    this.#options.repeats.report('mqtt', repeated)
     return {
       index,
       results: reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'mqttResults').results,
     }
+  }
+
+  #originalOf({ connection, receipt, fingerprint }: Repeat): RepeatedIdentity {
+    const stored = this.#options.view.mqtt.byConnection.get(connection)?.fields.receipts.get(receipt)
+    return stored?.identityB === fingerprint ? stored : { identityA: undefined, identityB: fingerprint }
   }
 
   /** The operations that one entry can apply without stalling the members. The holder sends the others again. */
@@ -130,6 +142,9 @@ export class MqttLeader {
     conversion: Conversion,
   ): Operation<StoredPublication> {
     if (!conversion.hasMemory && this.#addsRow(operation)) return refusedAs('memoryLimit')
+    // A holder can outlive a restore of the home group to an older level.
+    const needsLevel = operation.type === 'repeat' || operation.type === 'suspend'
+    if (needsLevel && this.#options.view.level < RESOURCES_LEVEL) return refusedAs('malformed')
     if (operation.type === 'connect') {
       const will = operation.will && this.#store(operation, operation.will, at, conversion)
       return typeof will === 'string' ? refusedAs(will) : { ...operation, will }

@@ -42,7 +42,16 @@ export function mqttReads(options: MqttReadsOptions): Omit<MqttStore, 'submit'> 
         const { text, feed, feedEnd } = one
         return { text, options: one.fields.options, feed, feedEnd, cursor: cursorOf(one) }
       })
-      return { eviction, receipts: [...receipts], deliveries: [...deliveries.values()], subscriptions }
+      return {
+        eviction,
+        level: view.level,
+        receipts: Array.from(receipts, ([packetId, identity]) => ({
+          packetId,
+          fingerprint: identity?.identityB,
+        })),
+        deliveries: [...deliveries.values()],
+        subscriptions,
+      }
     },
 
     async read({ index, feed, offset }, signal) {

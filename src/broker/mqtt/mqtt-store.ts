@@ -47,9 +47,17 @@ export interface Submitted extends AtIndex {
 
 export interface StoredSession {
   readonly eviction: Eviction
-  readonly receipts: readonly number[]
+  /** The format level of the home group. */
+  readonly level: number
+  readonly receipts: readonly StoredReceipt[]
   readonly deliveries: readonly Delivery[]
   readonly subscriptions: readonly StoredSubscription[]
+}
+
+export interface StoredReceipt {
+  readonly packetId: number
+  /** `undefined` if the publish was stored below `RESOURCES_LEVEL`. */
+  readonly fingerprint: number | undefined
 }
 
 export interface StoredSubscription {

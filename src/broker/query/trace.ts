@@ -21,6 +21,7 @@ import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
+import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import type { GroupView, MachineView, MessageState } from '../machine/view.ts'
 import type { MessageLocation } from './message-location.ts'
 
@@ -42,6 +43,8 @@ export type TraceEventType =
   | 'committed'
   /** A classic consumer sent it back, and gets it again through `%RETRY%group`. */
   | 'sentBack'
+  /** Its sender repeated it, and the repeat was not stored. The event belongs to no group. */
+  | 'deduplicated'
 
 /** One event, in log time. */
 export interface TraceEvent {
@@ -166,7 +169,8 @@ export function withClassicRetries(
 
 /**
  * Scans the log from `position` to its end or to a limit. `locations` holds the location of the message, followed by those
- * of its redriven and retried copies. `isCopy` recognizes the message in what a classic consumer sent back.
+ * of its redriven and retried copies. `isCopy` recognizes the message in what a classic consumer sent back. With
+ * `identity`, the events include the dropped repeats of the message.
  */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
@@ -174,9 +178,13 @@ export async function traceLog(
   locations: readonly MessageLocation[],
   isCopy: (stored: Uint8Array) => boolean,
   signal: AbortSignal,
+  identity?: RepeatedIdentity,
 ): Promise<LogTrace> {
   const events: TraceEvent[] = []
-  const tracers = locations.map((location, at) => new Tracer(location, at > 0, events, isCopy))
+  const tracers: CommandReader[] = locations.map(
+    (location, at) => new Tracer(location, at > 0, events, isCopy),
+  )
+  if (identity !== undefined) tracers.push(repeatTracer(identity, events))
   let bytesRead = 0
   for await (const body of bodies(position)) {
     const isLimitReached = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
@@ -187,7 +195,36 @@ export async function traceLog(
   return { events, bytesRead, complete: true }
 }
 
-function feed(tracers: readonly Tracer[], body: Uint8Array): void {
+/** The entries of `bodies` up to the log time `lastMs`. */
+export async function* entriesUntil(
+  bodies: AsyncIterable<Uint8Array>,
+  lastMs: number,
+): AsyncGenerator<Uint8Array> {
+  for await (const body of bodies) {
+    if ((timesOf(body)?.stampMs ?? 0) > lastMs) return
+    yield body
+  }
+}
+
+type CommandReader = Pick<Tracer, 'advance' | 'command'>
+
+function repeatTracer(identity: RepeatedIdentity, events: TraceEvent[]): CommandReader {
+  let atMs = 0
+  return {
+    advance: ({ stampMs }) => {
+      atMs = stampMs
+    },
+    command: (command) => {
+      if (command.type !== 'noteRepeats') return
+      for (const { identityA = identity.identityA, identityB } of command.originals) {
+        if (identityA === identity.identityA && identityB === identity.identityB)
+          events.push({ type: 'deduplicated', atMs, groupId: 0, attempt: 0, client: '', visibleAtMs: 0 })
+      }
+    },
+  }
+}
+
+function feed(tracers: readonly CommandReader[], body: Uint8Array): void {
   const view = viewOf(body)
   const times = timesOf(body)
   if (times === undefined) return
@@ -219,6 +256,7 @@ const TRACED = [
   'expire',
   'commitOffset',
   'requeue',
+  'noteRepeats',
 ] as const
 type TracedCommand = Extract<Command, { readonly type: (typeof TRACED)[number] }>
 const TRACED_KINDS: ReadonlySet<number> = new Set(TRACED.map((type) => COMMAND_KINDS[type]))
@@ -349,6 +387,8 @@ class Tracer {
       case 'requeue':
         if (!this.#isRedriven && command.source.kind === 'request' && this.#isCopy(command.stored))
           this.#sentBack(command)
+        return
+      case 'noteRepeats':
         return
       default:
         unreachable(command)

@@ -73,7 +73,11 @@ function addSessionCommands(session: Command): void {
     .option('--owner <USER>', 'list only sessions of this user')
     .option('--member <GROUP/ID>', 'list only sessions that are connected to this member')
     .addOption(
-      new Option('--state <STATE>', 'list only sessions in this state').choices(['connected', 'offline']),
+      new Option('--state <STATE>', 'list only sessions in this state').choices([
+        'connected',
+        'offline',
+        'suspended',
+      ]),
     )
     .addOption(
       new Option('--protocol <VERSION>', 'list only sessions of this MQTT version').choices(['3.1.1', '5.0']),

@@ -36,7 +36,12 @@ export function sessionsText({ sessions }: MqttSessionList, nowMs: number): stri
   return table(sessions, [
     { head: 'CLIENT ID', worth: 12, cell: (one) => one.clientId },
     { head: 'USER', worth: 6, cell: (one) => one.user || '-' },
-    { head: 'STATE', worth: 11, cell: (one) => `${stateText(one)} ${span(nowMs - one.sinceMs)}` },
+    {
+      head: 'STATE',
+      worth: 11,
+      cell: (one) =>
+        `${stateText(one)} ${span(nowMs - one.sinceMs)}${one.suspendedCount > 0 ? `, ${one.suspendedCount} suspended` : ''}`,
+    },
     { head: 'MEMBER', worth: 7, cell: (one) => one.member || '-' },
     { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
     { head: 'VERSION', worth: 1, cell: (one) => one.version },
@@ -77,7 +82,10 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
     count('IN FLIGHT', 6, (one) => one.inFlight),
     { head: 'OPTIONS', worth: 1, cell: optionsText },
   ])
-  return `${facts}\n\n${rows}`
+  const suspended = subscriptions
+    .filter((one) => one.suspension !== '')
+    .map((one) => `${one.filter} is suspended: ${one.suspension}`)
+  return [facts, rows, ...suspended].join('\n\n')
 }
 
 export function filtersText({ filters }: MqttFilterList): string {

@@ -50,14 +50,14 @@ export class ClientPermissions implements Permissions {
   }
 
   subscribeFault(text: string): Fault | undefined {
-    return this.#access.check('mqtt/SUBSCRIBE', this.#toSubscribe(text))
+    return this.#access.check('mqtt/SUBSCRIBE', toSubscribe(text, this.#clientId))
   }
 
-  review(will: string | undefined, subscriptions: () => Iterable<string>): Fault | undefined {
-    return this.#access.review('mqtt/SESSION', () => [
-      ...[...subscriptions()].flatMap((text) => this.#toSubscribe(text)),
-      ...(will === undefined ? [] : this.#toPublish(will)),
-    ])
+  review(will: string | undefined, changed: () => void): Fault | undefined {
+    return this.#access.review('mqtt/SESSION', () => {
+      changed()
+      return will === undefined ? [] : this.#toPublish(will)
+    })
   }
 
   close(): void {
@@ -65,10 +65,11 @@ export class ClientPermissions implements Permissions {
   }
 
   readonly #toPublish = (name: string): Permission[] => [onMqtt(name, this.#clientId, 'Pub')]
+}
 
-  #toSubscribe(text: string): Permission[] {
-    const { share, filter } = splitShare(text)
-    const toRead = onMqtt(filter, this.#clientId, 'Sub')
-    return share === '' ? [toRead] : [toRead, onGroup(share, 'Sub')]
-  }
+/** The permissions that a subscription needs. `text` may start with `$share/`. */
+export function toSubscribe(text: string, clientId: string): Permission[] {
+  const { share, filter } = splitShare(text)
+  const toRead = onMqtt(filter, clientId, 'Sub')
+  return share === '' ? [toRead] : [toRead, onGroup(share, 'Sub')]
 }

@@ -1,15 +1,16 @@
 /**
- * The leader discards the wills that their users may no longer publish. A connection does so when it ends, but a will
- * can outlast it: for its delay, or because its member has died.
+ * The leader marks the wills that their users may not publish, and clears the mark when the permission returns. A will can
+ * outlast its connection, which checks it too: for its delay, or because its member has died.
  */
 import { onMqtt } from '../../auth/permission.ts'
-import { AccessRefusal } from '../../auth/refusal.ts'
 import { hostOf } from '../../auth/source-address.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { LeaderJob } from '../../broker/leader-job.ts'
+import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Step } from '../../broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../broker/mqtt/mqtt-maintenance.ts'
 import type { Core } from '../../core/core.ts'
+import { sessionRefusal } from './session-access.ts'
 
 const ROUND_EVERY_MS = 1_000
 const WILLS_PER_TURN = 1_024
@@ -18,40 +19,45 @@ export interface RevokedWillsOptions extends Pick<Core, 'access' | 'clock' | 'lo
   readonly broker: Pick<Broker, 'log' | 'machine'>
 }
 
-/** It may run on every member. It works once after each change of the users, and once on a new leader. */
+/** It may run on every member. It checks each new will, and all wills after a change of the users or the leader. */
 export function revokedWillsJob(options: RevokedWillsOptions): LeaderJob {
   const { access, broker, clock, logger } = options
-  let checkedGeneration: number | undefined
+  let checked: { readonly generation: number; readonly mode: string; readonly lastId: number } | undefined
   const round = async (): Promise<void> => {
-    if (!broker.log.leading || access.mode !== 'enforce' || access.isBehind) {
-      checkedGeneration = undefined
+    if (!broker.log.leading || access.isBehind) {
+      checked = undefined
       return
     }
-    const { generation } = access
-    if (generation === checkedGeneration) return
-    await proposeSteps(broker.log, await revokedWills(options))
-    checkedGeneration = generation
+    const { generation, mode } = access
+    const { lastId } = broker.machine.mqtt.counters.fields
+    const checkedId = checked?.generation === generation && checked.mode === mode ? checked.lastId : 0
+    if (checkedId === lastId || (checkedId > 0 && mode !== 'enforce')) return
+    await proposeSteps(broker.log, await changedWills(options, checkedId))
+    checked = { generation, mode, lastId }
   }
-  const phrase = 'revoked MQTT wills could not be discarded'
+  const phrase = 'the permissions of MQTT wills could not be recorded'
   return new LeaderJob({ name: 'mqtt_wills', phrase, everyMs: ROUND_EVERY_MS, round, clock, logger })
 }
 
-async function revokedWills({ access, broker, clock }: RevokedWillsOptions): Promise<Step[]> {
+async function changedWills(
+  { access, broker, clock }: RevokedWillsOptions,
+  checkedId: number,
+): Promise<Step[]> {
   const { sessions, held } = broker.machine.mqtt
   const steps: Step[] = []
   let count = 0
-  for (const { id, fields } of sessions.values()) {
-    const will = held.get(fields.will)
-    if (will === undefined || fields.user === '') continue
-    const address = hostOf(fields.address)
-    const caller = access.principalOf(fields.user, address)
-    const refusal =
-      caller instanceof AccessRefusal
-        ? caller
-        : access.authorize(caller, [onMqtt(will.fields.name, fields.clientId, 'Pub')])
-    if (refusal !== undefined) {
-      access.audit.refused({ address, method: 'mqtt/WILL' }, refusal, true)
-      steps.push({ type: 'discardWill', session: id, will: will.id })
+  for (const session of sessions.values()) {
+    const { id, fields } = session
+    const will = fields.will > checkedId ? held.get(fields.will) : undefined
+    if (will === undefined) continue
+    const refusal = sessionRefusal(access, session, [onMqtt(will.fields.name, fields.clientId, 'Pub')])
+    const isDenied = refusal !== undefined
+    if (isDenied !== fields.isWillDenied) {
+      if (isDenied)
+        access.audit.refused({ address: hostOf(fields.address), method: 'mqtt/WILL' }, refusal, true)
+      if (broker.machine.level >= RESOURCES_LEVEL)
+        steps.push({ type: 'denyWill', session: id, will: will.id, isDenied })
+      else steps.push({ type: 'discardWill', session: id, will: will.id })
     }
     if (++count % WILLS_PER_TURN === 0) await new Promise<void>((resolve) => clock.timer(0, resolve))
   }

@@ -1,7 +1,13 @@
 /** The rows of MQTT as `dledger.v1.Mqtt` reports them. */
 import { backlogOf, sessionBacklog, totalBacklog, unassignedOf } from '../../admin/mqtt-totals.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
-import type { Filter, HeldMessage, Session, Share } from '../../broker/machine/mqtt/mqtt-rows.ts'
+import type {
+  Filter,
+  HeldMessage,
+  Session,
+  Share,
+  Subscription,
+} from '../../broker/machine/mqtt/mqtt-rows.ts'
 import type { MqttView } from '../../broker/machine/mqtt/mqtt-state.ts'
 import type { MqttMessage } from '../../broker/message/mqtt-message.ts'
 import type {
@@ -19,8 +25,16 @@ export interface Audience {
   readonly share: Share | undefined
 }
 
+/** Why a subscription is suspended; empty if it is not. */
+export type SuspensionOf = (subscription: Subscription) => string
+
 /** `outageMs` is log time minus led time. */
-export function describeSession(mqtt: MqttView, session: Session, outageMs: number): MqttSession {
+export function describeSession(
+  mqtt: MqttView,
+  session: Session,
+  outageMs: number,
+  suspensionOf: SuspensionOf,
+): MqttSession {
   const { fields } = session
   const connected = fields.connection !== 0
   const will = mqtt.held.get(fields.will)?.fields
@@ -39,7 +53,12 @@ export function describeSession(mqtt: MqttView, session: Session, outageMs: numb
     backlog: sessionBacklog(session),
     inFlight: fields.deliveries.size,
     lost: fields.lost,
+    suspendedCount: suspendedCount(session, suspensionOf),
   }
+}
+
+export function suspendedCount({ subscriptions }: Session, suspensionOf: SuspensionOf): number {
+  return [...subscriptions.values()].filter((one) => suspensionOf(one) !== '').length
 }
 
 export function memberOf({ holders }: MqttView, { fields }: Session): string {
@@ -50,13 +69,17 @@ export function versionOf({ fields }: Session): string {
   return fields.version === 5 ? '5.0' : '3.1.1'
 }
 
-export function describeSubscriptions({ subscriptions, fields }: Session): MqttSubscription[] {
+export function describeSubscriptions(
+  { subscriptions, fields }: Session,
+  suspensionOf: SuspensionOf,
+): MqttSubscription[] {
   const deliveries = [...fields.deliveries.values()]
   return Array.from(subscriptions.values(), (one) => ({
     filter: one.text,
     ...one.fields.options,
     backlog: backlogOf(one),
     inFlight: deliveries.filter(({ subscription }) => subscription === one.id).length,
+    suspension: suspensionOf(one),
   }))
 }
 

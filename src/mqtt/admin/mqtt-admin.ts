@@ -23,22 +23,28 @@ import {
   describeSession,
   describeSubscriptions,
   memberOf,
+  suspendedCount,
+  type SuspensionOf,
   versionOf,
 } from './descriptions.ts'
 
 export class MqttAdmin extends HomeAdmin<MqttCalls> {
-  constructor(broker: Broker, ownGroup: string) {
-    super('MQTT', broker.log, { ...sessionOperations(broker, ownGroup), ...retainedOperations(broker) })
+  constructor(broker: Broker, ownGroup: string, suspensionOf: SuspensionOf = () => '') {
+    super('MQTT', broker.log, {
+      ...sessionOperations(broker, ownGroup, suspensionOf),
+      ...retainedOperations(broker),
+    })
   }
 }
 
 function sessionOperations(
   { machine, log }: Broker,
   brokerGroup: string,
+  suspensionOf: SuspensionOf,
 ): Omit<Operations<MqttCalls>, `${string}Retained`> {
   const { mqtt } = machine
   const describe = (session: Session): MqttSession =>
-    describeSession(mqtt, session, machine.now - machine.ledNow)
+    describeSession(mqtt, session, machine.now - machine.ledNow, suspensionOf)
   return {
     GetSummary: async () => ({
       brokerGroup,
@@ -47,11 +53,12 @@ function sessionOperations(
     }),
 
     async ListSessions(request) {
-      checkChoice('state', request.state, ['connected', 'offline'])
+      checkChoice('state', request.state, ['connected', 'offline', 'suspended'])
       checkChoice('version', request.version, ['3.1.1', '5.0'])
       checkMember(request.member, brokerGroup)
       const placeOf = (session: Session): Place | undefined =>
-        isSelected(mqtt, session, request)
+        isSelected(mqtt, session, request) &&
+        (request.state !== 'suspended' || suspendedCount(session, suspensionOf) > 0)
           ? {
               weight: request.largestBacklogFirst ? sessionBacklog(session) : 0,
               key: session.fields.clientId,
@@ -63,7 +70,7 @@ function sessionOperations(
 
     async GetSession({ clientId }) {
       const session = sessionOf(mqtt, clientId)
-      return { session: describe(session), subscriptions: describeSubscriptions(session) }
+      return { session: describe(session), subscriptions: describeSubscriptions(session, suspensionOf) }
     },
 
     async ListFilters(request) {
@@ -136,7 +143,7 @@ function isSelected(mqtt: MqttView, session: Session, request: ListMqttSessionsR
     (clientId.includes(contains) || user.includes(contains) || address.includes(contains)) &&
     (request.user === '' || request.user === user) &&
     (member === '' || member === memberOf(mqtt, session)) &&
-    (state === '' || (state === 'offline') === (connection === 0)) &&
+    state !== (connection === 0 ? 'connected' : 'offline') &&
     (version === '' || version === versionOf(session)) &&
     (subscription === '' || session.subscriptions.has(subscription)) &&
     (!request.lostOnly || lost > 0)

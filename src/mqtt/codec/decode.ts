@@ -150,12 +150,13 @@ function readConnect(from: Reader): ConnectPacket {
 
 function readPublish(first: number, from: Reader, version: Version): PublishPacket {
   const qos = qosOf((first >> 1) & 3)
-  wellFormed(qos > 0 || (first & 0x08) === 0, 'a PUBLISH of QoS 0 cannot have the DUP flag')
+  const isDuplicate = (first & 0x08) !== 0
+  wellFormed(qos > 0 || !isDuplicate, 'a PUBLISH of QoS 0 cannot have the DUP flag')
   const name = readText(from)
   const packetId = qos === 0 ? 0 : readPacketId(from)
   const properties = propertiesOf(from, version, OF_PUBLISH)
   const content = contentOf(name, qos, (first & 1) === 1, properties, from.take(from.left))
-  return { type: 'publish', packetId, alias: properties.values.topicAlias, ...content }
+  return { type: 'publish', packetId, alias: properties.values.topicAlias, isDuplicate, ...content }
 }
 
 function contentOf(

@@ -107,6 +107,8 @@ export interface PublishPacket extends Content {
   /** 0 for QoS 0. */
   readonly packetId: number
   readonly alias: number | undefined
+  /** The DUP flag. */
+  readonly isDuplicate: boolean
 }
 
 export interface AckPacket {

@@ -34,6 +34,8 @@ export const CONNECT_BYTES_MAX = 128 * 1024
 export const CONNECT_MS_MAX = 10_000
 /** For this long, a CONNECT is served even if its client has closed its side and sent nothing else. */
 const ABANDONED_MS = 1_000
+/** The leader checks a will that is due this much later (`revoked-wills.ts`), and its permission can return meanwhile. */
+const LATE_WILL_MS = 5_000
 const KEEP_ALIVE_FACTOR = 1.5
 
 const OPERATOR: Fault = { reason: 'administrativeAction', text: 'an operator has closed the connection' }
@@ -288,10 +290,11 @@ export class Connection implements HeldConnection {
   #leave(ending: Ending | undefined): void {
     if (this.#established === undefined) return
     const { stream, byId } = this.#shared
-    const { connection, permissions, will } = this.#established
+    const established = this.#established
+    const { connection, permissions } = established
     this.#established = undefined
     this.#session?.outbox.close(ending !== undefined)
-    const isWillDenied = will !== undefined && permissions.willFault(will) !== undefined
+    const isWillDenied = mustDiscardWill(established, ending ?? ABRUPT)
     permissions.close()
     if (ending === undefined) return
     const operation = {
@@ -315,6 +318,16 @@ export class Connection implements HeldConnection {
     this.#output.end()
     this.#memory.close()
   }
+}
+
+/** A denied will is kept only if it is due late and the client's credentials still hold, which the leader cannot check. */
+function mustDiscardWill(
+  { will, willDueMs, permissions }: Established,
+  { sessionExpiryMs = willDueMs }: Ending,
+): boolean {
+  if (will === undefined || permissions.willFault(will) === undefined) return false
+  if (permissions.user === '' || Math.min(willDueMs, sessionExpiryMs) < LATE_WILL_MS) return true
+  return permissions.review(undefined, () => undefined) !== undefined
 }
 
 function faultOfError(error: unknown): Fault {

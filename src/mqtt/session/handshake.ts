@@ -32,6 +32,8 @@ export interface Established extends Accepted {
   readonly isPersistent: boolean
   /** The name of the will. */
   readonly will: string | undefined
+  /** The time from the end of the connection until the will is due. */
+  readonly willDueMs: number
 }
 
 export interface HandshakeHost {
@@ -85,6 +87,7 @@ async function takeSession(
     // Paho for Java 1.2.5 uses any aliases that it is offered, and repeats them after a reconnect, without their names.
     aliasesMax: expirySeconds > 0 ? 0 : MQTT_TOPIC_ALIASES_MAX,
     will: will?.name,
+    willDueMs: Math.min(operation.willDelayMs, operation.sessionExpiryMs),
     assignedClientId: packet.clientId === '' ? clientId : undefined,
     sessionExpirySeconds: expirySeconds === packet.sessionExpirySeconds ? undefined : expirySeconds,
   }

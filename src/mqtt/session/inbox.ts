@@ -2,8 +2,10 @@
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../base/mqtt/names.ts'
+import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
-import type { Publication } from '../../broker/message/mqtt-message.ts'
+import { fingerprintOf, type Publication } from '../../broker/message/mqtt-message.ts'
+import type { StoredSession } from '../../broker/mqtt/mqtt-store.ts'
 import { encodeAck } from '../codec/encode.ts'
 import { type Content, type Fault, ProtocolFault, type PublishPacket } from '../codec/packets.ts'
 import { FAULTS, faultOf } from './refusals.ts'
@@ -17,8 +19,10 @@ const EXPIRY_MS_MIN = 499
 
 /** A packet id of QoS 2, from the arrival of its PUBLISH to that of its PUBREL. */
 interface Receipt {
-  /** It counts against the server's Receive Maximum, which starts anew with each connection. */
+  /** The PUBLISH came on this connection, so it counts against the server's Receive Maximum. */
   readonly isCounted: boolean
+  /** See `StoredReceipt`. */
+  readonly fingerprint: number | undefined
   /** Set when the PUBLISH is refused. */
   fault: Fault | undefined
 }
@@ -28,13 +32,15 @@ export class Inbox {
   readonly #receipts = new Map<number, Receipt>()
   #countedReceipts = 0
   readonly #aliases: string[] = []
+  #reportsRepeats = false
 
   constructor(host: SessionHost) {
     this.#host = host
   }
 
-  resume(receipts: readonly number[]): void {
-    for (const packetId of receipts) this.#addReceipt(packetId, false)
+  resume({ receipts, level }: StoredSession): void {
+    this.#reportsRepeats = level >= RESOURCES_LEVEL
+    for (const { packetId, fingerprint } of receipts) this.#addReceipt(packetId, false, fingerprint)
   }
 
   /** Throws `ProtocolFault`. */
@@ -44,14 +50,18 @@ export class Inbox {
     const name = this.#nameOf(packet)
     if (packet.payload.length > MESSAGE_BODY_BYTES_MAX)
       throw new ProtocolFault('packetTooLarge', `a payload has at most ${MESSAGE_BODY_BYTES_MAX} bytes`)
-    const repeated = qos === 2 ? this.#receipts.get(packetId) : undefined
-    if (repeated !== undefined) return requests.after(() => this.#answer(qos, packetId, repeated.fault))
-    const receipt = qos === 2 ? this.#addReceipt(packetId, true) : undefined
+    const message = publicationOf(name, packet, this.#host)
+    const fingerprint = qos === 2 ? fingerprintOf(message) : 0
+    const known = qos === 2 ? this.#receipts.get(packetId) : undefined
+    if (known !== undefined) {
+      if (isRepeat(known, packet, fingerprint)) return this.#repeated(packetId, known, fingerprint)
+      this.#release(packetId, known, () => undefined)
+    }
+    const receipt = qos === 2 ? this.#addReceipt(packetId, true, fingerprint) : undefined
     const invalid = nameFault(name)
     const fault: Fault | undefined =
       invalid === undefined ? permissions.admit(name, packet) : { reason: 'invalidName', text: invalid }
     if (fault === undefined) {
-      const message = publicationOf(name, packet, this.#host)
       const recorded = qos === 2 && isPersistent ? packetId : 0
       return requests.submit(
         { type: 'publish', connection, receipt: recorded, message },
@@ -66,15 +76,29 @@ export class Inbox {
 
   /** Handles a PUBREL. It may arrive before the result of its PUBLISH. */
   release(packetId: number): void {
-    const { requests, output, dialect, connection, isPersistent } = this.#host
+    const { requests, output, dialect } = this.#host
     const receipt = this.#receipts.get(packetId)
     const answer = (): void => {
       const isKnown = receipt !== undefined && receipt.fault === undefined
       output.answer(encodeAck(dialect, 'pubcomp', packetId, isKnown ? undefined : FAULTS.noReceipt))
     }
-    if (receipt !== undefined) this.#removeReceipt(packetId, receipt)
-    if (receipt !== undefined && isPersistent)
-      requests.submit({ type: 'release', connection, receipt: packetId }, answer)
+    if (receipt === undefined) requests.after(answer)
+    else this.#release(packetId, receipt, answer)
+  }
+
+  #release(packetId: number, receipt: Receipt, done: () => void): void {
+    const { requests, connection, isPersistent } = this.#host
+    this.#removeReceipt(packetId, receipt)
+    if (isPersistent) requests.submit({ type: 'release', connection, receipt: packetId }, done)
+    else requests.after(done)
+  }
+
+  /** A repeat gets the answer of its original, whatever the permissions and quotas are by now. */
+  #repeated(packetId: number, original: Receipt, fingerprint: number): void {
+    const { requests, connection } = this.#host
+    const answer = (): void => this.#answer(2, packetId, original.fault)
+    if (this.#reportsRepeats)
+      requests.submit({ type: 'repeat', connection, receipt: packetId, fingerprint }, answer)
     else requests.after(answer)
   }
 
@@ -104,13 +128,13 @@ export class Inbox {
    * Only QoS 2 is held to the Receive Maximum. Too many publishes of QoS 1 pause the reading instead, because MQTT.js
    * 5.17 never reads the server's limit, so each of its bursts would end the connection.
    */
-  #addReceipt(packetId: number, isCounted: boolean): Receipt {
+  #addReceipt(packetId: number, isCounted: boolean, fingerprint: number | undefined): Receipt {
     if (isCounted && ++this.#countedReceipts > MQTT_IN_FLIGHT_MAX && this.#host.dialect.version === 5)
       throw new ProtocolFault(
         'receiveMaximumExceeded',
         `at most ${MQTT_IN_FLIGHT_MAX} publishes can be unacknowledged`,
       )
-    const receipt = { isCounted, fault: undefined }
+    const receipt = { isCounted, fingerprint, fault: undefined }
     this.#receipts.set(packetId, receipt)
     this.#host.memory.keep(RECEIPT_BYTES)
     return receipt
@@ -140,6 +164,14 @@ export class Inbox {
       throw new ProtocolFault('protocolError', 'a PUBLISH needs a topic name or a known alias')
     return found
   }
+}
+
+/**
+ * A device that restarts forgets its open exchanges and uses their packet ids again, possibly for an equal reading. Only a
+ * client that remembers the PUBLISH sets DUP (MQTT 5.0, 3.3.1.1), and no client restarts within a connection.
+ */
+function isRepeat(receipt: Receipt, { isDuplicate }: PublishPacket, fingerprint: number): boolean {
+  return (isDuplicate || receipt.isCounted) && (receipt.fingerprint ?? fingerprint) === fingerprint
 }
 
 export function publicationOf(

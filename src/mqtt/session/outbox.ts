@@ -39,8 +39,21 @@ export class Outbox {
     return this.#window.size
   }
 
-  subscriptions(): Iterable<string> {
-    return this.#readers.keys()
+  /** The members of shares that were suspended or resumed, and whose shares have not been told. */
+  get unreportedMembers(): SubscriptionReader[] {
+    return [...this.#readers.values()].filter(
+      (one) => one.isShared && one.isSuspended !== one.isSuspendedInLog,
+    )
+  }
+
+  /** Suspends the subscriptions that the user may not have, and resumes the others. */
+  authorize(): void {
+    for (const [text, reader] of this.#readers)
+      reader.isSuspended = this.#host.permissions.subscribeFault(text) !== undefined
+    this.#window.followSuspensions()
+    // A share passes on what was not reported as finished.
+    if (this.unreportedMembers.length > 0) this.#progress.report()
+    this.wake()
   }
 
   /** The unfinished deliveries of an earlier connection go first. Call it after `subscribed`. */
@@ -70,6 +83,7 @@ export class Outbox {
     if (reader.isShared) this.#progress.report()
     reader.close()
     this.#readers.delete(text)
+    this.#window.followSuspensions()
     this.wake()
   }
 

@@ -20,7 +20,10 @@ export interface Permissions {
   willFault(name: string): Fault | undefined
   /** `text` may start with `$share/`. */
   subscribeFault(text: string): Fault | undefined
-  /** Called each second and before deliveries, with what the connection holds. A fault ends it. */
-  review(will: string | undefined, subscriptions: () => Iterable<string>): Fault | undefined
+  /**
+   * Called each second and before deliveries. A fault ends the connection. Calls `changed` if `subscribeFault` may now give
+   * other answers.
+   */
+  review(will: string | undefined, changed: () => void): Fault | undefined
   close(): void
 }

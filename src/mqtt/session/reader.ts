@@ -19,6 +19,10 @@ export class SubscriptionReader {
   options: SubscriptionOptions
   /** The cursor has moved since it was last reported. */
   isMoved = false
+  /** The user lacks the permission, so nothing is sent and the cursor stays. */
+  isSuspended = false
+  /** For a member of a share: the value of `isSuspended` that was last submitted to the log. */
+  isSuspendedInLog = false
   readonly #shared: Shared
   readonly #wake: Task
   readonly #retained: OwedRetained
@@ -67,8 +71,14 @@ export class SubscriptionReader {
     if (feed === this.#feed.id) this.#storedEnd = Math.max(this.#storedEnd, feedEnd)
   }
 
+  /** The share has taken back the messages before this offset. */
+  skipTo(offset: number): void {
+    if (offset > this.#offset) this.#moveTo(offset)
+  }
+
   /** The order of the next message; `first` for a retained one. */
   peekOrder(): number | 'first' | 'none' | 'unknown' {
+    if (this.isSuspended) return 'none'
     if (!this.#retained.isEmpty) return 'first'
     while (this.#order === undefined && this.#offset < this.#end) {
       const found = this.peek()
@@ -109,6 +119,7 @@ export class SubscriptionReader {
 
   close(): void {
     this.#isClosed = true
+    this.isSuspended = false
     this.#shared.feeds.unwatch(this.#feed, this.#wake)
     this.#retained.owe({ retainedStart: 0, retainedEnd: 0 })
   }

@@ -36,7 +36,9 @@ export class SendWindow {
   readonly #progress: Progress
   readonly #byPacketId = new Map<number, Outgoing>()
   /** Those whose first packet on this connection is still to be sent, in order. */
-  readonly #waiting: Outgoing[] = []
+  #waiting: Outgoing[] = []
+  /** The messages of suspended subscriptions that would otherwise be waiting. They keep their packet ids. */
+  #suspended: Outgoing[] = []
   #sentCount = 0
   #lastPacketId: number
 
@@ -50,7 +52,8 @@ export class SendWindow {
 
   /** Only messages that wait for a report may queue up; their reports are then made together. */
   get hasRoom(): boolean {
-    const count = Math.max(this.#byPacketId.size, this.#waiting.length)
+    if (this.#byPacketId.size >= MQTT_IN_FLIGHT_MAX) return false
+    const count = Math.max(this.#byPacketId.size - this.#suspended.length, this.#waiting.length)
     return count < this.size && this.#waiting[0]?.isHeldBack !== false
   }
 
@@ -63,6 +66,15 @@ export class SendWindow {
   resume(delivery: Delivery, reader: SubscriptionReader | undefined): void {
     this.#enqueue({ delivery, reader, isDuplicate: true, isHeldBack: false, isSent: false })
     this.#progress.resumed(delivery)
+  }
+
+  /** Call it after subscriptions were suspended, resumed or ended. A PUBREL carries no message, so it is not held. */
+  followSuspensions(): void {
+    const isSuspended = ({ reader, delivery }: Outgoing): boolean =>
+      reader?.isSuspended === true && delivery.stage !== 'awaitsPubcomp'
+    const unsent = [...this.#suspended, ...this.#waiting]
+    this.#suspended = unsent.filter(isSuspended)
+    this.#waiting = unsent.filter((outgoing) => !isSuspended(outgoing))
   }
 
   add(reader: SubscriptionReader, { isRetained, source }: Place, qos: number): void {

@@ -4,6 +4,7 @@
  */
 import { unreachable } from '../../base/assert.ts'
 import { filterFault, splitShare } from '../../base/mqtt/names.ts'
+import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
 import type { StoredSession, StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
 import { encodeFilterAck, PINGRESP } from '../codec/encode.ts'
@@ -23,9 +24,9 @@ export class Session {
   readonly outbox: Outbox
   readonly #inbox: Inbox
   readonly #host: SessionHost
-  /** The filters that were allowed and that the outbox does not have yet, in order. */
-  readonly #subscribing: string[] = []
-  /** Reads of the stored session that are in progress. */
+  /** How often the user's permissions have changed during the connection. */
+  #permissionChanges = 0
+  /** Reads of the stored session and suspensions in shares that are in progress. */
   #refreshes = 0
 
   constructor(host: SessionHost) {
@@ -35,16 +36,13 @@ export class Session {
     this.outbox = new Outbox(host, () => this.#refreshes === 0 && this.#isPermitted())
   }
 
-  /** Continues the stored session. Subscriptions that the user may no longer have are ended. */
-  resume({ subscriptions, deliveries, receipts }: StoredSession): void {
-    const { permissions, requests, connection } = this.#host
-    for (const subscription of subscriptions) {
-      const { text } = subscription
-      if (permissions.subscribeFault(text) === undefined) this.outbox.subscribed(subscription)
-      else requests.submit({ type: 'unsubscribe', connection, text }, () => undefined)
-    }
+  /** Continues the stored session. */
+  resume(stored: StoredSession): void {
+    const { subscriptions, deliveries } = stored
+    for (const subscription of subscriptions) this.outbox.subscribed(subscription)
     this.outbox.resume(deliveries)
-    this.#inbox.resume(receipts)
+    this.outbox.authorize()
+    this.#inbox.resume(stored)
     if (subscriptions.length > 0) this.refresh()
   }
 
@@ -83,15 +81,36 @@ export class Session {
       this.#refreshes--
       evict(stored?.eviction ?? 'takeover')
       this.outbox.reached(stored?.subscriptions ?? [])
+      // Below that level, a suspended member keeps the messages of its window until it resumes or disconnects.
+      if (stored !== undefined && stored.level >= RESOURCES_LEVEL) this.#reportSuspensions()
     }
     shared.session(connection).then(found).catch(failed)
   }
 
-  /** Ends the connection if it has lost a permission. Returns whether messages may be delivered. */
+  #reportSuspensions(): void {
+    const { requests, connection } = this.#host
+    for (const member of this.outbox.unreportedMembers) {
+      const { id: subscription, isSuspended } = member
+      member.isSuspendedInLog = isSuspended
+      this.#refreshes++
+      requests.submit({ type: 'suspend', connection, subscription, isSuspended }, (result) => {
+        this.#refreshes--
+        if (result.type === 'subscribed') member.skipTo(result.cursor.offset)
+        this.outbox.wake()
+      })
+    }
+  }
+
+  /** Follows the user's permissions, and ends the connection if it must. Returns whether messages may be delivered. */
   #isPermitted(): boolean {
     const { permissions, will, abort } = this.#host
-    const fault = permissions.review(will, () => [...this.outbox.subscriptions(), ...this.#subscribing])
+    const changes = this.#permissionChanges
+    const fault = permissions.review(will, () => this.#permissionChanges++)
     if (fault !== undefined) abort(fault)
+    else if (changes !== this.#permissionChanges) {
+      this.outbox.authorize()
+      if (this.outbox.unreportedMembers.length > 0) this.refresh()
+    }
     return fault === undefined && !permissions.isSuspended
   }
 
@@ -102,14 +121,12 @@ export class Session {
     const { window } = this.outbox
     const outcomes: (Qos | Fault)[] = []
     const started: StoredSubscription[] = []
-    let allowedCount = 0
+    const changes = this.#permissionChanges
     for (const [at, { text, qos, noLocal, retainAsPublished, sendsRetained }] of filters.entries()) {
       // A share passes an unfinished message to another client, which QoS 2 forbids.
       const granted = splitShare(text).share !== '' && qos === 2 ? 1 : qos
       outcomes[at] = invalidFilter(text) ?? permissions.subscribeFault(text) ?? granted
       if (outcomes[at] !== granted) continue
-      this.#subscribing.push(text)
-      allowedCount++
       const options = { qos: granted, noLocal, retainAsPublished, identifier } as const
       requests.submit({ type: 'subscribe', connection, text, options, sendsRetained, window }, (result) => {
         outcomes[at] = faultOf(result) ?? granted
@@ -119,8 +136,8 @@ export class Session {
     }
     requests.after(() => {
       output.answer(encodeFilterAck(dialect, 'suback', packetId, outcomes))
-      this.#subscribing.splice(0, allowedCount)
       for (const subscription of started) this.outbox.subscribed(subscription)
+      if (changes !== this.#permissionChanges) this.outbox.authorize()
       if (started.length > 0 && !requests.isCancelled) this.refresh()
     })
   }

@@ -12,6 +12,8 @@ import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../../bas
 import { checkTopic } from '../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
+import { attributesHash } from '../../broker/machine/dedupe/attributes-hash.ts'
+import { NEWEST_LEVEL, RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import {
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
@@ -34,7 +36,7 @@ export interface CutRequest extends SendRequest {
 
 /**
  * Throws `Refusal` with the code of the first violated rule, in which case nothing is stored. `checkAfterMs` is the
- * default delay before a transaction's first check.
+ * default delay before a transaction's first check, and `level` the format level of the group.
  */
 export function cutSendRequest(
   request: Uint8Array,
@@ -42,11 +44,12 @@ export function cutSendRequest(
   nowMs: number,
   delayMsMax = DELAY_MS_DEFAULT,
   checkAfterMs = 0,
+  level = NEWEST_LEVEL,
 ): CutRequest {
   try {
     // A subarray of a plain view is cheaper than one of a Buffer.
     const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
-    return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs })
+    return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs }, level)
   } catch (error) {
     return refuseMalformed(error)
   }
@@ -81,7 +84,7 @@ export function topicOf({ bytes, topic }: MessageScan): string {
   return checkTopic(utf8Text(bytes.subarray(topic.start, topic.end)))
 }
 
-function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
+function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): CutRequest {
   const ranges = messageRanges(bytes)
   const count = ranges.length / 2
   if (count === 0) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
@@ -111,7 +114,9 @@ function cut(bytes: Uint8Array, clientId: string, times: Times): CutRequest {
     const headerBytes = type === MessageType.NORMAL ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES
     const header = headers.subarray(headersEnd, (headersEnd += headerBytes))
     const messageId = bytes.subarray(scan.messageId.start, scan.messageId.end)
-    writeHeader(header, type, scan, resource.identity, messageId, times)
+    // A leader of an older version must recognize the retry, and it does not hash the attributes.
+    const attributes = level >= RESOURCES_LEVEL ? attributesHash(bytes, scan.start, scan.end) : 0
+    writeHeader(header, type, scan, resource.identity, messageId, attributes, times)
     messages.push(header, bytes.subarray(scan.start, scan.end))
     messageIds.push(messageId)
     length += headerBytes + scan.end - scan.start
@@ -188,6 +193,7 @@ function writeHeader(
   scan: MessageScan,
   identity: MessageIdentity,
   messageId: Uint8Array,
+  attributes: number,
   { nowMs, checkAfterMs }: Times,
 ): void {
   const { bytes, body, system, tag, start, end } = scan
@@ -195,7 +201,7 @@ function writeHeader(
   writeStoredHeader(into, {
     messageType,
     identityA: identity.first(messageId),
-    identityB: identity.second(messageId),
+    identityB: (identity.second(messageId) ^ attributes) >>> 0,
     bodyCrc: crc32(bytes.subarray(body.start, body.end)),
     tagHash: tag.end > tag.start ? tagHash(bytes.subarray(tag.start, tag.end)) : 0,
     rawLength: end - start,

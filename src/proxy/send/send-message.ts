@@ -18,7 +18,14 @@ const entry = new WireWriter(512)
 
 /** Throws `Refusal` for the first violated rule, in which case nothing is stored. */
 export const sendMessage: LeaderPart = async (context, head, request) => {
-  const cut = cutSendRequest(request, head.clientId, context.now(), context.delayMsMax, context.checkAfterMs)
+  const cut = cutSendRequest(
+    request,
+    head.clientId,
+    context.now(),
+    context.delayMsMax,
+    context.checkAfterMs,
+    context.view.level,
+  )
   try {
     return [sendReply(context, cut.topic, cut.messageIds, await context.operations.send(cut))]
   } catch (error) {

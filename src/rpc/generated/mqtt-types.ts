@@ -62,7 +62,7 @@ export interface ListMqttSessionsRequest {
   readonly user: string
   /** BROKER_GROUP/ID. */
   readonly member: string
-  /** "connected" or "offline". */
+  /** "connected", "offline", or "suspended" for sessions with a suspended subscription. */
   readonly state: string
   /** "3.1.1" or "5.0". */
   readonly version: string
@@ -108,6 +108,8 @@ export interface MqttSession {
   readonly backlog: number
   readonly inFlight: number
   readonly lost: number
+  /** The subscriptions that keep their messages and deliver none, because the user or a permission is missing. */
+  readonly suspendedCount: number
 }
 
 export interface MqttWill {
@@ -135,6 +137,8 @@ export interface MqttSubscription {
   readonly identifier: number
   readonly backlog: number
   readonly inFlight: number
+  /** Why the subscription is suspended; empty if it is not. */
+  readonly suspension: string
 }
 
 export interface ListMqttFiltersRequest {

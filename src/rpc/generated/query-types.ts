@@ -157,7 +157,10 @@ export interface TraceGroup {
 }
 
 export interface TraceEvent {
-  /** delivered, repeated, acked, changed, renewed, released, dead or reset. In a classic group: committed, sentBack, dead or reset. */
+  /**
+   * delivered, repeated, acked, changed, renewed, released, dead or reset. In a classic group: committed, sentBack, dead or reset.
+   * Without a group: deduplicated, for a repeated send that was not stored.
+   */
   readonly type: string
   /** Log time. */
   readonly atMs: number

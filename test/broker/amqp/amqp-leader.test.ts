@@ -131,7 +131,7 @@ test('a resent message is stored once, from any member and under a new leader', 
   expect(await world.sim.finish(both)).toEqual([[{ type: 'done' }], [{ type: 'done' }]])
   world.sim.crash(new Prng(1))
   world.sim = await SimBroker.start({ after: world.sim })
-  await world.send(one, [WITH_ID, 'other'])
+  await world.send(await world.open({ containerId: 'c' }), [WITH_ID, 'other'])
   expect(queueLengths(world)).toEqual([2])
 })
 

@@ -108,6 +108,11 @@ export class SteppedLeader {
           reads.push(() => resolve(harness.table.get(Buffer.from(key).toString('hex'))?.value ?? null))
         }),
     }
-    return new Deduplicator({ view: harness.machine, log, ledNow: () => harness.nowMs })
+    return new Deduplicator({
+      view: harness.machine,
+      log,
+      ledNow: () => harness.nowMs,
+      repeats: { report: () => undefined },
+    })
   }
 }

@@ -6,11 +6,12 @@ import { revokedWillsJob } from '../../../src/mqtt/access/revoked-wills.ts'
 import { Quotas, type QuotasOptions } from '../../../src/core/quotas/quotas.ts'
 import { authenticator } from '../../../src/mqtt/access/authenticate.ts'
 import { ClientPermissions } from '../../../src/mqtt/access/client-permissions.ts'
+import { suspensionOf } from '../../../src/mqtt/access/session-access.ts'
 import { REASON } from '../../../src/mqtt/codec/packets.ts'
 import { World } from '../../auth/support/world.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import type { MqttClient } from '../../support/mqtt-client.ts'
-import { type ClientOptions, SimMqtt } from '../../support/sim-mqtt.ts'
+import { type ClientOptions, persistent, SimMqtt } from '../../support/sim-mqtt.ts'
 
 type Settings = ReturnType<QuotasOptions['view']['settings']>
 
@@ -173,7 +174,7 @@ describe('modes', () => {
     expect(world.records).toEqual([])
   })
 
-  test('log records and refuses nothing, and enforce then ends only the clients that it would refuse', async () => {
+  test('log records and refuses nothing, and enforce then stops only the clients that it would refuse', async () => {
     const { mqtt, world, observer } = await start('log')
     const anonymous = await mqtt.connect({ will: WILL })
     const nosy = await mqtt.connect(as('fleet', '18'))
@@ -184,10 +185,12 @@ describe('modes', () => {
       ['CONNECT', 'SUBSCRIBE', 'PUBLISH'].map((name) => ['access would be refused', `mqtt/${name}`]),
     )
     world.control.configure({ mode: 'enforce' })
-    expect([await anonymous.ended(), await nosy.ended()]).toEqual([REASON.busy, REASON.notAuthorized])
+    expect(await anonymous.ended()).toBe(REASON.busy)
+    await observer.publish('bikes/a', 'denied')
     expect(await device.publish('cars/18/a', 'refused')).toBe(REASON.notAuthorized)
     expect(await device.publish('cars/17/a', 'allowed')).toBe(0)
-    expect(await observer.receive(2)).toEqual(['logged', 'allowed'])
+    expect(await observer.receive(3)).toEqual(['logged', 'denied', 'allowed'])
+    expect(nosy.payloads).toEqual([])
   })
 })
 
@@ -243,22 +246,76 @@ describe('revocation', () => {
     expect(await device.publish('cars/17/a', 'x')).toBe(REASON.notAuthorized)
   })
 
-  test('nothing is delivered after the revocation, and the session resumes without that subscription', async () => {
+  test('a will is published if its permission returns before it is due', async () => {
+    const { mqtt, world, observer } = await start()
+    const { broker, clock } = mqtt.sim
+    revokedWillsJob({ access: world.control, broker, clock, logger: new QuietLogger() }).start()
+    await mqtt.connect(
+      as('fleet', '17', { ...PERSISTENT, will: { ...WILL, properties: { willDelayInterval: 6 } } }),
+    )
+    world.put('fleet', [])
+    await mqtt.run(2 * REVIEW_MS, 100)
+    world.put('fleet', [OWN])
+    await mqtt.run(7_000, 100)
+    expect(observer.payloads).toEqual(['will'])
+  })
+
+  test('a revocation suspends only the denied subscription, until the permission returns', async () => {
     const { mqtt, world, observer } = await start()
     world.put('fleet', [OWN, 'Sub Topic:news'])
-    const device = await mqtt.connect(as('fleet', '17', PERSISTENT))
+    const device = await mqtt.connect(as('fleet', '17'))
     for (const filter of ['news/#', 'cars/17/#']) await device.subscribe(filter)
     world.put('fleet', [OWN])
-    await observer.publish('news/a', 'revoked')
-    expect(await device.ended()).toBe(REASON.notAuthorized)
-    expect(device.payloads).toEqual([])
+    await observer.publish('news/a', 'held')
     await observer.publish('cars/17/a', 'own')
-    const resumed = await mqtt.connect(as('fleet', '17', PERSISTENT))
-    expect(await resumed.receive(1)).toEqual(['own'])
+    expect(await device.receive(1)).toEqual(['own'])
+    world.put('fleet', [OWN, 'Sub Topic:news'])
+    expect(await device.receive(2)).toEqual(['own', 'held'])
+  })
+
+  test('a session that resumes without a permission keeps its backlog and its unacknowledged messages', async () => {
+    const { mqtt, world, observer } = await start()
+    const options = as('fleet', '17', persistent('17', { receiveMaximum: 1 }))
+    world.put('fleet', [OWN, 'Sub Topic:news'])
+    const first = await mqtt.connect(options)
+    first.acknowledges = false
+    for (const filter of ['news/#', 'cars/17/#']) await first.subscribe(filter, { qos: 2 })
+    for (const text of ['in flight', 'backlog']) await observer.publish('news/a', text, { qos: 2 })
+    await first.receive(1)
+    await first.disconnect()
+    const suspensions = (): string[] =>
+      Array.from(mqtt.sim.broker.machine.mqtt.byClientId.get('17')?.subscriptions.values() ?? [], (one) =>
+        suspensionOf(world.control, one),
+      )
+    world.delete('fleet')
+    expect(suspensions()).not.toContain('')
+    world.put('fleet', [OWN])
+    const device = await mqtt.connect(options)
+    await observer.publish('cars/17/a', 'own')
+    expect(await device.receive(1)).toEqual(['own'])
+    expect(suspensions()).toEqual([expect.stringContaining('news'), ''])
+    world.put('fleet', [OWN, 'Sub Topic:news'])
+    expect(await device.receive(3)).toEqual(['own', 'in flight', 'backlog'])
+  })
+
+  test('a share serves its other members while one is suspended, and keeps its backlog if it has none', async () => {
+    const { mqtt, world, observer } = await start()
+    for (const user of ['fleet', 'other']) world.put(user, ['Sub *'])
+    const [device, other] = [await mqtt.connect(as('fleet', '17')), await mqtt.connect(as('other', '18'))]
+    for (const client of [device, other]) await client.subscribe('$share/s/news')
+    world.put('fleet', [])
+    for (const text of ['1', '2', '3']) await observer.publish('news', text)
+    expect((await other.receive(3)).toSorted()).toEqual(['1', '2', '3'])
+    await other.disconnect()
+    await observer.publish('news', 'kept')
+    await mqtt.run(REVIEW_MS, 100)
+    expect([device.payloads, mqtt.sim.broker.machine.faults()]).toEqual([[], []])
+    world.put('fleet', ['Sub *'])
+    expect(await device.receive(1)).toEqual(['kept'])
   })
 
   test('it covers a subscription that is still being committed', async () => {
-    const { mqtt, world } = await start()
+    const { mqtt, world, observer } = await start()
     const device = await mqtt.connect(as('fleet', '17'))
     const [holder] = mqtt.holders
     Object.assign(holder ?? {}, { link: 'down' })
@@ -266,10 +323,14 @@ describe('revocation', () => {
     await mqtt.run(50)
     world.put('fleet', [])
     await mqtt.run(REVIEW_MS)
-    expect(device.isEnded).toBe(true)
+    Object.assign(holder ?? {}, { link: 'up' })
+    await device.next('suback')
+    await observer.publish('cars/17/a', 'denied')
+    await mqtt.run(REVIEW_MS, 100)
+    expect(device.payloads).toEqual([])
   })
 
-  test("a review lists the subscriptions only after a change of the client's own user", () => {
+  test("a review checks the subscriptions only after a change of the client's own user", () => {
     const world = new World()
     world.put('fleet', [OWN])
     const quotas = { isAnySet: false, tryAdmit: () => undefined }
@@ -282,7 +343,7 @@ describe('revocation', () => {
     )
     let listings = 0
     const review = (): number => {
-      expect(permissions.review(undefined, () => [`cars/17/${listings++}`])).toBeUndefined()
+      expect(permissions.review(undefined, () => listings++)).toBeUndefined()
       return listings
     }
     expect(review()).toBe(0)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
 import { ALLOW_ALL, persistent, SimMqtt } from '../../support/sim-mqtt.ts'
 
 test.each([4, 5] as const)(
@@ -39,16 +40,58 @@ async function watched() {
   return { mqtt, watcher }
 }
 
-test('a repeated PUBLISH of QoS 2 is stored once, whatever its DUP flag says, until its id is released', async () => {
+test('a repeated PUBLISH of QoS 2 is stored once within a connection, whatever its DUP flag says, until its id is released', async () => {
   const { mqtt, watcher } = await watched()
   const client = await mqtt.connect(persistent('c'))
   const packet = client.publishPacket('a', 'first', { qos: 2, messageId: 7 })
   client.send(packet, packet)
   await client.next('pubrec')
   await client.next('pubrec')
-  expect(await client.publish('a', 'repeat', { qos: 2, messageId: 7, dup: true })).toBe(0)
+  expect(await client.publish('a', 'first', { qos: 2, messageId: 7, dup: true })).toBe(0)
   expect(await client.publish('a', 'second', { qos: 2, messageId: 7 })).toBe(0)
   expect(await watcher.receive(2)).toEqual(['first', 'second'])
+  expect(mqtt.sim.broker.repeats.counts.mqtt).toBe(2)
+})
+
+test('a packet id of an earlier connection drops only an equal PUBLISH with DUP', async () => {
+  const { mqtt, watcher } = await watched()
+  const original = { qos: 2, properties: { messageExpiryInterval: 60 } } as const
+  const later = [
+    ['a', '0', { dup: true, properties: { messageExpiryInterval: 50 } }],
+    ['a', '1', { dup: false }],
+    ['a', 'other', { dup: true }],
+    ['b', '3', { dup: true }],
+    ['a', '4', { dup: true, retain: true }],
+    ['a', '5', { dup: true, properties: { messageExpiryInterval: 60, contentType: 'x' } }],
+  ] as const
+  const before = await mqtt.connect(persistent('c'))
+  before.send(
+    ...later.map((_, at) => before.publishPacket('a', String(at), { ...original, messageId: at + 1 })),
+  )
+  await watcher.receive(later.length)
+  before.drop()
+  const after = await mqtt.connect(persistent('c'))
+  for (const [at, [name, payload, changes]] of later.entries())
+    expect(await after.publish(name, payload, { ...original, ...changes, messageId: at + 1 })).toBe(0)
+  await mqtt.run(100)
+  expect(watcher.payloads.slice(later.length)).toEqual(['1', 'other', '3', '4', '5'])
+  expect([mqtt.sim.broker.repeats.counts.mqtt, mqtt.sim.broker.machine.mqtt.receipts]).toEqual([1, 0])
+})
+
+test('for a receipt from level 14, which has no fingerprint, DUP decides', async () => {
+  let level = 14
+  const mqtt = await SimMqtt.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  const before = await mqtt.connect(persistent('c'))
+  before.send(...[1, 2].map((messageId) => before.publishPacket('a', 'old', { qos: 2, messageId })))
+  await mqtt.until('both are stored', () => mqtt.sim.broker.machine.mqtt.receipts === 2)
+  before.drop()
+  level = 15
+  await mqtt.until('the level rises', () => mqtt.sim.broker.machine.level === 15)
+  const after = await mqtt.connect(persistent('c'))
+  await after.subscribe('a')
+  await after.publish('a', 'old', { qos: 2, messageId: 1, dup: true })
+  await after.publish('a', 'new', { qos: 2, messageId: 2 })
+  expect(await after.receive(1)).toEqual(['new'])
 })
 
 test.each([persistent('c'), {}])(

@@ -137,13 +137,13 @@ test('a session ends at a clean start, at its expiry, and when DISCONNECT sets t
   expect([await visit({ properties: {} }), await visit()]).toEqual([false, false])
 })
 
-test('a stored subscription that is no longer allowed is ended at resumption', async () => {
+test('a stored subscription that is no longer allowed is kept at resumption, and delivers nothing', async () => {
   const { mqtt, publisher, first } = await subscribed()
   await first.disconnect()
   await publisher.publish('a', 'secret')
   const subscribeFault = () => ({ reason: 'notAuthorized', text: 'no' }) as const
   const at = mqtt.addHolder({ authenticate: async () => ({ ...ALLOW_ALL, subscribeFault }) })
   const second = await mqtt.connect({ ...persistent('c'), at })
-  expect(await second.unsubscribe('a')).toBe(0x11)
+  expect(await second.unsubscribe('a')).toBe(0)
   expect(second.messages).toEqual([])
 })

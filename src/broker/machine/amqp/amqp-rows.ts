@@ -54,6 +54,8 @@ export class Connection extends NumberedRow<ConnectionFields> {
   readonly holder: Holder
   readonly links = new Set<Link>()
   readonly temporaries = new Set<Temporary>()
+  /** Whether it has had a receiving link since it was opened or loaded. For the leader; `apply` must not depend on it. */
+  hasHadLink = false
 
   constructor(id: number, fields: ConnectionFields, holder: Holder) {
     super(CONNECTIONS, id, fields)

@@ -17,6 +17,7 @@ import {
   type Subscription,
   type Temporary,
 } from './amqp-rows.ts'
+import { LostConnections } from './lost-connections.ts'
 import type { Result, Source } from './operations.ts'
 
 /** Estimates of the heap that a row takes. Only admission depends on them, so they are no part of the format. */
@@ -45,6 +46,7 @@ export type AmqpView = Readonly<
     | 'holders'
     | 'connections'
     | 'byContainerId'
+    | 'lost'
     | 'links'
     | 'byFeed'
     | 'subscriptions'
@@ -64,6 +66,7 @@ export class AmqpState {
   readonly holders = new Map<number, Holder>()
   readonly connections = new Map<number, Connection>()
   readonly byContainerId = new Map<string, Set<Connection>>()
+  readonly lost: LostConnections
   readonly links = new Map<number, Link>()
   /** See `Link.feed`. */
   readonly byFeed = new Map<number, Set<Link>>()
@@ -81,6 +84,7 @@ export class AmqpState {
 
   constructor(rows: RowTracker, topics: Topics, groups: Groups) {
     this.#rows = rows
+    this.lost = new LostConnections(rows)
     this.#topics = topics
     this.#groups = groups
   }
@@ -145,6 +149,7 @@ export class AmqpState {
 
   addLink(link: Link): void {
     this.links.set(link.id, link)
+    link.connection.hasHadLink = true
     link.connection.links.add(link)
     addTo(this.byFeed, link.feed, link)
     this.#targetOf(link)?.links.add(link)

@@ -1,6 +1,7 @@
 /** Opens and ends connections. */
 import { AMQP_CONNECTIONS_MAX, NAME_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { utf8 } from '../../../base/bytes.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { Connection, type Holder } from './amqp-rows.ts'
 import { endLink } from './links.ts'
@@ -34,4 +35,6 @@ export function endConnection(state: MachineState, connection: Connection, isLos
   for (const link of connection.links) endLink(state, link)
   for (const temporary of connection.temporaries) endTemporary(state, temporary)
   state.amqp.removeConnection(connection)
+  if (isLost && state.level >= RESOURCES_LEVEL)
+    state.amqp.lost.record(state.amqp.takeId(), connection, state.ledNow)
 }

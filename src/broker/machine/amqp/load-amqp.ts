@@ -14,8 +14,9 @@ import {
   TEMPORARIES,
   Temporary,
 } from './amqp-rows.ts'
+import { LOST } from './lost-connections.ts'
 
-export const AMQP_TABLES = [COUNTERS, HOLDERS, CONNECTIONS, SUBSCRIPTIONS, TEMPORARIES, LINKS].map(
+export const AMQP_TABLES = [COUNTERS, HOLDERS, CONNECTIONS, SUBSCRIPTIONS, TEMPORARIES, LINKS, LOST].map(
   ({ number }) => number,
 )
 
@@ -42,6 +43,7 @@ export function amqpReaders(sink: RowSink): TableReader[] {
       },
       ({ holder }) => loader.requireRow(HOLDERS, holder),
     ),
+    loader.reader(LOST, (id, fields) => amqp.lost.add(id, fields)),
     loader.reader(SUBSCRIPTIONS, (id, fields) => {
       const subscription = new Subscription(SUBSCRIPTIONS, id, fields)
       amqp.addSubscription(subscription)

@@ -4,6 +4,7 @@ import { queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
 import { endClaim, releaseClaim } from '../consume/claim-ownership.ts'
 import { type Claim, UNCOUNTED_MAX } from '../consume/consumer.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Temporary, TemporaryClaim } from './amqp-rows.ts'
 import { claimsOf, connectionOf } from './held-claims.ts'
@@ -45,14 +46,15 @@ export function holdsAll(state: MachineState, connection: Connection, receipts: 
 /**
  * Returns the claims of a connection that ends. If it was lost, the application may have seen any of them, so all count as
  * delivered. Only the first of each group uses up an attempt, or else one message that crashes its consumer would turn the
- * whole prefetch into dead letters.
+ * whole prefetch into dead letters. If the member was lost and not the client, none does.
  */
 export function releaseAll(state: MachineState, connection: Connection, isLost: boolean): void {
   const charged = new Set<number>()
+  const isExcused = state.level >= RESOURCES_LEVEL && connection.holder.fields.leaseDue === 0
   for (const claim of [...claimsOf(state, connection)].sort(byDelivery)) {
     const { groupId } = claim.consumer
     if (!isLost) claim.attempt--
-    else if (!charged.has(groupId)) charged.add(groupId)
+    else if (!isExcused && !charged.has(groupId)) charged.add(groupId)
     else if (claim.uncounted < UNCOUNTED_MAX) claim.uncounted++
     releaseClaim(state, claim)
   }

@@ -16,6 +16,7 @@ import {
 } from '../catalog/catalog-codec.ts'
 import { BytesError, type Reader } from '../../../base/bytes.ts'
 import { UnknownVersionError } from '../../../base/state-machine.ts'
+import { REPEATED_IDENTITIES } from '../dedupe/note-repeats.ts'
 import { CLIENT_HASH_BYTES, COMMAND_KINDS, MOVED_ITEM_BYTES, REQUEST_KEY_BYTES } from './command-encode.ts'
 import type { Claim, ClaimInOrder, ClaimPart, Command, Contact, DeadLetter } from '../commands.ts'
 import type { Delivery, MoveUp, Receipt } from '../commands.ts'
@@ -128,6 +129,8 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       }
     case COMMAND_KINDS.moveUp:
       return readMoveUp(body)
+    case COMMAND_KINDS.noteRepeats:
+      return { type: 'noteRepeats', originals: REPEATED_IDENTITIES.read(body) }
     case COMMAND_KINDS.reclaimGroups:
       return {
         type: 'reclaimGroups',

@@ -55,6 +55,7 @@
  * 116 and 120          staged batches: see `staged-codec.ts`
  * 127 and 128          MQTT: see `mqtt-codec.ts`
  * 129 and 130          AMQP: see `amqp-codec.ts`
+ * 131 noteRepeats      see `note-repeats.ts`
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -94,6 +95,7 @@ import type {
 } from '../commands.ts'
 import type { ConsumeCommand } from '../consume/consume-commands.ts'
 import { CONSUME_KINDS, isConsumeCommand, writeConsume } from '../consume/consume-codec.ts'
+import { REPEATED_IDENTITIES } from '../dedupe/note-repeats.ts'
 import { FORWARD_KINDS, isForwardCommand, writeForward } from '../forward/forward-codec.ts'
 import type { ForwardCommand } from '../forward/forward-commands.ts'
 import { writeOrder } from '../catalog/group-policy.ts'
@@ -156,6 +158,7 @@ export const COMMAND_KINDS = {
   moveTransactions: 36,
   setGrace: 58,
   reclaimGroups: 90,
+  noteRepeats: 131,
   setLeases: 94,
   ...CONSUME_KINDS,
   ...LITE_KINDS,
@@ -400,6 +403,9 @@ function writeBody(
     case 'purge':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
+      return
+    case 'noteRepeats':
+      REPEATED_IDENTITIES.write(into, command.originals)
       return
     case 'reclaimGroups':
       into.uint64(command.idleMs).uint32(command.groupIds.length)

@@ -23,6 +23,12 @@ export class MessageKey {
     this.low = fold(fold(fold(identityB, bodyCrc), identityA), size)
   }
 
+  /** The key with a hash added to or removed from each half of its identity. */
+  xor(hashA: number, hashB: number): MessageKey {
+    const { identityA, identityB, bodyCrc, bodyLength, topicId } = this
+    return new MessageKey(identityA ^ hashA, identityB ^ hashB, bodyCrc, bodyLength, topicId)
+  }
+
   equals(other: MessageKey): boolean {
     return (
       this.identityA === other.identityA &&

@@ -6,6 +6,7 @@ import { type MachineState, refused } from '../state.ts'
 import { isMqttGroup, takeRole, yieldRole } from './election.ts'
 import type { Holder } from './mqtt-rows.ts'
 import {
+  DONE,
   type MqttBatch,
   type MqttCommand,
   type Operation,
@@ -17,7 +18,7 @@ import {
 import { publish, release } from './publish.ts'
 import { relay, relayed } from './relay.ts'
 import { close, connect, discardWill, endConnection, endSession, evict, expireSession } from './sessions.ts'
-import { progress, subscribe, unsubscribe } from './subscriptions.ts'
+import { progress, subscribe, suspend, unsubscribe } from './subscriptions.ts'
 
 /** The command's byte arrays are views of the entry. `origin` plus their `byteOffset` is their position in the log. */
 export function applyMqtt(state: MachineState, command: MqttCommand, origin: number): Reply {
@@ -61,6 +62,10 @@ function applyOperation(
       return publish(state, session, operation, origin)
     case 'release':
       return release(state, session, operation)
+    case 'repeat':
+      return DONE
+    case 'suspend':
+      return suspend(state, session, operation)
     case 'subscribe':
       return subscribe(state, session, operation)
     case 'unsubscribe':
@@ -89,6 +94,12 @@ function applyStep(state: MachineState, step: Step, origin: number): void {
       const session = mqtt.sessions.get(step.session)
       if (session?.fields.will === step.will) discardWill(state, session)
       return
+    }
+    case 'denyWill': {
+      const session = mqtt.sessions.get(step.session)
+      if (step.will === 0 || session?.fields.will !== step.will) return
+      session.fields.isWillDenied = step.isDenied
+      return rows.touch(session)
     }
     case 'disconnect': {
       const session = mqtt.byConnection.get(step.connection)

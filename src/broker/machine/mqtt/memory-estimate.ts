@@ -11,7 +11,7 @@ const HELD_BYTES = 320
 /** A level of a filter or a retained name that no other has, with the map of its parent. */
 const LEVEL_BYTES = 260
 const CHARACTER_BYTES = 2
-const RECEIPT_BYTES = 80
+const RECEIPT_BYTES = 160
 const DELIVERY_BYTES = 100
 
 type Counted = Readonly<

@@ -93,6 +93,8 @@ export function batchLayout<Message>(message: Layout<Message>): Layout<Batch<Mes
       deliveries: list(DELIVERY),
       cursors: list(CURSOR),
     },
+    repeat: { connection: NUMBER, receipt: NUMBER, fingerprint: NUMBER },
+    suspend: { connection: NUMBER, subscription: NUMBER, isSuspended: FLAG },
   })
   return struct<Batch<Message>>({ ...BATCH_NUMBER_FIELDS, operations: list(operation) })
 }
@@ -128,6 +130,7 @@ const STEPS = list(
     yieldRole: {},
     relay: RELAY_FIELDS,
     relayed: { end: NUMBER },
+    denyWill: { session: NUMBER, will: NUMBER, isDenied: FLAG },
   }),
 )
 

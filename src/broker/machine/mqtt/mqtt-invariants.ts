@@ -109,5 +109,6 @@ function checkShare({ fields: { cursor, returned }, filter: { queue }, members }
       'the cursor of a member is in its feed',
     )
     rule(session.fields.connection !== 0 || fields.assigned.length === 0, 'an offline member holds nothing')
+    rule(!fields.isSuspended || fields.assigned.length === 0, 'a suspended member holds nothing')
   }
 }

@@ -3,14 +3,17 @@ import {
   choice,
   converted,
   FLAG,
+  type Layout,
   list,
   NUMBER,
   optional,
   struct,
   TEXT,
+  TRAILING_FLAG,
 } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
+import type { StoredHeader } from '../queue/stored-message.ts'
 import { NumberedRow, type NumberedTable } from '../rows/numbered-row.ts'
 import {
   TABLE_MQTT_CLUSTER,
@@ -76,6 +79,30 @@ export class Holder extends NumberedRow<HolderFields<Result>> {
 export const EVICTIONS = ['none', 'takeover', 'operator'] as const
 export type Eviction = (typeof EVICTIONS)[number]
 
+/** The identity in the stored header of a publish. Identity B is its fingerprint (`fingerprintOf`). */
+export type PublishIdentity = Pick<StoredHeader, 'identityA' | 'identityB'>
+
+type Receipt = readonly [packetId: number, identity: PublishIdentity | undefined]
+
+const HAS_IDENTITY = 0x1_0000
+
+/** A varint packet id. If `HAS_IDENTITY` is added to it, u32 identity A and B follow. */
+const RECEIPT: Layout<Receipt> = {
+  write: (into, [packetId, identity]) => {
+    if (identity === undefined) into.varint(packetId)
+    else
+      into
+        .varint(packetId + HAS_IDENTITY)
+        .uint32(identity.identityA)
+        .uint32(identity.identityB)
+  },
+  read: (from) => {
+    const head = from.varint()
+    if (head < HAS_IDENTITY) return [head, undefined]
+    return [head - HAS_IDENTITY, { identityA: from.uint32(), identityB: from.uint32() }]
+  },
+}
+
 export interface SessionFields {
   readonly clientId: string
   user: string
@@ -93,10 +120,13 @@ export interface SessionFields {
   will: number
   /** The led time at which the last connection ended. */
   offlineSince: number
-  readonly receipts: Set<number>
+  /** By packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
+  readonly receipts: Map<number, PublishIdentity | undefined>
   /** By packet id, in the order in which they were sent. */
   readonly deliveries: Map<number, Delivery>
   lost: number
+  /** The user may not publish the will at present. */
+  isWillDenied: boolean
 }
 
 export const SESSIONS: NumberedTable<SessionFields> = {
@@ -114,10 +144,10 @@ export const SESSIONS: NumberedTable<SessionFields> = {
     willDelayMs: NUMBER,
     will: NUMBER,
     offlineSince: NUMBER,
-    receipts: converted<Set<number>, readonly number[]>(
-      list(NUMBER),
-      (set) => [...set],
-      (ids) => new Set(ids),
+    receipts: converted<SessionFields['receipts'], readonly Receipt[]>(
+      list(RECEIPT),
+      (map) => [...map],
+      (all) => new Map(all),
     ),
     deliveries: converted<Map<number, Delivery>, readonly Delivery[]>(
       list(DELIVERY),
@@ -125,6 +155,7 @@ export const SESSIONS: NumberedTable<SessionFields> = {
       (all) => new Map(all.map((one) => [one.packetId, one])),
     ),
     lost: NUMBER,
+    isWillDenied: TRAILING_FLAG,
   }),
 }
 
@@ -206,6 +237,8 @@ export interface SubscriptionFields {
   /** Those of `assigned` that another connection may have sent. They are skipped if their QoS is 0. */
   reassigned: number[]
   window: number
+  /** The share assigns nothing to this member. See `Suspend`. */
+  isSuspended: boolean
 }
 
 export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
@@ -222,6 +255,7 @@ export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
     assigned: list(NUMBER),
     reassigned: list(NUMBER),
     window: NUMBER,
+    isSuspended: TRAILING_FLAG,
   }),
 }
 

@@ -40,6 +40,8 @@ export type Operation<Message> =
   | Close
   | Publish<Message>
   | Release
+  | Repeat
+  | Suspend
   | Subscribe
   | Unsubscribe
   | Progress
@@ -76,7 +78,7 @@ export interface Close {
 export interface Publish<Message> {
   readonly type: 'publish'
   readonly connection: number
-  /** The packet id to record for QoS 2, otherwise 0. While it is recorded, a repeat is `done` and stores nothing. */
+  /** The packet id to record for QoS 2, otherwise 0. Rule: the holder releases a recorded id first, or nothing is stored. */
   readonly receipt: number
   /** The position of an earlier operation in the batch. If that one is refused, this one gets the same result. */
   readonly requires?: number | undefined
@@ -88,6 +90,22 @@ export interface Release {
   readonly type: 'release'
   readonly connection: number
   readonly receipt: number
+}
+
+/** Reports a publish of QoS 2 that the holder has dropped as a repeat. It changes nothing. From `RESOURCES_LEVEL` on. */
+export interface Repeat {
+  readonly type: 'repeat'
+  readonly connection: number
+  readonly receipt: number
+  readonly fingerprint: number
+}
+
+/** Stops or resumes the assignments of a share to one member, for this connection. From `RESOURCES_LEVEL` on. */
+export interface Suspend {
+  readonly type: 'suspend'
+  readonly connection: number
+  readonly subscription: number
+  readonly isSuspended: boolean
 }
 
 export interface SubscriptionOptions {
@@ -203,6 +221,8 @@ export type Step =
   | { readonly type: 'expireSession'; readonly session: number }
   /** The user may no longer publish this will. */
   | { readonly type: 'discardWill'; readonly session: number; readonly will: number }
+  /** Replaces `discardWill` from `RESOURCES_LEVEL` on: the will is discarded only if it is still denied when it is due. */
+  | { readonly type: 'denyWill'; readonly session: number; readonly will: number; readonly isDenied: boolean }
   | { readonly type: 'disconnect'; readonly connection: number }
   | { readonly type: 'deleteSession'; readonly session: number }
   | { readonly type: 'deleteRetained'; readonly message: number }

@@ -3,6 +3,7 @@ import { MQTT_RECEIPTS_MAX, MQTT_RETAINED_MAX } from '../../../base/mqtt/mqtt-li
 import { nameFault } from '../../../base/mqtt/names.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import { orderHashOf, readStoredHeader } from '../queue/stored-message.ts'
 import { NumberedRow } from '../rows/numbered-row.ts'
 import type { MachineState } from '../state.ts'
@@ -36,7 +37,8 @@ export function publish(
   if (exceedsRetainedLimit(state, message)) return refusedAs('retainedLimit')
   distribute(state, message)
   if (receipt === 0) return DONE
-  receipts.add(receipt)
+  const header = state.level >= RESOURCES_LEVEL ? readStoredHeader(operation.message.stored) : undefined
+  receipts.set(receipt, header && { identityA: header.identityA, identityB: header.identityB })
   mqtt.receipts++
   state.rows.touch(session)
   return DONE

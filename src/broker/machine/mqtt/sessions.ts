@@ -84,7 +84,11 @@ export function endConnection(state: MachineState, session: Session): void {
   state.mqtt.removeConnection(session)
   session.fields.changedAt = state.now
   session.fields.offlineSince = state.ledNow
-  for (const subscription of session.subscriptions.values()) returnAssigned(state, subscription)
+  for (const subscription of session.subscriptions.values()) {
+    if (subscription.fields.isSuspended) state.rows.touch(subscription)
+    subscription.fields.isSuspended = false
+    returnAssigned(state, subscription)
+  }
   expireSession(state, session)
 }
 
@@ -114,14 +118,16 @@ export function endSession(state: MachineState, session: Session): void {
 function publishWill(state: MachineState, session: Session): void {
   const will = state.mqtt.held.get(session.fields.will)
   if (will === undefined) return
+  const { isWillDenied } = session.fields
   discardWill(state, session)
-  distribute(state, { ...will.fields, publishedAt: state.now })
+  if (!isWillDenied) distribute(state, { ...will.fields, publishedAt: state.now })
 }
 
 export function discardWill(state: MachineState, session: Session): void {
   const will = state.mqtt.held.get(session.fields.will)
   if (will !== undefined) state.mqtt.removeHeld(will)
   session.fields.will = 0
+  session.fields.isWillDenied = false
   state.rows.touch(session)
 }
 
@@ -139,9 +145,10 @@ function createSession(state: MachineState, clientId: string): Session {
     willDelayMs: 0,
     will: 0,
     offlineSince: 0,
-    receipts: new Set(),
+    receipts: new Map(),
     deliveries: new Map(),
     lost: 0,
+    isWillDenied: false,
   })
   state.mqtt.addSession(session)
   return session

@@ -36,7 +36,7 @@ export function settleAssigned(state: MachineState, member: Subscription): void 
   assignWaiting(state, share)
 }
 
-/** Takes back what a member has not finished. Call it once the member has no connection or has left the share. */
+/** Takes back what a member has not finished. Call it once the member is offline or suspended, or has left the share. */
 export function returnAssigned(state: MachineState, member: Subscription): void {
   const { fields, share, session } = member
   if (share === undefined || fields.assigned.length === 0) return
@@ -60,5 +60,5 @@ function nextMember({ members, fields }: Share): Subscription | undefined {
 }
 
 export function hasRoom({ fields, session }: Subscription): boolean {
-  return session.fields.connection !== 0 && fields.assigned.length < fields.window
+  return session.fields.connection !== 0 && !fields.isSuspended && fields.assigned.length < fields.window
 }

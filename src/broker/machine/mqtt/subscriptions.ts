@@ -22,6 +22,7 @@ import {
   refusedAs,
   type Result,
   type Subscribe,
+  type Suspend,
   type Unsubscribe,
 } from './operations.ts'
 import { assignWaiting, returnAssigned, settleAssigned } from './shares.ts'
@@ -56,6 +57,17 @@ export function unsubscribe(state: MachineState, session: Session, { text }: Uns
   if (subscription === undefined) return refusedAs('noSubscription')
   endSubscription(state, subscription)
   return DONE
+}
+
+/** The other members of the share get what a suspended member has not finished. */
+export function suspend(state: MachineState, session: Session, operation: Suspend): Result {
+  const member = state.mqtt.subscriptions.get(operation.subscription)
+  if (member?.session !== session || member.share === undefined) return refusedAs('noSubscription')
+  member.fields.isSuspended = operation.isSuspended
+  state.rows.touch(member)
+  if (operation.isSuspended) returnAssigned(state, member)
+  else assignWaiting(state, member.share)
+  return { type: 'subscribed', feed: member.feed, cursor: cursorOf(member) }
 }
 
 export function endSubscription(state: MachineState, subscription: Subscription): void {
@@ -173,6 +185,7 @@ function createSubscription(
     assigned: [],
     reassigned: [],
     window: 0,
+    isSuspended: false,
   }
   const subscription = new Subscription(state.mqtt.takeId(), fields, session, filter, share)
   state.mqtt.addSubscription(subscription)

@@ -9,6 +9,7 @@
  *           16 has an AMQP part (`amqp-part.ts`)
  *   4  u32  identity A  \ two independent hashes of client id, topic and message id:
  *   8  u32  identity B  / a duplicate matches both, and also the size and CRC of the body
+ *           (`attributes-hash.ts`, `amqp-transfer.ts` and `mqtt-message.ts` say what else they cover)
  *  12  u32  body CRC-32
  *  16  u32  tag CRC-32, 0 without a tag
  *  20  u32  length of the raw message

@@ -40,6 +40,7 @@
  *    95 send page          u64 page number                      128 messages of the deduplication window
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
+ *   116 lost connection   u64 id                               see `lost-connections.ts`
  *
  * Every value starts with a u8 version.
  */
@@ -103,6 +104,7 @@ export const TABLE_AMQP_CONNECTION = 112
 export const TABLE_AMQP_SUBSCRIPTION = 113
 export const TABLE_AMQP_TEMPORARY = 114
 export const TABLE_AMQP_LINK = 115
+export const TABLE_AMQP_LOST = 116
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -38,6 +38,7 @@ export const eventNames = strings({
     reset: 'Offsets reset',
     committed: 'Offset committed',
     sentBack: 'Sent back for a retry',
+    deduplicated: 'Repeated send dropped',
   },
   zh: {
     stored: '已存储',
@@ -52,5 +53,6 @@ export const eventNames = strings({
     reset: '位点已重置',
     committed: '位点已提交',
     sentBack: '已退回重试',
+    deduplicated: '重复发送已去重',
   },
 })

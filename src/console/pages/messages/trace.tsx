@@ -150,7 +150,7 @@ function Timeline({
           <li key={index} class={`trace-${TONES[event.type] ?? 'neutral'}`}>
             <div class="row">
               <strong>{nameIn(eventNames, event.type)}</strong>
-              <GroupLink group={event.group} />
+              {event.group !== '' && <GroupLink group={event.group} />}
               <span class="muted">{detailsOf(event)}</span>
             </div>
             <span class="muted">

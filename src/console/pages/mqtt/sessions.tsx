@@ -159,17 +159,21 @@ function subscriptionColumns(): Column<MqttSubscription>[] {
   return [
     { key: 'filter', title: t.filter, render: ({ filter }) => <Text value={filter} mono /> },
     { key: 'options', title: t.options, render: options },
+    { key: 'suspension', title: t.suspended, render: ({ suspension }) => <Text value={suspension} /> },
     countColumn('qos', t.qos),
     countColumn('backlog', t.backlog),
     countColumn('inFlight', t.inFlight),
   ]
 }
 
-function State({ connected }: MqttSession): JSX.Element {
+function State({ connected, suspendedCount }: MqttSession): JSX.Element {
   return (
-    <Badge hasDot tone={connected ? 'good' : 'neutral'}>
-      {connected ? t.connected : t.offline}
-    </Badge>
+    <>
+      <Badge hasDot tone={connected ? 'good' : 'neutral'}>
+        {connected ? t.connected : t.offline}
+      </Badge>
+      {suspendedCount > 0 && <Badge tone="warn">{t.suspended}</Badge>}
+    </>
   )
 }
 

@@ -193,6 +193,7 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     return [{ type: 'openLite', topicId, names: [text] }, sendOf(topicId, [message])]
   },
   ({ groupId }) => [{ type: 'reclaimGroups', idleMs: 3000, groupIds: [groupId] }],
+  () => [{ type: 'noteRepeats', originals: [{ identityA: 1, identityB: 2 }] }],
   ({ request, random }) => {
     const value = random.pick([undefined, 1, 2])
     const changes = [{ scope: 'topic', name: random.pick(TOPICS), key: 'quota.storedBytes', value }] as const

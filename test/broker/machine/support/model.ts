@@ -97,6 +97,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'purgeTimers':
       case 'moveTransactions':
       case 'reclaimGroups':
+      case 'noteRepeats':
       case 'setLeases':
       case 'setNameValue':
       case 'changeSettings':

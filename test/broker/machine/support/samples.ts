@@ -177,6 +177,13 @@ export const SAMPLES: readonly Command[] = [
     })),
   },
   { type: 'dropPages', queue: 4, endPage: FAR },
+  {
+    type: 'noteRepeats',
+    originals: [
+      { identityA: 0xffff_ffff, identityB: 1 },
+      { identityA: undefined, identityB: 2 },
+    ],
+  },
   { type: 'reclaimGroups', idleMs: 0, groupIds: [1, 2, 3, 4, 5, 0xffff_ffff] },
   {
     type: 'changeSettings',

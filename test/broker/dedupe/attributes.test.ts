@@ -1,0 +1,56 @@
+/** What a gRPC retry may change, and what makes it another message. */
+import { expect, test } from 'vitest'
+import { nodeId } from '../../../src/base/brand.ts'
+import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
+import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import type { SystemProperties } from '../../../src/rpc/generated/apache-definition.ts'
+import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+
+const requests = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
+
+async function isDropped(
+  sim: SimBroker,
+  system: Draft<SystemProperties> = {},
+  userProperties = { a: '1', b: '2' },
+): Promise<boolean | undefined> {
+  const { broker } = sim
+  const systemProperties = { messageId: '01', ...system }
+  const request = requests.encode({
+    messages: [{ topic: { name: 't' }, userProperties, systemProperties, body: Buffer.from('x') }],
+  })
+  const cut = cutSendRequest(request, 'client', broker.now(), undefined, 0, broker.machine.level)
+  return (await sim.finish(broker.operations.send(cut)))[0]?.repeated
+}
+
+test('a send with a known id and body is dropped only if its attributes are equal too', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', TOPIC_TYPE_MIXED, 1))
+  const time = { seconds: 5, nanos: 0 }
+  for (const system of [
+    {},
+    { tag: 'x' },
+    { keys: ['x'] },
+    { messageGroup: 'x' },
+    { deliveryTimestamp: time },
+  ])
+    expect(await isDropped(sim, system)).toBe(false)
+  expect(await isDropped(sim, {}, { a: '2', b: '1' })).toBe(false)
+  expect(
+    await isDropped(sim, { bornTimestamp: time, queueId: 3, traceContext: 'x' }, { b: '2', a: '1' }),
+  ).toBe(true)
+  expect(sim.broker.repeats.counts).toEqual({ grpc: 1, remoting: 0, mqtt: 0, amqp: 0 })
+})
+
+test('a send from level 14 is recognized after the activation', async () => {
+  let level = 14
+  const sim = await SimBroker.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  await sim.finish(sim.admin.createTopic('t', TOPIC_TYPE_MIXED, 1))
+  expect([await isDropped(sim), await isDropped(sim)]).toEqual([false, true])
+  level = 15
+  await sim.run(5_000, 500)
+  expect([sim.broker.machine.level, await isDropped(sim)]).toEqual([15, true])
+  for (const tag of ['x', 'y']) expect(await isDropped(sim, { messageId: '02', tag })).toBe(false)
+})
