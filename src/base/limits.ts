@@ -126,8 +126,6 @@ export const RETENTION_CHECK_MS = 10_000
 export const MOVED_BYTES_TARGET = 64 * KIB
 /** Messages in flight or parked that are moved up, about 200 bytes of memory each. */
 export const STRANDED_MAX = 1 << 19
-/** A compaction moves no message beyond this total, because each takes about 200 bytes of memory on every member. */
-export const MOVED_MESSAGES_MAX = 1 << 20
 /** As RocketMQ's fileReservedTime. */
 export const RETENTION_HOURS_DEFAULT = 72
 /** The grace period after an outage, unless the retention time is shorter. */

@@ -287,7 +287,7 @@ export class Broker {
     }
     this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
     this.unreadable = new UnreadableMessages(machine, options.clock, logger)
-    const reader = new MessageReader(machine, log, this.unreadable)
+    const reader = new MessageReader(machine, log, this.unreadable, scheduler)
     this.reader = reader
     const now = (): Millis => this.now()
     this.diskGuard = new DiskGuard(

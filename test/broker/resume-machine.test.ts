@@ -82,7 +82,7 @@ async function pagesRead(kv: Kv): Promise<number> {
   expect(machine.digests()).toEqual(whole.digests())
   expect(machine.faults()).toEqual([])
   expect(machine.storedBytes(1)).toBe(whole.storedBytes(1))
-  expect(machine.latePages(1, ANYWHERE)).toEqual(whole.latePages(1, ANYWHERE))
+  expect([...machine.latePages(1, ANYWHERE)]).toEqual([...whole.latePages(1, ANYWHERE)])
   const differing = (await allRows(kv)).filter(
     ([key, value]) =>
       key[1] === TABLE_PAGE && machine.audit.check(key, value) !== whole.audit.check(key, value),
@@ -243,11 +243,11 @@ test('a start knows the late pointers of pages that it does not read', async () 
     { page: 1, position: QUEUE_PAGE_POINTERS + 1 },
     { page: 2, position: 1 },
   ]
-  expect(member.scene.machine.latePages(1, ANYWHERE)).toEqual(late)
+  expect([...member.scene.machine.latePages(1, ANYWHERE)]).toMatchObject(late)
   expect(await pagesRead(member.kv)).toBe(1)
   const { machine } = await resumeMachine(member.kv)
-  expect(machine.latePages(1, ANYWHERE)).toEqual(late)
-  expect(machine.latePages(1, logPosition(QUEUE_PAGE_POINTERS + 1))).toEqual(late.slice(1))
+  expect([...machine.latePages(1, ANYWHERE)]).toMatchObject(late)
+  expect([...machine.latePages(1, logPosition(QUEUE_PAGE_POINTERS + 1))]).toMatchObject(late.slice(1))
 })
 
 test.each([1, 2])('a summary of the older version %i is replaced at the first start', async (version) => {

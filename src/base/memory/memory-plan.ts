@@ -7,6 +7,7 @@ import {
   DEDUPE_MS,
   IN_FLIGHT_SHARED,
   MEMORY_LIMIT_BYTES_MIN,
+  PARKED_MAX,
   READ_CACHE_BYTES_MAX,
   SPARE_BUFFER_BYTES_MAX,
   STREAM_CONNECTIONS_DEFAULT,
@@ -33,6 +34,11 @@ const FULL_DEDUPE_BYTES =
 /** Messages in flight get this share of the working memory, at this size each. */
 const IN_FLIGHT_SHARE = 1 / 4
 const IN_FLIGHT_BYTES = 1024
+/** Moved rows get this share of the working memory, at this size each. */
+const MOVED_SHARE = 1 / 4
+const MOVED_ROW_BYTES = 256
+/** Without a limit, the rows must still fit V8's heap. */
+const MOVED_ROWS_MAX = 1 << 22
 /** The connections of devices get this share of the working memory, at this size each, which allows for TLS. */
 const STREAM_SHARE = 1 / 4
 const STREAM_BYTES = 32 * 1024
@@ -58,6 +64,10 @@ export interface MemoryPlan {
   readonly dedupeBlockSlots: number
   /** The in-flight slots that all consumer groups share. */
   readonly inFlightMessages: number
+  /** Below format level 15, the messages that may be moved. */
+  readonly movedRows: number
+  /** The parked messages of all consumer groups. Each needs a moved row once its queue is trimmed. */
+  readonly parkedMessages: number
   /** The default of `mqtt.connectionsMax`. */
   readonly streamConnections: number
   /** For the sessions, subscriptions, wills and retained messages of MQTT. */
@@ -73,6 +83,7 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
   const ids = Math.floor(dedupeBytes / DEDUPE_SLOT_BYTES - DEDUPE_PARTIAL_BLOCKS * DEDUPE_BLOCK_SLOTS_LIMITED)
   const workingBytes = Math.floor(bytes * (1 - SLACK_SHARE) - NATIVE_BYTES - dedupeBytes)
   const cacheBytes = Math.floor(bytes / 64)
+  const movedRows = Math.floor((workingBytes * MOVED_SHARE) / MOVED_ROW_BYTES)
   return {
     limitBytes: limit,
     workingBytes,
@@ -89,6 +100,8 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
       IN_FLIGHT_SHARED,
       Math.floor((workingBytes * IN_FLIGHT_SHARE) / IN_FLIGHT_BYTES),
     ),
+    movedRows: Math.min(MOVED_ROWS_MAX, movedRows),
+    parkedMessages: Math.min(PARKED_MAX, movedRows),
     streamConnections: Math.min(
       STREAM_CONNECTIONS_DEFAULT,
       Math.floor((workingBytes * STREAM_SHARE) / STREAM_BYTES),

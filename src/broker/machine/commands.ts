@@ -276,6 +276,13 @@ export interface MoveUp {
   readonly items: readonly MovedItem[]
 }
 
+/** Merges the moved rows of these pages into the pages. */
+export interface MergeMoved {
+  readonly type: 'mergeMoved'
+  /** `row` is the page's value when the leader read it. It may be empty for the newest page of a queue. */
+  readonly pages: readonly { readonly queue: QueueNumber; readonly page: number; readonly row: Uint8Array }[]
+}
+
 /** Deletes the pages of a queue before page `endPage` that are no longer needed. */
 export interface DropPages {
   readonly type: 'dropPages'
@@ -354,6 +361,7 @@ export type Command =
   | Purge
   | PurgeTimers
   | MoveUp
+  | MergeMoved
   | DropPages
   | SetGrace
   | SetLeases

@@ -31,6 +31,7 @@ export function stateFaults(state: MachineState): string[] {
     )
     rule(faults, isInside, 'a redriven offset is in its queue, after the first')
   }
+  movedTotalFaults(state, faults)
   let parked = 0
   for (const group of state.groups.byId.values())
     for (const laneSet of group.laneSets()) parked += laneSet.parked
@@ -106,6 +107,16 @@ function queueFaults(queue: Queue, faults: string[]): void {
   rule(faults, minOffset < nextOffset || queue.bytes.total === 0, 'an empty queue has no size')
   const retainedFrom = queue.firstPage ?? 0
   rule(faults, retainedFrom <= pageOf(minOffset), 'the pages of a queue reach back to its minimum')
+}
+
+function movedTotalFaults(state: MachineState, faults: string[]): void {
+  let [rows, bytes] = [0, 0]
+  for (const { moved, late, minOffset, nextOffset } of state.topics.queues.values()) {
+    rows += moved.size
+    for (const { size } of moved.values()) bytes += size
+    bytes += late?.movedBytes(minOffset, nextOffset) ?? 0
+  }
+  rule(faults, rows === state.movedRows && bytes === state.movedBytes, 'moved messages are counted')
 }
 
 function movedFaults(state: MachineState, queue: Queue, faults: string[]): void {

@@ -150,6 +150,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   130: [AMQP_LEVEL],
   // noteRepeats.
   131: [RESOURCES_LEVEL],
+  // mergeMoved.
+  140: [RESOURCES_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

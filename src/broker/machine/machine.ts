@@ -31,6 +31,7 @@ import { dropLite, openLite, syncLite } from './lite/lite.ts'
 import { MachineAudit } from './rows/machine-audit.ts'
 import { Meta } from './rows/meta.ts'
 import type { MachineObserver } from './observer.ts'
+import { mergeMoved } from './retention/merge-moved.ts'
 import { moveUp } from './retention/move-up.ts'
 import { claimInOrder } from './fifo/ordered-claim.ts'
 import {
@@ -162,8 +163,8 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.#observer = observer
   }
 
-  /** The sizes that follow this member's memory limit. Neither affects the replicated state. */
-  get memory(): Pick<MachineState, 'inFlightShared' | 'dedupe' | 'sends'> {
+  /** The sizes that follow this member's memory limit. None affects the replicated state. */
+  get memory(): Pick<MachineState, 'inFlightShared' | 'plan' | 'dedupe' | 'sends'> {
     return this.state
   }
 
@@ -349,6 +350,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return trim(state, command)
     case 'moveUp':
       return moveUp(state, command, position)
+    case 'mergeMoved':
+      return mergeMoved(state, command, position)
     case 'reclaimGroups':
       return reclaimGroups(state, command)
     case 'setLeases':

@@ -7,7 +7,7 @@ import {
 } from '../../base/attributes/settings.ts'
 import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
-import { PARKED_MAX, RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
+import { RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
 import { MESSAGE_TYPE_LITE } from './catalog/topics.ts'
 import type { Connection, Link } from './amqp/amqp-rows.ts'
 import type { AmqpView } from './amqp/amqp-state.ts'
@@ -49,6 +49,7 @@ import { heldDelivery, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
+import { RESOURCES_LEVEL } from './levels.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages } from './retention/needed-messages.ts'
@@ -108,7 +109,7 @@ export class StateView implements MachineView {
   parkedRoom(groupId: GroupId): number {
     let own = 0
     for (const laneSet of this.state.groups.byId.get(groupId)?.laneSets() ?? []) own += laneSet.parked
-    return groupRoom({ capacity: PARKED_MAX, total: this.state.parked, own })
+    return groupRoom({ capacity: this.state.plan.parkedMessages, total: this.state.parked, own })
   }
 
   get counts(): MachineCounts {
@@ -216,9 +217,12 @@ export class StateView implements MachineView {
   }
 
   get movedCount(): number {
-    let count = 0
-    for (const { moved } of this.state.topics.queues.values()) count += moved.size
-    return count
+    return this.state.movedRows
+  }
+
+  get movedRoom(): number {
+    const { level, plan, movedRows } = this.state
+    return level >= RESOURCES_LEVEL ? Number.POSITIVE_INFINITY : Math.max(0, plan.movedRows - movedRows)
   }
 
   get mqtt(): MqttView {
@@ -530,17 +534,21 @@ export class StateView implements MachineView {
     return this.state.topics.queues.get(queue)?.moved.get(offset)?.pointer()
   }
 
-  movedBelow(number: QueueNumber, position: LogPosition): readonly QueueOffset[] {
-    const queue = this.state.topics.queues.get(number)
-    if (queue === undefined) return []
-    const offsets: QueueOffset[] = []
-    for (const moved of queue.moved.values()) {
-      if (moved.position < position && moved.offset >= queue.minOffset) offsets.push(moved.offset)
-    }
-    return offsets
+  movedRows(queue: QueueNumber): Iterable<{ readonly offset: QueueOffset; readonly position: LogPosition }> {
+    return this.state.topics.queues.get(queue)?.moved.values() ?? []
   }
 
-  latePages(number: QueueNumber, position: LogPosition): readonly LatePage[] {
+  isAmongMoved(number: QueueNumber, offset: QueueOffset): boolean {
+    const queue = this.state.topics.queues.get(number)
+    if (queue === undefined) return false
+    return queue.moved.has(offset) || (queue.late?.movedBytes(offset, offset + 1) ?? 0) > 0
+  }
+
+  pageInMemory(queue: QueueNumber, offset: QueueOffset): Uint8Array | undefined {
+    return this.state.topics.queues.get(queue)?.pageAt(offset)?.encode()
+  }
+
+  latePages(number: QueueNumber, position: LogPosition): Iterable<LatePage> {
     const queue = this.state.topics.queues.get(number)
     return queue?.late?.find(pageOf(queue.minOffset), Number.POSITIVE_INFINITY, position) ?? []
   }

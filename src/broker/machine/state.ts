@@ -10,6 +10,7 @@ import {
   IN_FLIGHT_SHARED,
   PARKED_PER_GROUP_TOPIC_MAX,
 } from '../../base/limits.ts'
+import { type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import { Users } from './access/users.ts'
 import { AmqpState } from './amqp/amqp-state.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
@@ -97,6 +98,8 @@ export class MachineState {
   readonly bulkStepCostMax: number
   /** Only planning depends on it, so members may differ. */
   inFlightShared: number
+  /** The sizes of the smallest memory limit in the group. Only planning depends on them. */
+  plan: MemoryPlan = planMemory(undefined)
 
   /** The lowest position that another machine in the same log still needs; `undefined` if none. */
   neededByPart: () => LogPosition | undefined = () => undefined
@@ -112,6 +115,7 @@ export class MachineState {
   // Derived state. It is not stored in the tables, and commands use it only to look up stored state.
   /** Bytes of all messages that were moved up. */
   movedBytes = 0
+  movedRows = 0
   /** Messages parked for all groups. */
   parked = 0
   /** Messages in flight for all groups. */

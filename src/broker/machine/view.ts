@@ -295,10 +295,12 @@ export interface MachineView {
   readonly neededByPart: LogPosition | undefined
   /** The approximate number of bytes that this other machine needs, anywhere in the log. */
   readonly retainedByPart: number
-  /** Bytes of all messages that were moved up. */
+  /** Bytes of all messages that were moved up, interpolated in the first page of each queue. */
   readonly movedBytes: number
-  /** Their number. Visits every queue. */
+  /** The number of moved rows, which are in memory. */
   readonly movedCount: number
+  /** How many more moved rows fit the memory plan. Infinity from level 15, where they are merged into pages. */
+  readonly movedRoom: number
   /** The number of pending delayed messages, and their bytes in the log. */
   readonly timers: { readonly count: number; readonly bytes: number }
   /** The number of pending delayed messages by topic. It may include deleted topics. */
@@ -386,13 +388,17 @@ export interface MachineView {
    * has asked for since `since` are omitted.
    */
   stranded(since?: Millis, groupId?: GroupId): Iterable<QueuePlace>
-  /** The new location of a message that was moved up. */
+  /** The new location of a message that has a moved row. */
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
-  /** The offsets at or above the queue's minimum whose messages were moved to a position below `position`. */
-  movedBelow(queue: QueueNumber, position: LogPosition): readonly QueueOffset[]
-  /** The pages from the queue's minimum on with a late pointer below `position`, even if its message was moved. */
-  latePages(queue: QueueNumber, position: LogPosition): readonly LatePage[]
-  /** The pointer of a message that was moved up or whose page is in memory (the newest page always is). */
+  /** The moved rows of a queue. The iteration follows changes. */
+  movedRows(queue: QueueNumber): Iterable<{ readonly offset: QueueOffset; readonly position: LogPosition }>
+  /** Whether a message was moved up, or lies between two moved messages of its page. */
+  isAmongMoved(queue: QueueNumber, offset: QueueOffset): boolean
+  /** The pages from the queue's minimum on with a late or moved pointer below `position`, ignoring moved rows. */
+  latePages(queue: QueueNumber, position: LogPosition): Iterable<LatePage>
+  /** The row value of the page that holds an offset, if the page is in memory. */
+  pageInMemory(queue: QueueNumber, offset: QueueOffset): Uint8Array | undefined
+  /** The pointer of a message that has a moved row or whose page is in memory (the newest page always is). */
   pointerInMemory(queue: QueueNumber, offset: QueueOffset): Pointer | undefined
   /** The table key of the page that holds this pointer. */
   pageKey(queue: QueueNumber, offset: QueueOffset): Uint8Array

@@ -1,20 +1,31 @@
 /** Reads messages by queue and offset: the pointer from a page, the bytes from the log, from memory if possible. */
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { jobOwner, type Scheduler } from '../../base/scheduler.ts'
 import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { UnreadableMessages } from './unreadable-messages.ts'
 
+const RETENTION = jobOwner('retention')
+
 export class MessageReader {
   readonly #view: MachineView
   readonly #log: ReplicatedLog
   readonly #unreadable: UnreadableMessages | undefined
+  readonly #scheduler: Scheduler | undefined
 
-  constructor(view: MachineView, log: ReplicatedLog, unreadable?: UnreadableMessages) {
+  constructor(view: MachineView, log: ReplicatedLog, unreadable?: UnreadableMessages, scheduler?: Scheduler) {
+    this.#scheduler = scheduler
     this.#unreadable = unreadable
     this.#view = view
     this.#log = log
+  }
+
+  /** Waits until a search of retention may do `units` of work, because reads of cached pages never yield. */
+  async pace(units: number): Promise<void> {
+    if (this.#scheduler?.mustWait(RETENTION) === true) await this.#scheduler.wait(RETENTION)
+    this.#scheduler?.charge(units)
   }
 
   /** The pointer, if its page is in memory. */
@@ -52,13 +63,32 @@ export class MessageReader {
     const cached = this.cachedPointer(queue, offset)
     if (cached !== undefined) return cached
     const page = await this.#log.readRow(this.#view.pageKey(queue, offset))
-    const inMemory = this.#view.pointerInMemory(queue, offset)
+    const inMemory = this.cachedPointer(queue, offset)
     return inMemory ?? this.#found(queue, offset, page && this.#view.pointerInPage(page, offset))
   }
 
-  /** As `pointer`, but also `undefined` when the bytes are below the floor. */
+  /**
+   * As `pointer`, but also `undefined` when the bytes are below the floor. Usually the message has just expired, which the
+   * machine counts. If it is still wanted it is unreadable, and this is the one place that records that.
+   */
   async readablePointer(queue: QueueNumber, offset: QueueOffset): Promise<Pointer | undefined> {
-    return this.#aboveFloor(queue, offset, await this.pointer(queue, offset))
+    for (;;) {
+      const floor = this.#view.floors.position
+      const pointer = await this.pointer(queue, offset)
+      if (pointer === undefined || pointer.position >= this.#view.floors.position) return pointer
+      // The floor passed the pointer during the lookup, so the message may have been moved meanwhile.
+      if (pointer.position >= floor) continue
+      if (this.#isWanted(queue, offset)) this.#unreadable?.add(queue, offset)
+      return undefined
+    }
+  }
+
+  /** As `pointer`, for the row value of the page that holds an offset. */
+  async page(queue: QueueNumber, offset: QueueOffset): Promise<Uint8Array | undefined> {
+    const inMachine = this.#view.pageInMemory(queue, offset)
+    if (inMachine !== undefined) return inMachine
+    const row = await this.#log.readRow(this.#view.pageKey(queue, offset))
+    return this.#view.pageInMemory(queue, offset) ?? this.#found(queue, offset, row)
   }
 
   /** The page entry of a message, if it is in memory. */
@@ -110,26 +140,16 @@ export class MessageReader {
     offset: QueueOffset,
     known?: Pointer,
   ): Promise<Uint8Array | undefined> {
-    let pointer = this.#aboveFloor(queue, offset, known ?? (await this.pointer(queue, offset)))
+    const isReadable = known !== undefined && known.position >= this.#view.floors.position
+    let pointer = isReadable ? known : await this.readablePointer(queue, offset)
     while (pointer !== undefined) {
       try {
         return await message(pointer)
       } catch (error) {
         if (pointer.position >= this.#view.floors.position) throw error
-        pointer = this.#aboveFloor(queue, offset, pointer)
+        pointer = await this.readablePointer(queue, offset)
       }
     }
-    return undefined
-  }
-
-  /**
-   * Where the message is now; `undefined` if that is below the floor. Usually it has just expired, which the
-   * machine counts. If it is still wanted it is unreadable, and this is the one place that records that.
-   */
-  #aboveFloor(queue: QueueNumber, offset: QueueOffset, known: Pointer | undefined): Pointer | undefined {
-    const pointer = this.#view.movedPointer(queue, offset) ?? known
-    if (pointer === undefined || pointer.position >= this.#view.floors.position) return pointer
-    if (this.#isWanted(queue, offset)) this.#unreadable?.add(queue, offset)
     return undefined
   }
 
@@ -142,11 +162,7 @@ export class MessageReader {
     return false
   }
 
-  #found<T extends Pointer>(
-    queue: QueueNumber,
-    offset: QueueOffset,
-    found: T | null | undefined,
-  ): T | undefined {
+  #found<T>(queue: QueueNumber, offset: QueueOffset, found: T | null | undefined): T | undefined {
     if (found !== null && found !== undefined) return found
     const view = this.#view.queue(queue)
     if (view === undefined || offset < view.minOffset) return undefined

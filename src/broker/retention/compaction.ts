@@ -7,12 +7,12 @@
  */
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { MOVED_MESSAGES_MAX } from '../../base/limits.ts'
 import { OPERATIONS_LEVEL } from '../machine/levels.ts'
 import { trimFilters } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type CompactionLimit, planSegments } from './compaction-plan.ts'
 import type { FloorRaiser, FloorRaiserOptions } from './floor-raiser.ts'
+import { movedRowsExhausted } from './message-mover.ts'
 
 /** How long a step waits for the previous segment to be deleted. */
 const DELETION_MS_MAX = 60_000
@@ -107,11 +107,9 @@ export class Compaction {
         'the oldest segment is not compacted, because it is still being written',
       )
     }
-    const newPointers = (await this.#options.raiser.costs(end))[0]?.newPointers ?? 0
-    if (newPointers > Math.max(0, this.#pointerRoom)) {
-      const message = `compacting the oldest segment would move ${newPointers} more messages, and at most ${MOVED_MESSAGES_MAX} can be moved at a time`
-      throw new BrokerError('LIMIT_REACHED', message)
-    }
+    const { view, raiser } = this.#options
+    if (!Number.isFinite(view.movedRoom)) return
+    if (((await raiser.costs(end))[0]?.newPointers ?? 0) > view.movedRoom) throw movedRowsExhausted(view)
   }
 
   async #begin(): Promise<void> {
@@ -123,7 +121,7 @@ export class Compaction {
   }
 
   get #pointerRoom(): number {
-    return MOVED_MESSAGES_MAX - this.#options.view.movedCount
+    return this.#options.view.movedRoom
   }
 
   /** The end of the last segment that may be compacted. */

@@ -1,6 +1,6 @@
 /**
- * Finds the messages whose bytes lie below a rising floor although they entered their queue later: due delayed messages,
- * committed transactions, retries and dead letters. It reads only pages that have such a pointer, whatever the topic.
+ * Finds the messages below a position whose pointers are out of log order: moved messages, due delayed messages, committed
+ * transactions, retries and dead letters. It reads only pages that have such a pointer, whatever the topic.
  */
 import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
@@ -8,15 +8,9 @@ import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 
-/** For each page, the lowest position among its late pointers that still count. */
-type LowestByPage = Map<number, number>
-
-/** Lives as long as the member, so that a page is not read again for messages that were moved long ago. */
 export class LatePointers {
   readonly #view: MachineView
   readonly #reader: MessageReader
-  /** Of full pages that were read. A pointer counts until its message is moved or trimmed, and neither is ever undone. */
-  readonly #lowest = new Map<QueueNumber, LowestByPage>()
 
   constructor(view: MachineView, reader: MessageReader) {
     this.#view = view
@@ -25,44 +19,29 @@ export class LatePointers {
 
   /** The offsets from the queue's minimum on that were moved to below `target`, or have a late pointer that leads there. */
   async *below(queue: QueueNumber, target: LogPosition): AsyncGenerator<QueueOffset> {
-    yield* this.#view.movedBelow(queue, target)
-    const known = this.#lowest.get(queue)
-    const current: LowestByPage = new Map()
-    for (const { page, position } of this.#view.latePages(queue, target)) {
-      const lowest = known?.get(page) ?? position
-      if (lowest >= target) current.set(page, lowest)
-      else yield* this.#readPage(queue, page, target, current)
+    const view = this.#view
+    await this.#reader.pace(1)
+    // The rows come first, so a row that is merged during the search is found in its page.
+    for (const { offset, position } of view.movedRows(queue)) {
+      if (position < target && offset >= (view.queue(queue)?.minOffset ?? 0)) yield offset
+      await this.#reader.pace(1)
     }
-    if (current.size > 0) this.#lowest.set(queue, current)
-    else this.#lowest.delete(queue)
+    for (const { page } of view.latePages(queue, target)) yield* await this.#inPage(queue, page, target)
   }
 
-  /** Forgets deleted queues. */
-  prune(): void {
-    for (const queue of this.#lowest.keys()) {
-      if (this.#view.queue(queue) === undefined) this.#lowest.delete(queue)
-    }
-  }
-
-  async *#readPage(
-    queue: QueueNumber,
-    page: number,
-    target: LogPosition,
-    into: LowestByPage,
-  ): AsyncGenerator<QueueOffset> {
-    const { minOffset = 0, nextOffset = 0 } = this.#view.queue(queue) ?? {}
-    const pageEnd = (page + 1) * QUEUE_PAGE_POINTERS
-    const end = Math.min(pageEnd, nextOffset)
-    let lowest = Number.POSITIVE_INFINITY
-    for (let at = Math.max(page * QUEUE_PAGE_POINTERS, minOffset); at < end; at++) {
+  async #inPage(queue: QueueNumber, page: number, target: LogPosition): Promise<QueueOffset[]> {
+    const view = this.#view
+    const start = queueOffset(page * QUEUE_PAGE_POINTERS)
+    await this.#reader.pace(QUEUE_PAGE_POINTERS)
+    const row = await this.#reader.page(queue, queueOffset(start + QUEUE_PAGE_POINTERS - 1))
+    const found: QueueOffset[] = []
+    if (row === undefined) return found
+    for (let at = Math.max(start, view.queue(queue)?.minOffset ?? 0); ; at++) {
       const offset = queueOffset(at)
-      const entry = this.#reader.cachedEntry(queue, offset) ?? (await this.#reader.entry(queue, offset))
-      if (entry === undefined || entry.sinceSeconds === 0) continue
-      if (this.#view.movedPointer(queue, offset) !== undefined) continue
-      if (entry.position < target) yield offset
-      // What was just yielded still counts, because its move may fail. What is below the floor can no longer be moved.
-      if (entry.position >= this.#view.floors.position) lowest = Math.min(lowest, entry.position)
+      const [entry, pointer] = [view.entryInPage(row, offset), view.pointerInPage(row, offset)]
+      if (entry === undefined || pointer === undefined) return found
+      if (pointer.position >= target || view.movedPointer(queue, offset) !== undefined) continue
+      if (entry.sinceSeconds > 0 || pointer.position !== entry.position) found.push(offset)
     }
-    if (end === pageEnd) into.set(page, lowest)
   }
 }

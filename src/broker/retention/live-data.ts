@@ -1,20 +1,24 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
 import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
-import type { MachineView } from '../machine/view.ts'
+import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
+import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import { LatePointers } from './late-pointers.ts'
 import { mustMove } from './message-mover.ts'
+import { carriesPage } from './page-merger.ts'
 
 /** An upper estimate of what a move writes besides the message: its part of the command, and its row. */
 const MOVE_OVERHEAD_BYTES = 64
-/** A search yields to the event loop after this many messages, because cached pages never do. */
-const SLICE_MESSAGES = 4_096
+/** The part of that estimate that a page in the log replaces. */
+const MOVED_ROW_BYTES = 32
 
 /** A range of the log that a copy would append again. */
 export interface Extent {
@@ -45,7 +49,8 @@ export interface Survey {
 export class LiveData {
   readonly #options: LiveDataOptions
   readonly late: LatePointers
-  #visited = 0
+  /** For each queue, an offset before which every message was sent below the floor. Searches start there. */
+  readonly #searchStarts = new WeakMap<QueueView, number>()
 
   constructor(options: LiveDataOptions) {
     this.#options = options
@@ -75,13 +80,24 @@ export class LiveData {
     const needed = new Map(
       Array.from(view.mqtt.filters.values(), (one) => [one.fields.queue, neededFrom(one)]),
     )
+    // For each segment, the last message whose page was counted.
+    const paged = new Map<number, QueuePlace>()
     for await (const place of this.messages(end)) {
+      await reader.pace(ITEM_UNITS)
       if (place.offset < (needed.get(place.queue) ?? 0)) continue
       if (omitsStranded && place.offset < (view.queue(place.queue)?.minOffset ?? 0)) continue
       const pointer = await reader.readablePointer(place.queue, place.offset)
       if (pointer === undefined) continue
       const isNew = view.movedPointer(place.queue, place.offset) === undefined
-      add(pointer, isNew ? 1 : 0)
+      let { size } = pointer
+      if (carriesPage(view, place)) {
+        const segment = Math.floor((pointer.position - start) / segmentBytes)
+        const last = paged.get(segment)
+        const isCounted = last?.queue === place.queue && pageOf(last.offset) === pageOf(place.offset)
+        size += (isCounted ? 0 : PAGE_BYTES_MAX) - MOVED_ROW_BYTES
+        paged.set(segment, place)
+      }
+      add({ position: pointer.position, size }, isNew ? 1 : 0)
     }
     for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
     for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
@@ -97,7 +113,7 @@ export class LiveData {
       const pointer = await reader.readablePointer(place.queue, place.offset)
       if (pointer !== undefined && mustMove(view, place, pointer, end))
         bytes += pointer.size + MOVE_OVERHEAD_BYTES
-      await this.#pace()
+      await reader.pace(ITEM_UNITS)
     }
     return bytes
   }
@@ -116,38 +132,34 @@ export class LiveData {
    */
   async *messages(end: () => LogPosition): AsyncGenerator<QueuePlace> {
     const { view } = this.#options
-    this.late.prune()
-    for (const queue of Array.from(view.queues(), (one) => one.queue)) {
-      for (const offsets of [this.late.below(queue, end()), this.#sentBelow(queue, end)]) {
-        for await (const offset of offsets) {
-          yield { queue, offset }
-          await this.#pace()
-        }
+    for (const queue of Array.from(view.queues())) {
+      for (const offsets of [this.late.below(queue.queue, end()), this.#sentBelow(queue, end)]) {
+        for await (const offset of offsets) yield { queue: queue.queue, offset }
       }
     }
-    for (const place of Array.from(view.stranded())) {
-      yield place
-      await this.#pace()
-    }
+    yield* Array.from(view.stranded())
   }
 
   /** The messages that were never moved and entered the queue when they were sent. Their positions ascend. */
-  async *#sentBelow(queue: QueueNumber, end: () => LogPosition): AsyncGenerator<QueueOffset> {
+  async *#sentBelow(source: QueueView, end: () => LogPosition): AsyncGenerator<QueueOffset> {
     const { view, reader } = this.#options
-    const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-    for (let at: number = minOffset; at < nextOffset; at++) {
+    const { queue, minOffset, nextOffset } = source
+    let start = Math.max(minOffset, this.#searchStarts.get(source) ?? 0)
+    let row: Uint8Array | undefined
+    for (let at = start; at < nextOffset; at++) {
       const offset = queueOffset(at)
-      if (view.movedPointer(queue, offset) !== undefined) continue
-      const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
-      if (entry === undefined) continue
+      if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
+        this.#searchStarts.set(source, start)
+        await reader.pace(QUEUE_PAGE_POINTERS)
+        row = await reader.page(queue, offset)
+      }
+      const entry = row && view.entryInPage(row, offset)
+      if (row === undefined || entry === undefined) continue
       // A late pointer ends the search too: every message after it was sent after its bytes were stored.
       if (entry.position >= end()) return
-      if (entry.sinceSeconds === 0) yield offset
+      if (at === start && entry.position < view.floors.position) start++
+      const { position } = view.movedPointer(queue, offset) ?? view.pointerInPage(row, offset) ?? entry
+      if (entry.sinceSeconds === 0 && position === entry.position) yield offset
     }
-  }
-
-  async #pace(): Promise<void> {
-    if (++this.#visited % SLICE_MESSAGES !== 0) return
-    await new Promise<void>((resolve) => this.#options.clock.timer(0, resolve))
   }
 }

@@ -5,13 +5,17 @@
  * that entered before has expired; it is copied only while a group needs it and has move budget left.
  */
 import { type LogPosition, queueOffset, type Millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { MovedItem, Pointer, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type Budget, type Demand, shareBudget } from './move-budget.ts'
 import type { LatePointers } from './late-pointers.ts'
+import { PageMerger } from './page-merger.ts'
 import type { ExpiredRange, QueueTrimmer } from './queue-trimmer.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
@@ -37,7 +41,8 @@ export class MessageMover {
   readonly #reader: MessageReader
   readonly #floor: LogPosition
   readonly #expired: readonly ExpiredRange[]
-  /** Offsets that have budget, by queue: a message that several groups need is charged once. */
+  readonly #merger: PageMerger
+  /** Offsets in flight or parked that have budget, by queue: a message that several groups need is charged once. */
   readonly #granted = new Map<QueueNumber, Set<number>>()
   #items: MovedItem[] = []
   #bytes = 0
@@ -55,30 +60,30 @@ export class MessageMover {
     this.#reader = reader
     this.#floor = floor
     this.#expired = expired
+    this.#merger = new PageMerger(view, log, reader)
   }
 
   /** Moves every message that became due, was committed, dead-lettered or redriven after the floor. */
   async moveUnexpired(late: LatePointers): Promise<void> {
     const expiredEnds = new Map(this.#expired.map(({ queue, end }) => [queue, end]))
-    late.prune()
     for (const queue of Array.from(this.#view.queues(), (one) => one.queue)) {
       for await (const offset of late.below(queue, this.#floor)) {
         if (offset < (expiredEnds.get(queue) ?? 0)) continue
-        const pointer = await this.#reader.readablePointer(queue, offset)
+        const pointer = await this.#pointerOf({ queue, offset })
         if (pointer !== undefined) await this.#move({ queue, offset }, pointer)
       }
     }
-    await this.#propose()
+    await this.#flush()
   }
 
   /** Moves these messages whatever their age, and returns how many it copied. */
   async moveAll(places: AsyncIterable<QueuePlace>): Promise<number> {
     let count = 0
     for await (const place of places) {
-      const pointer = await this.#reader.readablePointer(place.queue, place.offset)
+      const pointer = await this.#pointerOf(place)
       if (pointer !== undefined && (await this.#move(place, pointer))) count++
     }
-    await this.#propose()
+    await this.#flush()
     return count
   }
 
@@ -93,7 +98,7 @@ export class MessageMover {
       budget,
       needs.map((one) => this.#demand(one)),
     )
-    await this.#propose()
+    await this.#flush()
     const refused = needs.flatMap(({ ranges }) => ranges)
     await trimmer.trimTo(refused.map(({ queue, end }) => ({ queue, minOffset: queueOffset(end) })))
   }
@@ -119,21 +124,27 @@ export class MessageMover {
       const used = { bytes: 0, count: 0 }
       for (let place = nextOf(needs); place !== undefined; place = nextOf(needs)) {
         const granted = this.#granted.get(place.queue) ?? new Set()
-        const pointer = granted.has(place.offset)
-          ? undefined
-          : await this.#reader.readablePointer(place.queue, place.offset)
+        const pointer = granted.has(place.offset) ? undefined : await this.#pointerOf(place)
         if (pointer !== undefined) {
-          const fits = used.bytes + pointer.size <= share.bytes && used.count + 1 <= share.count
+          const isHeld = needs.places.length > 0
+          // The count limits memory, and a pointer in a page takes none.
+          const count = isHeld || this.#view.level < RESOURCES_LEVEL ? 1 : 0
+          const fits = used.bytes + pointer.size <= share.bytes && used.count + count <= share.count
           if (!fits) return { used, isSatisfied: false }
           used.bytes += pointer.size
-          used.count++
-          this.#granted.set(place.queue, granted.add(place.offset))
+          used.count += count
+          if (isHeld) this.#granted.set(place.queue, granted.add(place.offset))
           await this.#move(place, pointer)
         }
         dropNext(needs)
       }
       return { used, isSatisfied: true }
     }
+  }
+
+  async #pointerOf({ queue, offset }: QueuePlace): Promise<Pointer | undefined> {
+    await this.#reader.pace(ITEM_UNITS)
+    return this.#reader.readablePointer(queue, offset)
   }
 
   /** Copies the message unless it is safe where it is. True if it does. */
@@ -146,13 +157,28 @@ export class MessageMover {
     return true
   }
 
+  async #flush(): Promise<void> {
+    await this.#propose()
+    await this.#merger.flush()
+  }
+
+  /** Throws LIMIT_REACHED if the rows do not fit the memory. The floor then stays below the messages. */
   async #propose(): Promise<void> {
     if (this.#items.length === 0) return
     const items = this.#items
     this.#items = []
     this.#bytes = 0
+    const view = this.#view
+    const added = items.filter(({ queue, offset }) => view.movedPointer(queue, offset) === undefined)
+    if (added.length > view.movedRoom) throw movedRowsExhausted(view)
     await this.#log.propose(encodeCommand({ type: 'moveUp', items }))
+    for (const item of items) await this.#merger.add(item)
   }
+}
+
+export function movedRowsExhausted({ level, movedCount }: MachineView): BrokerError {
+  const message = `at format level ${level} each moved message takes memory, and those of the oldest segment do not fit beside the ${movedCount} moved so far: upgrade every member, or purge a topic with old messages`
+  return new BrokerError('LIMIT_REACHED', message)
 }
 
 /** Whether a needed message would be lost if the floor rose to `floor` now. */

@@ -24,10 +24,10 @@ export async function shareBudget(budget: Budget, demands: readonly Demand[]): P
   let open = demands
   while (open.length > 0) {
     const share = { bytes: bytes / open.length, count: count / open.length }
-    const countBefore = count
+    const bytesBefore = bytes
     const unsatisfied: Demand[] = []
     for (const demand of open) if (!(await offer(demand, share))) unsatisfied.push(demand)
-    if (count === countBefore && unsatisfied.length === open.length) break
+    if (bytes === bytesBefore && unsatisfied.length === open.length) break
     open = unsatisfied
   }
   // The remainder is too small to divide, but may still hold a message.

@@ -151,7 +151,7 @@ export class QueueTrimmer {
   async planCompacted(floor: FloorMark, since: Millis): Promise<Trim['queues']> {
     const queues: Trim['queues'][number][] = []
     for (const [, queue] of this.#queues()) {
-      if (this.#view.movedPointer(queue.queue, queue.minOffset) === undefined) continue
+      if (!this.#view.isAmongMoved(queue.queue, queue.minOffset)) continue
       if (((await entryTimeOf(this.#reader, queue.queue, queue.minOffset)) ?? since) >= since) continue
       const end = await this.#firstAfterFloor(queue, floor)
       const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))

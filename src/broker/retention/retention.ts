@@ -23,6 +23,7 @@ import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.
 import type { MachineView } from '../machine/view.ts'
 import { positionByTime } from '../query/position-by-time.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
+import { PageMerger } from './page-merger.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -97,10 +98,11 @@ export class Retention {
 
   /** Deletes what has expired, on the leader. It also runs periodically. */
   async deleteExpired(): Promise<void> {
-    const { view, logger } = this.#options
+    const { view, log, reader, logger, hasSpace } = this.#options
     const before = view.losses()
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
+      await this.#exclusively(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       await this.#round()
     } finally {

@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import { MOVED_MESSAGES_MAX } from '../../base/limits.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
 import type {
   CompactionPlan,
@@ -40,7 +39,8 @@ const LIMITS: Readonly<Record<string, string>> = {
     'a member lacks the later segments. Wait for it, or add --ignore-lagging; it then needs a state transfer',
   diskSpace:
     'a disk has no room for the live data of the next segment. Free some space on it, or purge a topic with old messages',
-  movedMessages: `more than ${MOVED_MESSAGES_MAX} messages would have to be moved. Purge a topic with old messages, or shorten its retention`,
+  movedMessages:
+    'the moved messages would not fit the memory. Upgrade every member, which ends this limit, or purge a topic with old messages',
 }
 
 type Client = FailoverClient<StorageCalls>

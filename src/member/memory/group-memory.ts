@@ -32,6 +32,8 @@ export interface GroupMemoryOptions {
   /** The number of message ids in the deduplication window; `undefined` at a format level that needs no send quota. */
   readonly dedupeIds: () => number | undefined
   readonly setInFlightCapacity: (messages: number) => void
+  /** Called about once a second with the plan of the smallest limit. */
+  readonly setPlan?: (plan: MemoryPlan) => void
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -134,6 +136,7 @@ export class GroupMemory {
   #applyPlan(): void {
     const { dedupeIds, setInFlightCapacity, clock } = this.#options
     const plan = this.#smallestPlan()
+    this.#options.setPlan?.(plan)
     setInFlightCapacity(this.exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
     const ids = dedupeIds()
     if (ids === undefined || !Number.isFinite(plan.dedupeIds)) this.#quota = undefined

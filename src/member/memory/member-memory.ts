@@ -77,6 +77,9 @@ export class MemberMemory {
       ask: (peer) => calls.toMember(MEMORY_CALL, peer, undefined),
       own: () => this.report(),
       dedupeIds: () => (machine.level >= SPEED_LEVEL ? undefined : machine.dedupeWindow().ids),
+      setPlan: (smallest) => {
+        memory.plan = smallest
+      },
       setInFlightCapacity: (messages) => {
         const rises = messages > memory.inFlightShared
         memory.inFlightShared = messages

@@ -18,6 +18,7 @@ import { requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { joinAs, knownGroup } from '../machine/support/cluster.ts'
 import { connectOf, found, progressOf } from '../machine/support/mqtt-scene.ts'
 import { DAY_MS, MqttWorld, publicationOf, publishOf, SIGNAL } from '../support/mqtt-world.ts'
+import { movedMessages } from '../support/retention-world.ts'
 
 const HOUR_MS = 3_600_000
 const RESERVE_BYTES = 1 << 22
@@ -169,7 +170,7 @@ test('a compaction keeps what is owed, and neither plans nor copies what subscri
   expect([target >= 5 * SEGMENT_BYTES, copiedBytes < SEGMENT_BYTES / 2]).toEqual([true, true])
   for (let start = 0; start < target; )
     start = await sim.finish(compaction.step({ ignoreLagging: false, target }), 100)
-  expect(sim.broker.machine.movedCount).toBe(BACKLOG.length)
+  expect(movedMessages(sim.broker.machine)).toBe(BACKLOG.length)
   sim.crash(new Prng(1))
   world.sim = await SimBroker.start({ ...BY_TIME, after: sim })
   await expectKept(world, BACKLOG)

@@ -36,6 +36,7 @@ import {
 import { SimKv } from '../../support/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 import { LiteWorld } from '../support/lite-world.ts'
+import { movedMessages } from '../support/retention-world.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const SEGMENT_MESSAGES = 800
@@ -267,7 +268,7 @@ describe('a compaction', () => {
     const step = sim.finish(compaction.step({ ...REQUEST, target: 1 }), 100)
     await expect(step).rejects.toMatchObject({ code: 'DISK_FULL' })
     expect(sim.broker.machine.floors).toEqual({ position: 0, rising: 0 })
-    expect(sim.broker.machine.movedCount).toBe(0)
+    expect(movedMessages(sim.broker.machine)).toBe(0)
   })
 
   test('leaves a moved message to be found by id and key, in an index that is built afterwards', async () => {
@@ -280,7 +281,7 @@ describe('a compaction', () => {
     await compact(sim)
     const after = await crash(sim)
     const { machine: view, reader } = after.broker
-    expect(view.movedCount).toBe(1)
+    expect(movedMessages(view)).toBe(1)
     const index = await MessageIndex.open({
       view,
       reader,
@@ -327,13 +328,13 @@ describe('a compaction', () => {
     await sim.run(HOUR_MS, MINUTE_MS)
     await sim.finish(sim.admin.deleteTopic('noisy'))
     await compact(sim)
-    expect(sim.broker.machine.movedCount).toBe(20)
+    expect(movedMessages(sim.broker.machine)).toBe(20)
     await sim.run(HOUR_MS - 5 * MINUTE_MS, MINUTE_MS)
     expect(messageCount(sim, 't')).toBe(20)
     await sim.run(10 * MINUTE_MS, MINUTE_MS)
     expect(await drain(sim, 't')).toEqual(younger)
     await sim.run(HOUR_MS, MINUTE_MS)
-    expect([messageCount(sim, 't'), sim.broker.machine.movedCount]).toEqual([0, 0])
+    expect([messageCount(sim, 't'), movedMessages(sim.broker.machine)]).toEqual([0, 0])
   })
 
   test('does not make the size limit take the moved messages early', async () => {
@@ -343,7 +344,7 @@ describe('a compaction', () => {
     await fill(sim, 'noisy', 2 * SEGMENT_MESSAGES)
     await sim.finish(sim.broker.retention.purge.run('noisy'))
     await compact(sim)
-    expect(sim.broker.machine.movedCount).toBe(1.5 * SEGMENT_MESSAGES)
+    expect(movedMessages(sim.broker.machine)).toBe(1.5 * SEGMENT_MESSAGES)
     while (logBytes(sim) <= 6 * SEGMENT_BYTES) await fill(sim, 'noisy', 200)
     await sim.run(30_000, 1_000)
     expect(messageCount(sim, 't')).toBe(1.5 * SEGMENT_MESSAGES)

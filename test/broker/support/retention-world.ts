@@ -1,10 +1,12 @@
 /** A broker with small segments, topic `t` of one queue and consumer group `g`, for tests of what retention keeps. */
 import { expect } from 'vitest'
+import { queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
 import { encodeCommand, parseTransactionId } from '../../../src/broker/machine/index.ts'
+import type { MachineView } from '../../../src/broker/machine/view.ts'
 import {
   bodyText,
   delayed,
@@ -142,6 +144,15 @@ export class RetentionWorld {
     )
     return messages.map(({ offset }) => offset)
   }
+}
+
+/** The queued messages that were moved. Exact if they are adjacent within each page. */
+export function movedMessages(view: MachineView): number {
+  let count = 0
+  for (const { queue, minOffset, nextOffset } of view.queues()) {
+    for (let at: number = minOffset; at < nextOffset; at++) if (view.isAmongMoved(queue, queueOffset(at))) count++
+  }
+  return count
 }
 
 export function numbered(prefix: string, count: number): string[] {

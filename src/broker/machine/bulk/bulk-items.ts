@@ -20,7 +20,7 @@ import { noteWork, unpark } from '../fifo/lane-updates.ts'
 import { endLitePosition, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
 import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
-import { forgetMoved } from '../retention/move-up.ts'
+import { forgetMoved, removeMovedRow } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { consumersToReset } from '../consume/reset-offsets.ts'
 import { keyText, type MachineState } from '../state.ts'
@@ -276,7 +276,5 @@ function removeMoved(state: MachineState, number: number, offset: QueueOffset): 
   const queue = state.topics.queues.get(number)
   const moved = queue?.moved.get(offset)
   if (queue === undefined || moved === undefined) return
-  queue.moved.delete(offset)
-  state.movedBytes -= moved.size
-  state.rows.remove(moved)
+  removeMovedRow(state, queue, moved)
 }

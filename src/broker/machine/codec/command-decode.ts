@@ -149,6 +149,15 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:
       return { type: 'setGrace', reviewedPausedMs: body.uint64(), endsAt: body.uint64() }
+    case COMMAND_KINDS.mergeMoved:
+      return {
+        type: 'mergeMoved',
+        pages: readList(body, 16, (item) => ({
+          queue: item.uint32(),
+          page: item.uint64(),
+          row: item.bytes32(),
+        })),
+      }
     case COMMAND_KINDS.dropPages:
       return { type: 'dropPages', queue: body.uint32(), endPage: body.uint64() }
     case COMMAND_KINDS.fire:

@@ -56,6 +56,7 @@
  * 127 and 128          MQTT: see `mqtt-codec.ts`
  * 129 and 130          AMQP: see `amqp-codec.ts`
  * 131 noteRepeats      see `note-repeats.ts`
+ * 140 mergeMoved       list of: u32 queue, u64 page number, u32 length, the value of the page row
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -144,6 +145,7 @@ export const COMMAND_KINDS = {
   floor: 15,
   trim: 16,
   moveUp: 17,
+  mergeMoved: 140,
   dropPages: 18,
   activate: 19,
   updateTopic: 20,
@@ -427,6 +429,10 @@ function writeBody(
       return
     case 'setGrace':
       into.uint64(command.reviewedPausedMs).uint64(command.endsAt)
+      return
+    case 'mergeMoved':
+      into.uint32(command.pages.length)
+      for (const { queue, page, row } of command.pages) into.uint32(queue).uint64(page).bytes32(row)
       return
     case 'dropPages':
       into.uint32(command.queue).uint64(command.endPage)

@@ -4,7 +4,7 @@
  * until it is drained, so every pointer is either in memory or in the tables.
  *
  * Page row:                              Pointer, 20 bytes:
- *   0  u8   version, 1 or 2                0  u64  position in the log
+ *   0  u8   version, 1 to 3                0  u64  position in the log
  *   1  u8   0                              8  u32  size
  *   2  u16  number of pointers            12  u32  tag CRC-32
  *   4  u32  0                             16  u32  since
@@ -17,21 +17,27 @@
  * A page that holds a FIFO message has version 2: the pointers are followed by a u32 order hash for each of them
  * (`orderHashOf`), 0 for a message of another type.
  *
+ * A page with a moved message has version 3: the order hashes are followed by a u64 for each pointer, the position of the
+ * message's copy or 0. The pointer keeps the original position, which orders messages across queues and decides expiry.
+ *
  * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
-import { putUint32, putUint64, uint32At, uint64At, type Writer } from '../../../base/bytes.ts'
+import { putUint32, putUint64, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
-import { LatePages } from './late-pages.ts'
+import { type LatePage, LatePages } from './late-pages.ts'
 import { isLightQueue } from './light-queues.ts'
 import { PageSums } from './page-sums.ts'
 import { QueueBytes } from './queue-bytes.ts'
+import { DigestSum, laneA, rowCrc } from '../rows/digest.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import {
+  PAGE_MOVED_VERSION,
   PAGE_ORDER_VERSION,
+  pageRowKey,
   pageRowKeys,
   ROW_VERSION,
   startKey,
@@ -40,12 +46,21 @@ import {
 } from '../rows/tables.ts'
 
 export const PAGE_HEADER_BYTES = 16
-export const ORDER_HASH_BYTES = 4
+const ORDER_HASH_BYTES = 4
+const MOVED_POSITION_BYTES = 8
+export const PAGE_BYTES_MAX = pageBytes(PAGE_MOVED_VERSION, QUEUE_PAGE_POINTERS)
 const POINTERS_AT_FIRST = 8
 
 /** The page that holds an offset. */
 export function pageOf(offset: number): number {
   return Math.floor(offset / QUEUE_PAGE_POINTERS)
+}
+
+/** The length of a page row with `count` pointers. */
+export function pageBytes(version: number, count: number): number {
+  const hashBytes = version >= PAGE_ORDER_VERSION ? ORDER_HASH_BYTES : 0
+  const movedBytes = version >= PAGE_MOVED_VERSION ? MOVED_POSITION_BYTES : 0
+  return PAGE_HEADER_BYTES + count * (POINTER_BYTES + hashBytes + movedBytes)
 }
 
 /** One page in memory. Its buffer grows up to a full page. */
@@ -56,6 +71,8 @@ export class Page extends Row {
   #bytes = new Uint8Array(POINTERS_AT_FIRST * POINTER_BYTES)
   /** One per message; `undefined` while all are 0. */
   #orderHashes: number[] | undefined
+  /** One per message: the position of its copy, or 0. Rule: `undefined` if `#orderHashes` is. */
+  #movedTo: number[] | undefined
 
   constructor(queue: Queue, number: number) {
     super()
@@ -67,6 +84,7 @@ export class Page extends Row {
     assert(this.count < QUEUE_PAGE_POINTERS, 'a page has room')
     if (orderHash !== 0) this.#orderHashes ??= Array.from({ length: this.count }, () => 0)
     this.#orderHashes?.push(orderHash)
+    this.#movedTo?.push(0)
     const at = this.count * POINTER_BYTES
     if (at === this.#bytes.byteLength) this.#grow()
     putUint64(this.#bytes, at, position)
@@ -74,6 +92,14 @@ export class Page extends Row {
     putUint32(this.#bytes, at + 12, tagHash)
     putUint32(this.#bytes, at + 16, sinceSeconds)
     this.count++
+  }
+
+  /** Records the position of a message's copy. */
+  move(slot: number, position: LogPosition): void {
+    assert(slot >= 0 && slot < this.count, 'a moved message is in its page', { slot })
+    this.#orderHashes ??= Array.from({ length: this.count }, () => 0)
+    this.#movedTo ??= Array.from({ length: this.count }, () => 0)
+    this.#movedTo[slot] = position
   }
 
   #grow(): void {
@@ -87,14 +113,18 @@ export class Page extends Row {
     this.#bytes = new Uint8Array(QUEUE_PAGE_POINTERS * POINTER_BYTES)
     const hashesAt = PAGE_HEADER_BYTES + count * POINTER_BYTES
     this.#bytes.set(row.subarray(PAGE_HEADER_BYTES, hashesAt))
-    if (row[0] === PAGE_ORDER_VERSION) {
+    if (row[0] !== ROW_VERSION) {
       this.#orderHashes = Array.from({ length: count }, (_, slot) => uint32At(row, hashesAt + 4 * slot))
+    }
+    if (row[0] === PAGE_MOVED_VERSION) {
+      this.#movedTo = Array.from({ length: count }, (_, slot) => movedPositionIn(row, slot))
     }
     this.count = count
   }
 
   pointer(slot: number): Pointer | undefined {
-    return slot >= 0 && slot < this.count ? readPointer(this.#bytes, slot * POINTER_BYTES) : undefined
+    if (slot < 0 || slot >= this.count) return undefined
+    return readPointer(this.#bytes, slot * POINTER_BYTES, this.#movedTo?.[slot] ?? 0)
   }
 
   entry(slot: number): QueueEntry | undefined {
@@ -102,8 +132,20 @@ export class Page extends Row {
     return readEntry(this.#bytes, slot * POINTER_BYTES, this.#orderHashes?.[slot] ?? 0)
   }
 
+  /** The value of the page's row. */
+  encode(): Uint8Array {
+    const into = new Writer(this.sizeHint())
+    this.writeValue(into)
+    return into.done()
+  }
+
+  get #version(): number {
+    if (this.#movedTo !== undefined) return PAGE_MOVED_VERSION
+    return this.#orderHashes === undefined ? ROW_VERSION : PAGE_ORDER_VERSION
+  }
+
   override sizeHint(): number {
-    return 14 + PAGE_HEADER_BYTES + this.count * (POINTER_BYTES + ORDER_HASH_BYTES)
+    return 14 + pageBytes(this.#version, this.count)
   }
 
   override writeKey(into: Writer): void {
@@ -111,11 +153,11 @@ export class Page extends Row {
   }
 
   override writeValue(into: Writer): void {
-    into.uint8(this.#orderHashes === undefined ? ROW_VERSION : PAGE_ORDER_VERSION)
-    into.uint8(0).uint16(this.count).uint32(0)
+    into.uint8(this.#version).uint8(0).uint16(this.count).uint32(0)
     into.uint64(this.number * QUEUE_PAGE_POINTERS)
     into.raw(this.#bytes.subarray(0, this.count * POINTER_BYTES))
     for (const orderHash of this.#orderHashes ?? []) into.uint32(orderHash)
+    for (const position of this.#movedTo ?? []) into.uint64(position)
   }
 
   override lanesMoved(deltaA: number, deltaB: number): void {
@@ -141,9 +183,9 @@ export class Queue extends Row {
   /** The digest sums of all pages of the queue. */
   readonly pages = new PageSums()
   readonly bytes = new QueueBytes()
-  /** Messages that were moved up. These override the pointers in the pages. */
+  /** The moved rows of the queue, which override the pointers in its pages. */
   readonly moved = new Map<QueueOffset, Moved>()
-  /** `undefined` until the queue has a late pointer. */
+  /** `undefined` until the queue has a late or moved pointer in a page. */
   late: LatePages | undefined
 
   constructor(queue: QueueNumber, topicId: TopicId, queueId: number) {
@@ -178,7 +220,7 @@ export class Queue extends Row {
     assert(page.number * QUEUE_PAGE_POINTERS + page.count === offset, 'pages have no holes')
     page.add(position, size, tagHash, sinceSeconds, orderHash)
     this.bytes.add(offset, size)
-    if (sinceSeconds > 0) this.addLate(page.number, position)
+    if (sinceSeconds > 0) this.latePages().add(page.number, position)
     this.nextOffset = (offset + 1) as QueueOffset
     rows.touch(page)
     rows.touch(this)
@@ -187,10 +229,38 @@ export class Queue extends Row {
     return offset
   }
 
-  /** Records that a page has a late pointer to this position. */
-  addLate(page: number, position: number): void {
-    this.late ??= new LatePages()
-    this.late.add(page, position)
+  latePages(): LatePages {
+    return (this.late ??= new LatePages())
+  }
+
+  /**
+   * Brings a page into memory until the next drain, and marks it as changed. Unless the page is the newest, `row` must be
+   * its current value, or the result is `undefined`. That also holds for an undrained page, because members drain at
+   * different times and must agree.
+   */
+  reopenPage(rows: RowTracker, number: number, row: Uint8Array): Page | undefined {
+    const page = this.page?.number === number ? this.page : this.#reopenFull(number, row)
+    if (page !== undefined) rows.touch(page)
+    return page
+  }
+
+  #reopenFull(number: number, row: Uint8Array): Page | undefined {
+    const key = pageRowKey(this.queue, number)
+    const undrained = this.full?.get(number)
+    const expected = undrained ? laneA(rowCrc(key, undrained.encode())) : this.pages.sumOf(number)
+    const sum = new DigestSum()
+    sum.addRow(key, row)
+    if (sum.a !== expected || row.byteLength !== pageBytes(row[0] ?? 0, QUEUE_PAGE_POINTERS)) return undefined
+    if (undrained !== undefined) return undrained
+    const page = new Page(this, number)
+    page.fill(row, QUEUE_PAGE_POINTERS)
+    // The digest already includes the page.
+    page.laneA = sum.a
+    page.laneB = sum.b
+    page.saved = true
+    this.full ??= new Map()
+    this.full.set(number, page)
+    return page
   }
 
   #keepFull(page: Page | undefined): void {
@@ -200,22 +270,22 @@ export class Queue extends Row {
   }
 
   /** The page in memory that holds an offset. */
-  #pageAt(offset: number): Page | undefined {
+  pageAt(offset: number): Page | undefined {
     const number = pageOf(offset)
     return this.page?.number === number ? this.page : this.full?.get(number)
   }
 
-  /** The pointer at an offset if the message was moved up or its page is in memory. */
+  /** The pointer at an offset if the message has a moved row or its page is in memory. */
   pointerInMemory(offset: QueueOffset): Pointer | undefined {
     const moved = this.moved.get(offset)
     if (moved !== undefined) return moved.pointer()
-    const page = this.#pageAt(offset)
+    const page = this.pageAt(offset)
     return page?.pointer(offset - page.number * QUEUE_PAGE_POINTERS)
   }
 
   /** The entry at an offset, if its page is in memory. */
   entryInMemory(offset: number): QueueEntry | undefined {
-    const page = this.#pageAt(offset)
+    const page = this.pageAt(offset)
     return page?.entry(offset - page.number * QUEUE_PAGE_POINTERS)
   }
 
@@ -261,10 +331,11 @@ export class Queue extends Row {
 /** The pointer of `offset` in the bytes of a page row; `undefined` when the page does not hold it. */
 export function pointerInPage(page: Uint8Array, offset: number): Pointer | undefined {
   const slot = slotInPage(page, offset)
-  return slot === undefined ? undefined : readPointer(page, PAGE_HEADER_BYTES + slot * POINTER_BYTES)
+  if (slot === undefined) return undefined
+  return readPointer(page, PAGE_HEADER_BYTES + slot * POINTER_BYTES, movedPositionIn(page, slot))
 }
 
-/** Like `pointerInPage`, but returns the whole entry. */
+/** Like `pointerInPage`, but returns the whole entry, with the original position of a moved message. */
 export function entryInPage(page: Uint8Array, offset: number): QueueEntry | undefined {
   const slot = slotInPage(page, offset)
   if (slot === undefined) return undefined
@@ -273,16 +344,20 @@ export function entryInPage(page: Uint8Array, offset: number): QueueEntry | unde
   return readEntry(page, at, orderHash)
 }
 
-/** The lowest position among the late pointers of a page row of valid length; `undefined` without one. */
-export function lowestLatePosition(page: Uint8Array): number | undefined {
-  let lowest: number | undefined
-  const end = PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES
-  for (let at = PAGE_HEADER_BYTES; at < end; at += POINTER_BYTES) {
-    if (uint32At(page, at + 16) === 0) continue
-    const position = uint64At(page, at)
-    if (lowest === undefined || position < lowest) lowest = position
+/** Describes the late and moved pointers of a page row of valid length; `undefined` without one. */
+export function latePageOf(page: number, row: Uint8Array): LatePage | undefined {
+  const late = { page, position: Number.POSITIVE_INFINITY, movedBytes: 0, movedStart: 0, movedEnd: 0 }
+  for (let slot = 0, count = countOf(row); slot < count; slot++) {
+    const at = PAGE_HEADER_BYTES + slot * POINTER_BYTES
+    const movedTo = movedPositionIn(row, slot)
+    if (movedTo !== 0) {
+      if (late.movedEnd === 0) late.movedStart = slot
+      late.movedEnd = slot + 1
+      late.movedBytes += uint32At(row, at + 8)
+    } else if (uint32At(row, at + 16) === 0) continue
+    late.position = Math.min(late.position, movedTo || uint64At(row, at))
   }
-  return lowest
+  return Number.isFinite(late.position) ? late : undefined
 }
 
 /** The total size of the messages in a page row of valid length. */
@@ -302,28 +377,42 @@ function orderHashAt(page: Uint8Array, slot: number): number {
   return PAGE_HEADER_BYTES + countOf(page) * POINTER_BYTES + slot * ORDER_HASH_BYTES
 }
 
+function movedPositionAt(page: Uint8Array, slot: number): number {
+  return orderHashAt(page, countOf(page)) + slot * MOVED_POSITION_BYTES
+}
+
+/** 0 unless the message was moved. */
+function movedPositionIn(page: Uint8Array, slot: number): number {
+  return page[0] === PAGE_MOVED_VERSION ? uint64At(page, movedPositionAt(page, slot)) : 0
+}
+
 /** The slot of an offset; `undefined` unless the page contains its complete entry. */
 function slotInPage(page: Uint8Array, offset: number): number | undefined {
   const version = page[0]
-  const isKnown = version === ROW_VERSION || version === PAGE_ORDER_VERSION
+  const isKnown = version === ROW_VERSION || version === PAGE_ORDER_VERSION || version === PAGE_MOVED_VERSION
   if (page.byteLength < PAGE_HEADER_BYTES || !isKnown) return undefined
   if (uint32At(page, 8) > 0x1f_ffff) return undefined
   const slot = offset - uint64At(page, 8)
   if (slot < 0 || slot >= countOf(page)) return undefined
   const at = PAGE_HEADER_BYTES + slot * POINTER_BYTES
+  if (version === PAGE_MOVED_VERSION) {
+    const movedAt = movedPositionAt(page, slot)
+    if (movedAt + MOVED_POSITION_BYTES > page.byteLength || uint32At(page, movedAt) > 0x1f_ffff)
+      return undefined
+  }
   const end = version === ROW_VERSION ? at + POINTER_BYTES : orderHashAt(page, slot) + ORDER_HASH_BYTES
   return end > page.byteLength || uint32At(page, at) > 0x1f_ffff ? undefined : slot
 }
 
-function readPointer(bytes: Uint8Array, at: number): Pointer {
+function readPointer(bytes: Uint8Array, at: number, movedTo: number): Pointer {
   return {
-    position: uint64At(bytes, at) as LogPosition,
+    position: (movedTo || uint64At(bytes, at)) as LogPosition,
     size: uint32At(bytes, at + 8),
     tagHash: uint32At(bytes, at + 12),
   }
 }
 
 function readEntry(bytes: Uint8Array, at: number, orderHash: number): QueueEntry {
-  const { position, size, tagHash } = readPointer(bytes, at)
+  const { position, size, tagHash } = readPointer(bytes, at, 0)
   return { sinceSeconds: uint32At(bytes, at + 16), orderHash, position, size, tagHash }
 }

@@ -3,14 +3,14 @@
  * The pages of a deleted queue do not count, and their deletion is resumed.
  */
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
-import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
 import {
-  lowestLatePosition,
+  latePageOf,
   messageBytesInPage,
-  ORDER_HASH_BYTES,
   Page,
   PAGE_HEADER_BYTES,
+  pageBytes,
   pageOf,
   type Queue,
 } from './consume-queue.ts'
@@ -21,7 +21,7 @@ import type { PageSummary } from './page-summaries.ts'
 import { PageSums } from './page-sums.ts'
 import { blockOf } from './queue-bytes.ts'
 import type { MachineState } from '../state.ts'
-import { PAGE_ORDER_VERSION, pageRowKeys } from '../rows/tables.ts'
+import { pageRowKeys } from '../rows/tables.ts'
 
 interface FoundPage {
   readonly number: number
@@ -59,8 +59,8 @@ export class PageLoader {
     const page: FoundPage = { number: reader.uint64(), key, value }
     reader.end()
     checkPage(page)
-    const position = lowestLatePosition(value)
-    if (position !== undefined) this.#addLate(queue, { page: page.number, position })
+    const late = latePageOf(page.number, value)
+    if (late !== undefined) this.#addLate(queue, late)
     this.#addSize(queue, page.number, messageBytesInPage(value))
     const found = this.#found.get(queue)
     if (found === undefined) {
@@ -155,7 +155,8 @@ export class PageLoader {
     }
     queue.pages.add(newest.number)
     const late = this.#late.get(queue.queue)?.sort((one, other) => one.page - other.page) ?? []
-    for (const { page: number, position } of late) queue.addLate(number, position)
+    for (const one of late) queue.latePages().set(one)
+    this.#state.movedBytes += queue.late?.movedBytes(queue.minOffset, queue.nextOffset) ?? 0
     const sizes = this.#sizes.get(queue.queue)?.sort((one, other) => one.offset - other.offset) ?? []
     for (const { offset, bytes } of sizes) queue.bytes.add(offset, bytes)
     this.#state.topics.trimmed(queue, found.first * QUEUE_PAGE_POINTERS)
@@ -176,8 +177,7 @@ function checkPage(page: FoundPage): void {
   const count = pointerCount(page)
   const fits = count > 0 && count <= QUEUE_PAGE_POINTERS
   const first = new Reader(page.value, 8).uint64()
-  const slotBytes = POINTER_BYTES + (page.value[0] === PAGE_ORDER_VERSION ? ORDER_HASH_BYTES : 0)
-  if (!fits || page.value.byteLength !== PAGE_HEADER_BYTES + count * slotBytes) {
+  if (!fits || page.value.byteLength !== pageBytes(page.value[0] ?? 0, count)) {
     throw new BytesError('the length of a page does not match its pointer count')
   }
   if (first !== page.number * QUEUE_PAGE_POINTERS)

@@ -173,6 +173,7 @@ export function trimQueue(state: MachineState, queue: Queue, to: QueueOffset, ke
   state.redriven.dropBelow(queue.queue, min)
   const before = queue.minOffset
   queue.minOffset = min
+  state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)
   state.rows.touch(queue)

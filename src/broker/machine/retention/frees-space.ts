@@ -10,6 +10,7 @@ import { COMMAND_KINDS } from '../codec/command-encode.ts'
 
 const COPYING: ReadonlySet<number> = new Set([
   COMMAND_KINDS.moveUp,
+  COMMAND_KINDS.mergeMoved,
   COMMAND_KINDS.moveTimers,
   COMMAND_KINDS.moveTransactions,
   // moveEntries, of the ledgers.

@@ -46,6 +46,7 @@ function moveItem(state: MachineState, item: MovedItem, position: LogPosition): 
   const tagHash = readStoredHeader(item.stored)?.tagHash ?? 0
   const moved = new Moved(queue.queue, item.offset, { position, size: item.stored.byteLength, tagHash })
   queue.moved.set(item.offset, moved)
+  state.movedRows++
   state.movedBytes += moved.size
   state.rows.touch(moved)
 }
@@ -78,18 +79,19 @@ export function forgetMoved(state: MachineState, queue: Queue, offsets: Iterable
     const moved = queue.moved.get(offset)
     if (moved === undefined) continue
     consumers ??= [...consumersOf(state, queue)]
-    if (isNeeded(queue, offset, consumers)) continue
-    queue.moved.delete(offset)
-    state.movedBytes -= moved.size
-    state.rows.remove(moved)
+    if (!isNeeded(queue, offset, consumers)) removeMovedRow(state, queue, moved)
   }
 }
 
-/** Deletes all moved rows of a queue that is being deleted. */
+/** Forgets the moved messages of a queue that is being deleted. */
 export function forgetAllMoved(state: MachineState, queue: Queue): void {
-  for (const moved of queue.moved.values()) {
-    state.movedBytes -= moved.size
-    state.rows.remove(moved)
-  }
-  queue.moved.clear()
+  for (const moved of queue.moved.values()) removeMovedRow(state, queue, moved)
+  state.movedBytes -= queue.late?.movedBytes(queue.minOffset, queue.nextOffset) ?? 0
+}
+
+export function removeMovedRow(state: MachineState, queue: Queue, moved: Moved): void {
+  queue.moved.delete(moved.offset)
+  state.movedRows--
+  state.movedBytes -= moved.size
+  state.rows.remove(moved)
 }

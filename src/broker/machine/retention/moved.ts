@@ -1,6 +1,7 @@
 /**
  * A message that was moved up. Its queue's page still points to the old position, and this row to the new one. The row
- * exists while the message is at or above the queue's minimum, or a group has it in flight or parked.
+ * exists while the message is at or above the queue's minimum, or a group has it in flight or parked. From level 15 the
+ * leader merges the rows at or above the minimum into their pages (`merge-moved.ts`).
  *
  * Moved row: u8 version, u64 position, u32 size, u32 tag CRC-32.
  */

@@ -249,6 +249,7 @@ export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
   if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const moved = new Moved(queue.queue, offset, pointer)
   queue.moved.set(offset, moved)
+  state.movedRows++
   state.movedBytes += moved.size
   state.rows.restore(moved, row.key, row.value)
 }

@@ -143,6 +143,8 @@ export const GROUP_ATTRIBUTES_VERSION = 3
 export const GROUP_TAGGED_VERSION = 4
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
+/** The version of a page that holds the position of a moved message. */
+export const PAGE_MOVED_VERSION = 3
 /** The version of a FIFO group's claim row, which holds its lane and its place in the lane. */
 export const CLAIM_LANE_VERSION = 2
 
@@ -164,7 +166,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_SET_BACK_VERSION,
   [TABLE_TOPIC]: TOPIC_TAGGED_VERSION,
   [TABLE_GROUP]: GROUP_TAGGED_VERSION,
-  [TABLE_PAGE]: PAGE_ORDER_VERSION,
+  [TABLE_PAGE]: PAGE_MOVED_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,

@@ -247,6 +247,7 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     },
   ],
   ({ queue, offset }) => [
+    { type: 'mergeMoved', pages: [{ queue, page: 0, row: new Uint8Array() }] },
     { type: 'moveUp', items: [{ queue, offset, position: 0 as LogPosition, stored: storedMessage(1) }] },
   ],
   ({ queue, offset }) => [{ type: 'trim', queues: [{ queue, minOffset: offset }] }],

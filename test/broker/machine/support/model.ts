@@ -132,6 +132,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'floor':
       case 'trim':
       case 'moveUp':
+      case 'mergeMoved':
       case 'dropPages':
       case 'openLite':
       case 'syncLite':

@@ -176,6 +176,13 @@ export const SAMPLES: readonly Command[] = [
       stored: Buffer.from(storedMessage(id)),
     })),
   },
+  {
+    type: 'mergeMoved',
+    pages: [
+      { queue: 1, page: 0, row: new Uint8Array() },
+      { queue: 4, page: FAR, row: Uint8Array.of(1, 2) },
+    ],
+  },
   { type: 'dropPages', queue: 4, endPage: FAR },
   {
     type: 'noteRepeats',
