@@ -1,6 +1,7 @@
 /** The simulator's seeds as tests that a mutant must fail. Only `npm run mutants` runs them. */
 import { describe, expect, test } from 'vitest'
 import { type Kind, runOne } from '../sim/campaign.ts'
+import { DIRECTED } from '../sim/service/settings.ts'
 
 /** A seed of the service ring takes minutes on a slow host. */
 const SEED_MS_MAX = 900_000
@@ -10,6 +11,7 @@ describe.each<[Kind, number]>([
   ['broker', 100],
   ['ledger', 100],
   ['node', 20],
+  ['directed', 2 * DIRECTED.length],
   ['service', 30],
 ])('%s', (kind, count) => {
   test.each(Array.from({ length: count }, (_, at) => at + 1))(

@@ -27,7 +27,8 @@ const HELP = `npm run sim -- [options]
   --aims           runs until the targets of test/sim/coverage-targets.ts are met; fails if --seeds or --seconds ends it first
   --short          seeds last as long as in tests: a tenth of the time, and less to do
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
-                   service: whole brokers with retention, clients and the conservation check
+                   service: whole brokers with retention, clients and the conservation check,
+                   directed: short seeds of whole brokers, each aimed at a condition such as full disks
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core
   --seed X         replays one seed and prints the end of its trace
@@ -143,7 +144,9 @@ async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = kind === 'node' || kind === 'service' ? `--ring ${kind}` : `--ring core --machine ${kind}`
+  const ring = ['node', 'service', 'directed'].includes(kind)
+    ? `--ring ${kind}`
+    : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''
   console.log(`  npm run sim -- ${ring} --seed ${seed}${short}${needless}`)
 }

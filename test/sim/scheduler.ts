@@ -15,6 +15,9 @@ export class Scheduler {
   readonly #events = new Heap<() => void>()
   #added = 0
   #now = 0
+  #pauses = 0
+  /** Continues a `runTo` that met a pause. */
+  #continue: (() => void) | undefined
   #failure: { readonly error: unknown } | null = null
 
   /** Microseconds since the start. */
@@ -33,6 +36,24 @@ export class Scheduler {
     this.#failure ??= { error }
   }
 
+  /** Runs no event during real I/O, so that its duration cannot affect the run. */
+  paused<T>(work: () => Promise<T>): Promise<T> {
+    this.#addPauses(1)
+    return work().finally(() => this.#addPauses(-1))
+  }
+
+  /** Within `paused`, runs work that needs simulated time. */
+  resumed<T>(work: () => Promise<T>): Promise<T> {
+    this.#addPauses(-1)
+    return work().finally(() => this.#addPauses(1))
+  }
+
+  #addPauses(count: number): void {
+    this.#pauses += count
+    this.#continue?.()
+    this.#continue = undefined
+  }
+
   /** Runs all events up to `end`. Rejects if an event throws or `fail` is called. */
   runTo(end: number): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -41,6 +62,10 @@ export class Scheduler {
       const turn = (): void => {
         turnsLeft--
         if (isDone) return
+        if (this.#pauses > 0) {
+          if (turnsLeft === 0) this.#continue = ask
+          return
+        }
         if (this.#failure === null && this.#runNext(end)) {
           if (turnsLeft === 0) ask()
           return

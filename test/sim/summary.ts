@@ -43,7 +43,8 @@ export class Summary implements Sums {
   twice = 0
 
   add(kind: Kind, verdict: AnyVerdict, twice: boolean): void {
-    this.rings[kind === 'node' || kind === 'service' ? kind : 'core'].add(verdict)
+    const ring = kind === 'directed' ? 'service' : kind
+    this.rings[ring === 'node' || ring === 'service' ? ring : 'core'].add(verdict)
     if (twice) this.twice++
   }
 

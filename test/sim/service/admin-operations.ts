@@ -269,6 +269,7 @@ async function changeBrokerGroup(
   scratch: Scratch,
 ): Promise<void> {
   const { prng, cluster } = scratch
+  if (cluster.settings.faults.has('secondGroup')) return
   const name = prng.pick(BROKER_GROUPS)
   const known = machine.brokerGroups.groups.get(name)
   const members = [{ id: 1, peer: `${scratch.text()}:1`, client: `${scratch.text()}:2` }]

@@ -13,8 +13,11 @@ import { PeerCalls } from '../peer-calls.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Tally } from '../tally.ts'
 import type { Trace } from '../trace.ts'
+import { CallNetwork } from './call-network.ts'
 import { DataDirectory } from './data-directory.ts'
 import { type Service, ServiceMember, type MemberEnvironment } from './member.ts'
+import { Operator } from './operator.ts'
+import { SendProbe } from './send-probe.ts'
 import type { ServiceSettings } from './settings.ts'
 import { Watchdog } from './watchdog.ts'
 
@@ -23,14 +26,20 @@ const RETRY_MS = 300
 
 export class Cluster implements MemberEnvironment {
   readonly settings: ServiceSettings
-  readonly ids = [1, 2, 3].map(nodeId)
-  readonly scheduler = new Scheduler()
-  readonly tally = new Tally(() => this.nowMs)
+  readonly group: string
+  readonly ids: readonly NodeId[]
+  readonly scheduler: Scheduler
+  readonly tally: Tally
+  readonly network: CallNetwork
   readonly links: Links
   readonly calls: PeerCalls<ServiceMember>
   readonly members: readonly ServiceMember[]
   /** The clock of the operator's tools. */
-  readonly clock = new MemberClock(this.scheduler, 1)
+  readonly clock: MemberClock
+  readonly operator = new Operator(this)
+  readonly probe = new SendProbe(this)
+  /** Called when the run has ended, to release real resources. */
+  readonly cleanups: (() => void)[] = []
   readonly watchdog = new Watchdog(this)
   /** The faults that have ended. */
   readonly faultPeriods: { readonly fault: string; readonly startMs: number; readonly endMs: number }[] = []
@@ -44,8 +53,16 @@ export class Cluster implements MemberEnvironment {
   #disturbedMs = 0
   #requestCount = 0
 
-  constructor(settings: ServiceSettings, trace: Trace) {
+  /** A further group shares the time, the tally and the call network of the `first`. */
+  constructor(settings: ServiceSettings, trace: Trace, group = 'simulated', first?: Cluster) {
     this.settings = settings
+    this.group = group
+    this.ids = Array.from({ length: settings.nodeCount }, (_, at) => nodeId(at + 1))
+    this.scheduler = first?.scheduler ?? new Scheduler()
+    this.tally = first?.tally ?? new Tally(() => this.nowMs)
+    this.network =
+      first?.network ?? new CallNetwork(this.scheduler, settings.linkUs, new Prng(settings.seed + 9))
+    this.clock = new MemberClock(this.scheduler, 1)
     this.#trace = trace
     this.#prng = new Prng(settings.seed)
     this.members = this.ids.map((id) => new ServiceMember(id, this, this.#prng.split()))
@@ -77,6 +94,13 @@ export class Cluster implements MemberEnvironment {
   /** The members that act as leader: more than one while a deposed leader has not noticed. */
   get leaders(): readonly ServiceMember[] {
     return this.members.filter((member) => member.isUp && member.server.leading)
+  }
+
+  /** Another broker group, of one stopped member, that retains its messages for longer than a run lasts. */
+  newGroup(name: string): Cluster {
+    const retention = { hours: 72, bytes: undefined, awayBytes: 0 }
+    const own = { nodeCount: 1, faults: new Set(['secondGroup'] as const), retention, upgradeMs: 0 }
+    return new Cluster({ ...this.settings, ...own }, this.#trace, name, this)
   }
 
   /** Replaces the data directories of all members, which are stopped, with a restored backup. */

@@ -176,6 +176,6 @@ function withBuffers(kv: Kv): Kv {
   }
 }
 
-async function* streamOf<T>(items: readonly T[]): AsyncGenerator<T> {
+export async function* streamOf<T>(items: readonly T[]): AsyncGenerator<T> {
   yield* items
 }

@@ -120,7 +120,12 @@ test('a compaction whose leader dies waits for that member with a retryable erro
 
 test('a leader of the previous release and a preferred member with a full disk do not trade the leadership', () =>
   simulate(
-    { upgradeMs: Infinity, faults: new Set(['upgrade']), priorities: new Map([[nodeId(1), 5]]) },
+    {
+      upgradeMs: Infinity,
+      releasedLevel: 8,
+      faults: new Set(['upgrade']),
+      priorities: new Map([[nodeId(1), 5]]),
+    },
     async (cluster) => {
       const [preferred = expect.fail('there are members'), ...released] = cluster.members
       // The previous release hands over by priority alone.

@@ -1,10 +1,12 @@
 /** The faults of the service ring. Episodes run one at a time, with fault-free periods in which consumers can drain. */
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { OPERATIONS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { tailOf } from '../../../src/dledger/snapshot/snapshot-frames.ts'
 import { RECREATED_TOPIC } from './catalog.ts'
 import type { Clients } from './clients.ts'
 import type { Cluster } from './cluster.ts'
+import type { Condition } from './conditions/condition.ts'
 import type { Backup } from './data-directory.ts'
 import type { HolderNetwork } from './holder-network.ts'
 import type { ServiceMember } from './member.ts'
@@ -24,7 +26,7 @@ interface EpisodeContext {
 
 type Episode = (context: EpisodeContext) => Promise<void>
 
-const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
+const EPISODES: Readonly<Partial<Record<ServiceFault, Episode | null>>> = {
   aged: null,
   deadLetterFlood: null,
   crash,
@@ -49,15 +51,28 @@ const EPISODES: Readonly<Record<ServiceFault, Episode | null>> = {
   amqp: (context) => disturbHolders(context, context.clients.amqp?.network),
 }
 
-/** Runs the episodes of a seed until `faultMs`. After each one, the group must become available again. */
-export async function runEpisodes(cluster: Cluster, clients: Clients): Promise<void> {
-  const { seed, faults, faultMs } = cluster.settings
+/**
+ * Runs the episodes of a seed until `faultMs`, and that of each condition once. After each episode, the group must become
+ * available again.
+ */
+export async function runEpisodes(
+  cluster: Cluster,
+  clients: Clients,
+  conditions: readonly Condition[],
+): Promise<void> {
+  const { seed, faults, faultMs, upgradeMs, releasedLevel } = cluster.settings
   const context = { cluster, clients, prng: new Prng(seed + 1) }
   const episodes = [...faults].flatMap((fault) => EPISODES[fault] ?? [])
+  const [unstarted, pending] = [[...conditions], [...conditions]]
   for (;;) {
+    if (releasedLevel >= OPERATIONS_LEVEL || cluster.nowMs >= upgradeMs)
+      for (const condition of unstarted.splice(0)) await condition.start()
     await cluster.sleep(context.prng.below(25_000, 5000))
-    if (cluster.nowMs >= faultMs) return
-    if (episodes.length > 0) await context.prng.pick(episodes)(context)
+    const isOver = cluster.nowMs >= faultMs
+    if (isOver && pending.length === 0) return
+    const condition = unstarted.length === 0 && (isOver || context.prng.chance(0.4)) && pending.shift()
+    if (condition) await condition.episode()
+    else if (episodes.length > 0) await context.prng.pick(episodes)(context)
     await servesAgain(context, 'the group is available after a fault')
   }
 }

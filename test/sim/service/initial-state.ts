@@ -24,7 +24,7 @@ import { encodeLedgerCommand, LedgerMachine } from '../../../src/broker/machine/
 import { Ledger } from '../../../src/broker/machine/ledger/ledger.ts'
 import { WALL_START_MS } from '../member-clock.ts'
 import { GROUPS, LANES, LEDGER, LEDGER_ENTRIES_MAX, LITE_TOPIC, TOPICS } from './catalog.ts'
-import { RELEASED_LEVEL, LOG_SHAPE, type ServiceSettings } from './settings.ts'
+import { LOG_SHAPE, type ServiceSettings } from './settings.ts'
 
 /** Topic, group and queue ids are 32 bits wide, and the last 2^24 are reserved, so they only approach 2^32. */
 const ID_START_MAX = 2 ** 32 - 2 ** 25
@@ -58,7 +58,7 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
   ]
   state.timers.restoreEnds(...timerEnds)
 
-  const level = settings.upgradeMs > 0 ? RELEASED_LEVEL : NEWEST_LEVEL
+  const level = settings.upgradeMs > 0 ? settings.releasedLevel : NEWEST_LEVEL
   apply(machine, encodeCommand({ type: 'activate', level }))
   createTopics(machine)
   for (const queue of state.topics.queues.values()) {

@@ -10,7 +10,7 @@ import type { Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { Broker } from '../../../src/broker/broker.ts'
-import { NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL, sentCount } from '../../../src/broker/machine/index.ts'
 import type { LogRepair } from '../../../src/dledger/log/log-store.ts'
 import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
@@ -21,6 +21,7 @@ import type { LedgersView } from '../../../src/broker/machine/ledger/view.ts'
 import { examineRows } from '../../../src/broker/load-machine.ts'
 import { Rebuilds } from '../../../src/dledger/tables/rebuilds.ts'
 import { Raft } from '../../../src/raft/index.ts'
+import { hasCode } from '../../../src/store/has-code.ts'
 import type { DiskOperation } from '../../support/sim-disk.ts'
 import type { Links } from '../links.ts'
 import { MemberClock } from '../member-clock.ts'
@@ -28,8 +29,10 @@ import type { PeerCalls } from '../peer-calls.ts'
 import type { Scheduler } from '../scheduler.ts'
 import type { Serve } from '../member-environment.ts'
 import type { Tally } from '../tally.ts'
+import type { CallNetwork } from './call-network.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
-import { RELEASED_LEVEL, RAFT_TIMES, type ServiceSettings } from './settings.ts'
+import { assembleCore, type MemberCore } from './member-core.ts'
+import { DISK_RESERVE_BYTES, RAFT_TIMES, type ServiceSettings, turnUnitsOf } from './settings.ts'
 import type { Watchdog } from './watchdog.ts'
 
 /** The operations that have latency on a healthy disk, besides reads. A write only reaches the page cache. */
@@ -38,11 +41,14 @@ const SYNCS: ReadonlySet<DiskOperation['kind']> = new Set(['sync', 'syncFolder']
 const SMALL_STEP_COST = 8
 /** An empty, automatically created group is reclaimed after this time. */
 const GROUP_IDLE_MS = 2000
+/** The service manager starts a member this long after a full disk has stopped it. */
+const RESTART_US = 2_000_000
 const NEVER = new Promise<void>(() => undefined)
 
 /** The components of a running member that clients and checks use. */
 export interface Service {
   readonly broker: Broker
+  readonly core: MemberCore
   readonly admin: CatalogAdmin
   readonly ledgers: LedgersView
   readonly ledgerLeader: LedgerLeader
@@ -56,7 +62,9 @@ export interface Service {
 /** A member's interface to the simulated cluster. */
 export interface MemberEnvironment {
   readonly settings: ServiceSettings
+  readonly group: string
   readonly ids: readonly NodeId[]
+  readonly network: CallNetwork
   readonly scheduler: Scheduler
   readonly links: Links
   readonly calls: PeerCalls<ServiceMember>
@@ -77,6 +85,7 @@ export interface MemberEnvironment {
 interface Process {
   readonly clock: MemberClock
   readonly rebuilds: Rebuilds
+  core?: MemberCore
   serve: Serve | null
   service: Service | null
 }
@@ -86,6 +95,10 @@ export class ServiceMember {
   directory = new DataDirectory()
   /** Every sync takes at least this long. */
   syncFloorUs = 0
+  /** Takes effect at the next start. */
+  memoryLimitBytes = Number.POSITIVE_INFINITY
+  /** The live heap that the memory guard measures. */
+  heapBytes = 0
   /** Called when the member's role changes, and when it starts or stops serving as the leader. */
   onLeadership: () => void = () => undefined
   /** Called when the member's process has ended. */
@@ -95,6 +108,7 @@ export class ServiceMember {
   readonly #logger: Logger
   #process: Process | null = null
   #wallOffsetMs = 0
+  #diskBytes = Number.MAX_SAFE_INTEGER
 
   constructor(id: NodeId, world: MemberEnvironment, prng: Prng) {
     this.id = id
@@ -127,6 +141,11 @@ export class ServiceMember {
     if (this.#process !== null) this.#process.clock.wallOffsetMs = ms
   }
 
+  /** Sets the space for the data directory, which survives restarts and restores. */
+  resizeDisk(bytes: number): void {
+    this.#diskBytes = this.directory.disk.capacityBytes = bytes
+  }
+
   /** Starts the process unless it is running. */
   start(rebuilds = new Rebuilds()): void {
     if (this.#process !== null) return
@@ -138,6 +157,7 @@ export class ServiceMember {
     }
     this.#process = process
     this.setWallOffset(this.#wallOffsetMs)
+    this.resizeDisk(this.#diskBytes)
     const { disk, kv } = this.directory
     disk.hook = ({ kind }) => {
       if (this.#process !== process) return NEVER
@@ -154,8 +174,10 @@ export class ServiceMember {
   stop(losesPower: boolean): void {
     if (this.#process === null) return
     this.#process.clock.end()
+    this.#process.core?.end()
     this.#process = null
     this.directory = this.directory.afterStop(losesPower ? this.#prng : null)
+    this.resizeDisk(this.#diskBytes)
     this.#world.links.ended(this.id, !losesPower)
     for (const listener of this.stopListeners) listener(losesPower)
   }
@@ -186,12 +208,22 @@ export class ServiceMember {
 
   #failed(process: Process, error: unknown): void {
     if (this.#process !== process) return
+    if (isOutOfSpace(error)) return this.#soon(process, () => this.#exitOnFullDisk())
     if (!(error instanceof TablesDamaged && this.directory.wasDamaged))
       return this.#world.scheduler.fail(error)
     this.#world.tally.add('reached: damage found by a running member')
     // The limit on repeated rebuilds is ignored: a run damages tables more often than a real disk does.
     process.rebuilds.found(error, process.clock.mono())
     this.#soon(process, () => this.#reopen(process))
+  }
+
+  #exitOnFullDisk(): void {
+    const { scheduler, tally } = this.#world
+    tally.add('reached: member stopped by ENOSPC')
+    this.#world.note(`member ${this.id} stops with ENOSPC`)
+    this.stop(false)
+    const { directory } = this
+    scheduler.at(scheduler.now + RESTART_US, () => this.directory === directory && this.start())
   }
 
   /** Runs `run` as the next event, unless the process has ended by then. */
@@ -232,7 +264,14 @@ export class ServiceMember {
     if (settings.faults.has('smallSteps'))
       Object.assign(Reflect.get(opened.machine, 'state'), { bulkStepCostMax: SMALL_STEP_COST })
     if (settings.faults.has('lostBytes')) this.#ignoreLatePages(opened.machine)
-    const broker = this.#openBroker(process, opened, states)
+    const core = assembleCore(this.#world, this, {
+      machine: opened.machine,
+      clock: process.clock,
+      logger: this.#logger,
+      openBroker: (memory) => this.#openBroker(process, opened, states, memory),
+    })
+    const { broker } = core
+    process.core = core
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
@@ -245,12 +284,14 @@ export class ServiceMember {
       sweeper.health,
     ]
     this.#world.watchdog.watch(this, broker, process.clock, jobs)
+    core.start()
     await broker.start()
     await sweeper.start()
     if (this.#process !== process) return
     process.serve = (first, bytesMax) => opened.log.integrity.serve(first, bytesMax)
     process.service = {
       broker,
+      core,
       admin: new CatalogAdmin(broker.machine, broker.log, broker.settings.retention),
       ledgers: opened.ledgers,
       ledgerLeader: new LedgerLeader({
@@ -268,7 +309,12 @@ export class ServiceMember {
     links.started(this.id)
   }
 
-  #openBroker(process: Process, opened: OpenedDirectory, states: StateOptions): Broker {
+  #openBroker(
+    process: Process,
+    opened: OpenedDirectory,
+    states: StateOptions,
+    memory: MemberCore['memory']['group'],
+  ): Broker {
     const { settings, links, calls } = this.#world
     const peers = (): readonly NodeId[] => states.source.peers
     const ask = <T>(peer: NodeId, read: (service: Service) => T): Promise<T> =>
@@ -298,10 +344,13 @@ export class ServiceMember {
           retention: settings.retention,
           transactions: { ...CONFIG_DEFAULTS.transactions, checkIntervalMs: 8000, checksMax: 1000 },
         },
+        turnUnits: turnUnitsOf(settings),
         groupIdleMs: GROUP_IDLE_MS,
-        diskReserveBytes: 0,
+        diskReserveBytes: DISK_RESERVE_BYTES,
+        memory,
+        admit: (command) => (sentCount(command) === 0 ? null : memory.admit(sentCount(command))),
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
-        peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : RELEASED_LEVEL) },
+        peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : settings.releasedLevel) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskSpace) },
         states,
         relay: {
@@ -312,9 +361,13 @@ export class ServiceMember {
       {
         roleChanged: ({ role, term }) => {
           this.#world.note(`member ${this.id} is ${role} in term ${term}`)
+          process.core?.leadershipChanged()
           this.onLeadership()
         },
-        leadingChanged: () => {
+        leadingChanged: (leading) => {
+          if (leading) memory.start()
+          else memory.stop()
+          process.core?.leadershipChanged()
           this.#world.disturbed()
           this.onLeadership()
         },
@@ -358,4 +411,8 @@ export class ServiceMember {
       },
     })
   }
+}
+
+function isOutOfSpace(error: unknown): boolean {
+  return hasCode(error, 'ENOSPC') || (error instanceof Error && isOutOfSpace(error.cause))
 }

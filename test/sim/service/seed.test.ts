@@ -4,7 +4,13 @@ import { asBrokerError } from '../../../src/base/health/defects.ts'
 import type * as amqp from '../../../src/broker/machine/amqp/operations.ts'
 import type { Operation, Step } from '../../../src/broker/machine/mqtt/operations.ts'
 import { runServiceSeed } from './seed.ts'
-import { drawServiceSettings, SERVICE_FAULTS, type ServiceFault, type ServiceSettings } from './settings.ts'
+import {
+  drawServiceSettings,
+  NOT_DRAWN,
+  SERVICE_FAULTS,
+  type ServiceFault,
+  type ServiceSettings,
+} from './settings.ts'
 import { KIND_NAMES } from './watchdog.ts'
 
 const MQTT_PARTS: readonly (Operation<unknown> | Step)['type'][] = [
@@ -99,7 +105,7 @@ test('a defect that fails only a request still fails the run', async () => {
 
 test('the first forty seeds draw every fault, and an outage under a retention by time', () => {
   const all = Array.from({ length: 40 }, (_, at) => drawServiceSettings(at + 1))
-  expect(new Set(all.flatMap(({ faults }) => [...faults]))).toEqual(new Set(SERVICE_FAULTS))
+  expect(new Set(all.flatMap(({ faults }) => [...faults, ...NOT_DRAWN]))).toEqual(new Set(SERVICE_FAULTS))
   expect(all.some(({ faults, retention }) => faults.has('outage') && retention.bytes === undefined)).toBe(
     true,
   )

@@ -8,6 +8,8 @@ import { auditMember, runAudits } from './audit.ts'
 import { GROUPS } from './catalog.ts'
 import { Clients } from './clients.ts'
 import { Cluster } from './cluster.ts'
+import type { Condition } from './conditions/condition.ts'
+import { conditionsOf } from './conditions/conditions.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
@@ -46,6 +48,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
   } finally {
     process.off('unhandledRejection', unhandled)
     stopWatchingDefects()
+    for (const cleanup of cluster.cleanups) cleanup()
   }
   const { nowMs, tally, answered } = cluster
   const { committed, terms } = progress
@@ -68,14 +71,44 @@ async function run(
   const { settings, tally } = cluster
   if (settings.faults.has('aged')) tally.add(`fault: counters near 2^${Math.log2(settings.boundary)}`)
   if (settings.faults.has('deadLetterFlood')) tally.add('fault: flood of dead letters')
+  const conditions = conditionsOf(cluster)
   await cluster.restore(initialFrames(settings))
   for (const member of cluster.members) member.start()
   await cluster.until('a new group elects a leader', CONVERGE_LIMIT_MS, () => cluster.leaders.length > 0)
   const first = newestOf(cluster)
+  cluster.spawn(cluster.probe.run())
+  cluster.spawn(runAudits(cluster))
+  await (settings.isDirected === true ? runDirected : runWithClients)(cluster, conditions)
+  for (const condition of conditions) await condition.whenQuiet?.()
+  const last = newestOf(cluster)
+  Object.assign(progress, {
+    committed: last.index - first.index,
+    terms: last.term - first.term + 1,
+    isDone: true,
+  })
+}
+
+async function runDirected(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {
+  for (const condition of conditions) await condition.start()
+  for (const condition of conditions) {
+    await cluster.probe.expect('accepted', 'the group is available between faults')
+    await condition.episode()
+  }
+  await drainConditions(cluster, conditions)
+  await checkMembers(cluster)
+  await checkIdle(cluster)
+}
+
+async function drainConditions(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {
+  cluster.probe.stop()
+  for (const condition of conditions) await condition.drain?.()
+}
+
+async function runWithClients(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {
   const clients = new Clients(cluster)
   clients.start()
-  cluster.spawn(runAudits(cluster))
-  await runEpisodes(cluster, clients)
+  await runEpisodes(cluster, clients, conditions)
+  await drainConditions(cluster, conditions)
   await clients.drain()
   checkMessages(cluster, clients)
   await checkMembers(cluster, clients)
@@ -84,12 +117,6 @@ async function run(
   await restoreAll(cluster, clients)
   await Promise.all([clients.mqtt?.check(), clients.amqp?.check()])
   await checkMembers(cluster, clients)
-  const last = newestOf(cluster)
-  Object.assign(progress, {
-    committed: last.index - first.index,
-    terms: last.term - first.term + 1,
-    isDone: true,
-  })
 }
 
 function newestOf({ members }: Cluster): { readonly index: number; readonly term: number } {
@@ -113,14 +140,14 @@ function checkMessages(cluster: Cluster, clients: Clients): void {
 }
 
 /** All members reach the same state, and each serves all its messages and the ledger. */
-async function checkMembers(cluster: Cluster, clients: Clients): Promise<void> {
+async function checkMembers(cluster: Cluster, clients?: Clients): Promise<void> {
   const machines = (): Set<string | undefined> =>
     new Set(cluster.members.map(({ service }) => JSON.stringify(service?.broker.machine.digests().applied)))
   const isEqual = (): boolean => cluster.members.every(({ isUp }) => isUp) && machines().size === 1
   await cluster.until('all members reach the same digest', CONVERGE_LIMIT_MS, isEqual)
   for (const member of cluster.members) {
     await auditMember(cluster, member, Number.POSITIVE_INFINITY)
-    if (member.service !== null) await clients.ledger.verify(member.service)
+    if (member.service !== null) await clients?.ledger.verify(member.service)
   }
 }
 

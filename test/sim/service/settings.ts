@@ -2,6 +2,10 @@
 import type { NodeId } from '../../../src/base/brand.ts'
 import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { TURN_UNITS } from '../../../src/base/scheduler.ts'
+
+/** The conditions that have their own load, episode and checks, in `conditions`. */
+export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
 
 /** Every fault of the ring. `--without` removes any of them from a seed and leaves the other draws unchanged. */
 export const SERVICE_FAULTS = [
@@ -31,6 +35,8 @@ export const SERVICE_FAULTS = [
   // Each adds the clients of its protocol, and the episodes that are aimed at them.
   'mqtt',
   'amqp',
+  ...ENVIRONMENT,
+  'smallTurns',
 ] as const
 
 export type ServiceFault = (typeof SERVICE_FAULTS)[number]
@@ -41,13 +47,23 @@ export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, write
 /** The default election timeout, 450 to 900 ms, in a third as many ticks. */
 export const RAFT_TIMES = { tickMs: 75, heartbeatTicks: 2, electionTicksMin: 6, electionTicksMax: 12 }
 
-/** The format level of the previous release, from which a seed with `upgrade` or `lostBytes` starts. */
-export const RELEASED_LEVEL = 8
+/** Twice the default of two segments, because the clients write a segment in seconds and disks are measured once a second. */
+export const DISK_RESERVE_BYTES = 4 * LOG_SHAPE.segmentBytes
+
+/** The format levels of the previous release, and of the last one whose retention could delete needed bytes. */
+const RELEASED_LEVELS = { previous: 14, early: 8 }
+
+/** The budget of counted work for one turn of the event loop. With `smallTurns`, small scans wait and resume as large ones do. */
+export function turnUnitsOf({ faults }: ServiceSettings): number {
+  return faults.has('smallTurns') ? 256 : TURN_UNITS
+}
 
 export const HOUR_MS = 3_600_000
 
 /** The retention time of the seeds that have no size limit. */
 export const RETENTION_MS = 60_000
+
+const BY_SIZE = { hours: 72, bytes: 8 * LOG_SHAPE.segmentBytes }
 
 export interface ServiceSettings {
   readonly seed: number
@@ -63,8 +79,11 @@ export interface ServiceSettings {
   readonly linkUs: number
   readonly syncUs: number
   readonly tailCacheBytesMax: number
-  /** Until this time the group stays at the previous format level. 0 without `upgrade` and `lostBytes`. */
+  /** Until this time the group stays at `releasedLevel`. 0 without `upgrade` and `lostBytes`. */
   readonly upgradeMs: number
+  readonly releasedLevel: number
+  /** A directed seed has only the load of its conditions. */
+  readonly isDirected?: boolean
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 
@@ -73,6 +92,7 @@ const NEED_SIZE_LIMIT: ReadonlySet<ServiceFault> = new Set([
   'deadLetterFlood',
   'clockStepOfAll',
   'restartWhileParked',
+  'smallDisks',
 ])
 
 const CHANCES: Partial<Record<ServiceFault, number>> = {
@@ -81,6 +101,50 @@ const CHANCES: Partial<Record<ServiceFault, number>> = {
   upgrade: 0.2,
   lostBytes: 0.2,
   classicGroups: 0.2,
+  ...Object.fromEntries(ENVIRONMENT.map((name) => [name, 0.25])),
+}
+
+/** Only directed seeds have these conditions. */
+export const NOT_DRAWN: ReadonlySet<ServiceFault> = new Set([...ENVIRONMENT, 'smallTurns'])
+
+/** CI runs the first five seeds. Each of these conditions is in exactly one of them. */
+const CI_SEEDS: readonly (readonly ServiceFault[])[] = [
+  ['quotas'],
+  ['smallDisks', 'smallSteps'],
+  ['secondGroup', 'lostBytes'],
+  ['backups'],
+  ['memoryLimit', 'smallTurns'],
+]
+
+/** The conditions of the directed seeds, in rotation. */
+export const DIRECTED: readonly (readonly ServiceFault[])[] = [
+  ['smallDisks'],
+  ['smallDisks'],
+  ['smallDisks'],
+  ['smallDisks'],
+  ['quotas'],
+  ['memoryLimit'],
+  ['secondGroup'],
+  ['backups', 'quotas'],
+  ENVIRONMENT,
+]
+
+/** A short seed that runs the episode of each of its conditions once. After the first rotation, some groups upgrade meanwhile. */
+export function drawDirectedSettings(seed: number, without: readonly string[] = []): ServiceSettings {
+  const prng = new Prng(seed * 7541 + 43)
+  const upgrade = seed > DIRECTED.length && prng.chance(0.3) ? (['upgrade'] as const) : []
+  const drawn = [...(DIRECTED[(seed - 1) % DIRECTED.length] ?? []), ...upgrade]
+  const faults = new Set(drawn.filter((fault) => !without.includes(fault)))
+  const settings = drawServiceSettings(seed)
+  return {
+    ...settings,
+    retention: { ...settings.retention, ...(drawn.includes('smallDisks') && BY_SIZE) },
+    faults,
+    faultMs: 0,
+    upgradeMs: faults.has('upgrade') ? prng.below(40_000, 1) : 0,
+    releasedLevel: RELEASED_LEVELS.previous,
+    isDirected: true,
+  }
 }
 
 /** Draws the settings of a seed. Faults in `without` are always disabled. */
@@ -90,7 +154,9 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
   const faults = SERVICE_FAULTS.filter((fault, at) => {
     // Half of the seeds have them, and none of those that `conservation-mutants.ts` names.
     if (fault === 'mqtt' || fault === 'amqp') return seed % 8 >= 4 && !without.includes(fault)
-    const isDrawn = new Prng(seed * 7541 + (at + 1) * 104_729).chance(CHANCES[fault] ?? 0.4)
+    if (NOT_DRAWN.has(fault)) return false
+    const isAssigned = CI_SEEDS.flat().includes(fault) ? CI_SEEDS[seed - 1]?.includes(fault) : undefined
+    const isDrawn = isAssigned ?? new Prng(seed * 7541 + (at + 1) * 104_729).chance(CHANCES[fault] ?? 0.4)
     return isDrawn && !without.includes(fault) && (isBySize || !NEED_SIZE_LIMIT.has(fault))
   })
   const { segmentBytes } = LOG_SHAPE
@@ -101,7 +167,7 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     faults: new Set(faults),
     faultMs: prng.below(260_000, 180_000),
     retention: isBySize
-      ? { hours: 72, bytes: 8 * segmentBytes, awayBytes }
+      ? { ...BY_SIZE, awayBytes }
       : { hours: RETENTION_MS / HOUR_MS, bytes: undefined, awayBytes },
     boundary: prng.pick([2 ** 31, 2 ** 32]),
     linkUs: prng.pick([300, 3000]),
@@ -109,5 +175,6 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     tailCacheBytesMax: prng.pick([10_000, 1_000_000]),
     upgradeMs:
       (faults.includes('upgrade') ? prng.below(60_000, 1) : 0) + (faults.includes('lostBytes') ? 100_000 : 0),
+    releasedLevel: RELEASED_LEVELS[faults.includes('lostBytes') || seed % 2 === 0 ? 'early' : 'previous'],
   }
 }

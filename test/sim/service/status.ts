@@ -7,7 +7,7 @@ import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import type { Cluster } from './cluster.ts'
 import type { Service } from './member.ts'
-import { RAFT_TIMES } from './settings.ts'
+import { DISK_RESERVE_BYTES, RAFT_TIMES } from './settings.ts'
 
 const STATUSES = codecOf<MemberStatus>('dledger.v1.MemberStatus')
 
@@ -20,6 +20,11 @@ export function statusOf(cluster: Cluster): GroupVerdict {
     return { id, endpoint: `member-${id}`, status, error: status === undefined ? 'it is down' : '' }
   })
   return judgeGroup({ group: 'simulated', members })
+}
+
+/** Whether `status --wait degraded` succeeds, which the runbook defines as available writes. */
+export function promisesWrites({ verdict }: GroupVerdict): boolean {
+  return verdict === 'healthy' || verdict === 'degraded'
 }
 
 /** Whether a reason of the verdict is a member's report of unreadable messages. */
@@ -41,7 +46,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     clock,
     jobs,
     connected: (peer) => !links.isCut(id, peer) && members.some((one) => one.id === peer && one.isUp),
-    config: stub({ id, group: 'simulated', raft: RAFT_TIMES, log: { diskReserveBytes: 0 } }),
+    config: stub({ id, group: 'simulated', raft: RAFT_TIMES, log: { diskReserveBytes: DISK_RESERVE_BYTES } }),
     storage: {
       identity: stub({ identity: { clusterId: 'simulated', members: ids } }),
       disk,
@@ -55,7 +60,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     scrub: { passes: 0, bytes: 0 },
     indexBehind: () => 0,
     refusalOf: () => '',
-    memoryProblems: [],
+    memoryProblems: service.core.memory.problems(),
     foundingProblems: [],
     clientWarnings: [],
     warnings: broker.unreadable.warnings,
@@ -66,7 +71,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
   }
 }
 
-/** Stubs a component with only the fields that a report reads. */
-function stub(fields: object): never {
+/** Stubs a component with only the fields that the simulated code reads. */
+export function stub(fields: object): never {
   return fields as never
 }

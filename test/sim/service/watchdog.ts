@@ -1,6 +1,6 @@
 /**
- * Instruments the members to count committed commands, and to detect digest mismatches, failing background jobs and
- * busy loops.
+ * Instruments the members to count committed commands, and to detect digest mismatches, failing background jobs,
+ * busy loops and long turns.
  */
 import { assert, InvariantError } from '../../../src/base/assert.ts'
 import { Reader, viewOf } from '../../../src/base/bytes.ts'
@@ -18,6 +18,7 @@ import { readMqtt } from '../../../src/broker/machine/mqtt/mqtt-codec.ts'
 import type { MemberClock } from '../member-clock.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
+import { turnUnitsOf } from './settings.ts'
 
 /** The name of every kind of command that a log can hold. */
 export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
@@ -26,6 +27,8 @@ export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
 
 /** The limit on clock and queue accesses in one simulated second, by all members together. */
 const STEPS_PER_SECOND_MAX = 500_000
+/** Each of the two phases of a turn can exceed its budget by one step of a scan. */
+const STEP_UNITS_MAX = 256
 /** A job failure is attributed to a fault or an election within this time of it. */
 const FAULT_WINDOW_MS = 3000
 /** A job is failing persistently after `count` consecutive failures that span `ms`. */
@@ -49,8 +52,18 @@ export class Watchdog {
     this.#cluster = cluster
   }
 
+  /** The highest index that any member has applied. */
+  get appliedIndex(): number {
+    return this.#appliedIndex
+  }
+
   /** Watches one process of a member, before it starts. */
-  watch(member: ServiceMember, { machine }: Broker, clock: MemberClock, jobs: readonly JobHealth[]): void {
+  watch(
+    member: ServiceMember,
+    { machine, scheduler }: Broker,
+    clock: MemberClock,
+    jobs: readonly JobHealth[],
+  ): void {
     this.#replayEnds.set(machine, this.#appliedIndex)
     after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
     after(machine, 'apply', () => this.compactedEnds.add(machine.compactedTo))
@@ -60,6 +73,8 @@ export class Watchdog {
     after(machine, 'pointerInMemory', () => this.#step())
     after(clock, 'mono', () => this.#step())
     after(clock, 'timer', () => this.#step())
+    after(scheduler, 'charge', () => this.#checkTurn(scheduler.turnUnitsMax))
+    after(scheduler, 'later', () => this.#cluster.tally.add('reached: scan waits for a later turn'))
     for (const job of jobs) {
       after(job, 'failed', (_, error) => this.#cluster.spawn(this.#jobFailed(member, job, error)))
       after(job, 'clear', () => this.#failures.delete(job))
@@ -100,6 +115,14 @@ export class Watchdog {
         this.#cluster.tally.add(`committed: ${part}`)
       at = end
     }
+  }
+
+  #checkTurn(units: number): void {
+    const unitsMax = turnUnitsOf(this.#cluster.settings) + 2 * STEP_UNITS_MAX
+    if (units <= unitsMax) return
+    this.#cluster.scheduler.fail(
+      new InvariantError('no turn exceeds its budget of work', { units, unitsMax }),
+    )
   }
 
   #step(): void {

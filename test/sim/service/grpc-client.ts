@@ -1,0 +1,71 @@
+/** A client of the gRPC front end of any member, so that its calls pass quotas, forwarding and the choice of a group. */
+import { assert } from '../../../src/base/assert.ts'
+import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
+import { ackRequests } from '../../../src/proxy/codecs.ts'
+import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { sendBytes, v2 } from '../../proxy/support/facade-world.ts'
+import { readItems, receiveBytes } from '../../proxy/support/receive-world.ts'
+import type { Cluster } from './cluster.ts'
+import type { ServiceMember } from './member.ts'
+import { SCRATCH_KEY } from './scratch.ts'
+
+export const INVISIBLE_MS = 10_000
+const DEADLINE_MS = 3000
+const SEND_RESPONSES = v2<SendMessageResponse>('SendMessageResponse')
+
+export class GrpcClient {
+  readonly #cluster: Cluster
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** Resolves to `undefined` if the member is down or stops. */
+  async send(member: ServiceMember, name: string, messageId: string, bytes = 0): Promise<Status | undefined> {
+    const request = sendBytes({
+      topic: { name },
+      systemProperties: { messageId, messageType: MESSAGE_TYPE_NORMAL },
+      body: Buffer.from(`<${SCRATCH_KEY}>`.padEnd(bytes, '.')),
+    })
+    const [reply] = await this.#call(member, 'SendMessage', request)
+    return (reply && SEND_RESPONSES.decode(reply).status) ?? undefined
+  }
+
+  /** Receives and acknowledges one batch, in the consumer group that has the topic's name. Returns the message ids. */
+  async consume(member: ServiceMember, name: string): Promise<readonly string[]> {
+    const [group, topic] = [{ name }, { name }]
+    const request = receiveBytes({
+      group,
+      messageQueue: { topic },
+      invisibleDuration: { seconds: INVISIBLE_MS / 1000, nanos: 0 },
+      longPollingTimeout: { seconds: 1, nanos: 0 },
+    })
+    const items = readItems(await this.#call(member, 'ReceiveMessage', request))
+    const entries = items.flatMap(({ message }) => message?.systemProperties ?? [])
+    if (entries.length > 0)
+      await this.#call(member, 'AckMessage', ackRequests.encode({ group, topic, entries }))
+    return entries.map(({ messageId }) => messageId)
+  }
+
+  async #call(member: ServiceMember, name: string, request: Buffer): Promise<readonly Uint8Array[]> {
+    const { service } = member
+    if (service === null) return []
+    const method = service.core.methods.find(({ path }) => path.endsWith(`MessagingService/${name}`))
+    const context = {
+      metadata: (key: string) => (key === 'x-mq-client-id' ? 'client' : undefined),
+      peer: 'client:1',
+      localAddress: 'member:2',
+      deadlineMono: service.clock.mono() + DEADLINE_MS,
+      signal: new AbortController().signal,
+    }
+    const answer = await this.#cluster.callOn(service, async () => {
+      if (method?.type === 'unary') return [await method.handle(context, request)]
+      assert(method?.type === 'serverStream', 'the front end serves the method', { name })
+      const { items, onDelivered } = await method.handle(context, request)
+      onDelivered?.()
+      return items
+    })
+    return answer?.value ?? []
+  }
+}
