@@ -103,6 +103,7 @@ test('a group that was down at the subscription skips nothing later, and deliver
 })
 
 test('a waiting receive gets each new message, whichever group stores it', async () => {
+  await admin('ResetOffsets', { group: 'late', topic, to: 'latest' })
   const issuers = new Set<string | undefined>()
   while (issuers.size < 2) {
     const waiting = receive('late', 1, 30_000)

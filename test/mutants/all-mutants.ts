@@ -19,6 +19,7 @@ import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { REQUEST_MUTANTS } from './request-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
 import { SETTINGS_MUTANTS } from './settings-mutants.ts'
+import { SKIP_MUTANTS } from './skip-mutants.ts'
 import { STATE_MUTANTS } from './state-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FILTER_MUTANTS,
   ...SERVICE_MUTANTS,
   ...SETTINGS_MUTANTS,
+  ...SKIP_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...REQUEST_MUTANTS,

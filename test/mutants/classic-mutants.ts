@@ -228,8 +228,12 @@ export const CLASSIC_MUTANTS = [
       'keys.has(`${queues[at]?.queueId}/${granted[0]?.topic ?? topic}`)',
     ],
   ]),
-  ...mutantsOf('remoting/consumer/start-offset.ts', null, [
-    ['starts a new classic group at the end of a young queue', 'if (minOffset === 0) return 0', ''],
+  ...mutantsOf('broker/classic/pull-start.ts', null, [
+    [
+      'starts a new classic group at the end of a young queue',
+      '=== 0) return queue.minOffset',
+      '=== 0) return undefined',
+    ],
   ]),
   ...mutantsOf('remoting/consumer/departures.ts', null, [
     [

@@ -7,7 +7,7 @@ import { sha256Hex } from '../encoding/sha256.ts'
 import { GROUP_NAME_LENGTH_MAX, NAME_BYTES_MAX, TOPIC_NAME_LENGTH_MAX } from '../limits.ts'
 import { TOPIC_NAME } from '../text/request-rules.ts'
 
-const QUEUE_GROUP_PREFIX = 'JMS_QUEUE_'
+export const QUEUE_GROUP_PREFIX = 'JMS_QUEUE_'
 const SUBSCRIPTION_GROUP_PREFIX = 'JMS_SUB_'
 const TEMPORARY_PREFIX = '$temporary/'
 const TEMPORARY_NUMBERS = /^(0|[1-9]\d{0,15})\/(0|[1-9]\d{0,15})$/

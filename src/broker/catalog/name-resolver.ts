@@ -2,15 +2,21 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
-import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { millis, type Millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
-import { type ConsumerGroupPeers, clusterStart } from '../consume/cluster-start.ts'
+import {
+  type ConsumerGroupPeers,
+  clusterStart,
+  definitionIn,
+  type PeerCopies,
+} from '../consume/cluster-start.ts'
+import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { CLUSTER_LEVEL } from '../machine/levels.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
-import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
@@ -77,21 +83,25 @@ export class NameResolver {
     const known = view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
     if (known === undefined && !this.#options.settings.isOn('groups.autoCreate')) await this.group(name)
-    const start = this.peers?.isJoined
-      ? await this.#startInCluster(this.peers, name, topic)
-      : { timeOffsets: await this.#timeOffsets(topic, startTimeOf(known)) }
-    const isOldest = startsAtOldest && (view.group(name)?.start.from ?? 'default') === 'default'
-    // With a start time, offsets are an upper bound on the start, whatever the policy.
-    const bounded = isOldest && {
-      startedAt: millis(0),
-      ...start,
-      timeOffsets: topic?.queues.map(() => queueOffset(0)) ?? [],
+    const askedAt = this.#options.now()
+    const found = await this.#copiesOf(name, topic)
+    const definition = definitionIn(found.copies)
+    if (definition !== undefined && view.group(name) === undefined) {
+      const created = await this.#propose({ ...definition, name })
+      if (view.group(name) === undefined) expectReply(created, 'group')
     }
+    const start = clusterStart(view.group(name), found, askedAt)
+    const isOldest = startsAtOldest && start.policy.from === 'default'
     const reply = await this.#propose({
       type: 'contact',
       group: name,
       topicId: topic?.id ?? null,
-      ...(bounded || start),
+      timeOffsets: await this.#startOffsets(
+        topic,
+        isOldest ? { ...start, policy: { from: 'earliest' } } : start,
+      ),
+      ...(topic !== null &&
+        view.level >= CLUSTER_LEVEL && { startedAt: this.peers?.isJoined ? start.startedAt : millis(0) }),
     })
     expectReply(reply, 'group')
     const group = view.group(name)
@@ -99,44 +109,29 @@ export class NameResolver {
     return group
   }
 
+  /** The input of `startOffset` for the positions that no contact fixes: those of pulls, and those in lite topics. */
+  async startOf(name: string, topic: TopicView): Promise<GroupStart> {
+    const askedAt = this.#options.now()
+    const found = await this.#copiesOf(name, topic)
+    return clusterStart(this.#options.view.group(name), found, askedAt)
+  }
+
   async #propose(command: Command): Promise<Reply> {
     return (await this.#options.log.propose(encodeCommand(command))).reply
   }
 
-  /** Copies a missing consumer group from another broker group, and finds the start that skips nothing. */
-  async #startInCluster(
-    peers: ConsumerGroupPeers,
-    name: string,
-    topic: TopicView | null,
-  ): Promise<{ readonly timeOffsets: QueueOffset[]; readonly startedAt?: Millis }> {
-    const { view, now } = this.#options
-    const askedAt = now()
-    const found = await peers.copiesOf(name, topic?.name)
-    const definition = found.copies.find(({ isAutomatic }) => isAutomatic !== true)?.definition
-    if (definition !== undefined && view.group(name) === undefined) {
-      const reply = await this.#propose({ ...definition, name })
-      if (view.group(name) === undefined) expectReply(reply, 'group')
-    }
-    if (topic === null) return { timeOffsets: [] }
-    const group = view.group(name)
-    const { startedAt, readFrom } = clusterStart(group, found, askedAt)
-    return { timeOffsets: await this.#timeOffsets(topic, startTimeOf(group) ?? readFrom), startedAt }
+  async #copiesOf(name: string, topic: TopicView | null): Promise<PeerCopies> {
+    return this.peers?.isJoined ? this.peers.copiesOf(name, topic?.name) : { copies: [], isComplete: true }
   }
 
-  /** The start of each queue when the group starts at a time. */
-  async #timeOffsets(topic: TopicView | null, time: Millis | undefined): Promise<QueueOffset[]> {
-    if (topic === null || time === undefined) return []
+  async #startOffsets(topic: TopicView | null, start: GroupStart): Promise<QueueOffset[]> {
     const offsets: QueueOffset[] = []
-    for (const number of topic.queues) {
+    for (const number of topic?.queues ?? []) {
       const queue = this.#options.view.queue(number)
-      if (queue !== undefined) offsets.push(await offsetByTime(this.#options.reader, queue, time))
+      if (queue !== undefined) offsets.push(await startOffset(this.#options.reader, queue, start))
     }
     return offsets
   }
-}
-
-function startTimeOf(group: GroupView | undefined): Millis | undefined {
-  return group?.start.from === 'time' ? group.start.time : undefined
 }
 
 /** The error message for a missing topic, with the remedy. */

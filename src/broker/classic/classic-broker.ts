@@ -184,6 +184,11 @@ export class ClassicBroker implements ClassicOperations {
     await proposeClassic(this.#context, { type: 'setQueueMapping', topicId, mapping })
   }
 
+  async startOffset(group: string, queue: QueueName): Promise<number | undefined> {
+    this.#requireReady()
+    return this.#offsets.start(group, queue)
+  }
+
   async getOffset(group: string, queue: QueueName): Promise<number | undefined> {
     this.#requireReady()
     return this.#offsets.get(group, queue)

@@ -1,9 +1,11 @@
 /** Pulls and offsets of classic consumers, on the leader. */
+import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { PulledMessage, QueueName } from '../consume/offset-operations.ts'
 import { isStaleCommit } from '../machine/classic/positions.ts'
+import { subscribesTo } from '../machine/classic/subscriptions.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
@@ -20,6 +22,7 @@ import type {
 import type { ConsumeModes } from './consume-modes.ts'
 import { queueToken, requireTokenRange } from './message-token.ts'
 import { OffsetFences } from './offset-fences.ts'
+import { pullStart } from './pull-start.ts'
 
 /** Confirming a reset is idempotent, so it needs no request key. */
 const NO_REQUEST = new Uint8Array(16)
@@ -124,6 +127,33 @@ export class ClassicOffsets {
     const { offset } = stored
     this.#context.resets.fetched(group.id, queue)
     if (stored.reset !== undefined) await this.#confirmReset(group, queue, offset, 'fetched')
+    return offset
+  }
+
+  /** Lag counts from the oldest message until a subscribed group commits, so a later start becomes its first commit. */
+  async start(name: string, queueName: QueueName): Promise<number | undefined> {
+    const { view, names } = this.#context
+    const topic = await names.topic(queueName.topic)
+    const queue = view.queue(queueNumberOf(topic, queueName.queueId))
+    if (queue === undefined) return undefined
+    const offset = await pullStart(this.#context, name, topic, queue)
+    const group = view.group(name)
+    if (offset === undefined || offset <= queue.minOffset || group?.classic === undefined) return offset
+    const { id: groupId, classic } = group
+    const isPulling = classic.isClassic && classic.hasClusteringMembers && !classic.popModes.has(topic.id)
+    const hasCommitted =
+      view.pullOffset(groupId, queue.queue) !== undefined || this.#committing.has(`${groupId}/${queue.queue}`)
+    if (isPulling && subscribesTo(classic, topic.name) && !hasCommitted) {
+      const commit = {
+        request: randomBytes(16),
+        groupId,
+        queue: queue.queue,
+        offset,
+        event: 'commit',
+      } as const
+      // The start is valid without the commit, which the client repeats.
+      await proposeClassic(this.#context, { type: 'commitOffset', ...commit }).catch(rethrowInvariant)
+    }
     return offset
   }
 

@@ -200,6 +200,8 @@ export interface ClassicOperations {
   setQueueMapping(topic: string, mapping: QueueMapping): Promise<void>
   /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
   getOffset(group: string, queue: QueueName): Promise<number | undefined>
+  /** Where a group without an offset starts. `undefined` leaves the choice to the client's `consumeFromWhere`. */
+  startOffset(group: string, queue: QueueName): Promise<number | undefined>
   /**
    * Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet.
    * Throws ILLEGAL_OFFSET for an offset that does not belong to the queue (`offset-fences.ts`).

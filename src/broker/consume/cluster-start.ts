@@ -1,5 +1,5 @@
 /**
- * Where a consumer group starts in a broker group of a cluster: no later than it started in any other one (docs/decisions/consuming.md).
+ * When a consumer group was first created in any broker group of a cluster, which bounds its start (`group-start.ts`).
  * Groups exchange ages instead of timestamps, so their clocks need not agree.
  *
  * Pure.
@@ -8,13 +8,16 @@ import { millis, type Millis } from '../../base/brand.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CreateGroup } from '../machine/commands.ts'
 import type { GroupView, MachineView } from '../machine/view.ts'
+import type { GroupStart } from './group-start.ts'
 
 /** One broker group's copy of a consumer group. */
 export interface ConsumerGroupCopy {
   /** The command that creates an equal copy. */
   readonly definition: CreateGroup
-  /** How long ago it started to read the topic in question; `undefined` if it does not read it there. */
-  readonly startAgeMs: number | undefined
+  /** The age of the oldest copy that this broker group knows of. Below level 15, 0 unless it reads the topic. */
+  readonly ageMs: number
+  /** Whether the copy has a position in the topic in question. */
+  readonly readsTopic: boolean
   /** A contact creates an equal group, which can be reclaimed like this one. */
   readonly isAutomatic?: boolean
 }
@@ -47,23 +50,19 @@ export function localCopy(
   const group = view.group(name)
   if (group === undefined) return undefined
   const definition: CreateGroup = { type: 'createGroup', name, start: group.start, ...group.policy }
-  const topicId = view.topic(topic)?.id
-  const copy = { definition, ...(group.automatic !== undefined && !group.fifo && { isAutomatic: true }) }
-  if (topicId === undefined) return { ...copy, startAgeMs: undefined }
-  const hasOffsets = view
-    .topicById(topicId)
-    ?.queues.some((queue) => view.pullOffset(group.id, queue) !== undefined)
-  if (!hasOffsets && !group.topics.includes(topicId)) return { ...copy, startAgeMs: undefined }
-  // A start from before the join, or of a group that pulls, has no recorded time.
-  return { ...copy, startAgeMs: Math.max(0, now - (group.startTimes.get(topicId) ?? group.createdAt)) }
+  const { id = 0, queues = [] } = view.topic(topic) ?? {}
+  return {
+    definition,
+    ageMs: Math.max(0, now - Math.min(group.createdAt, group.startTimes.get(id) ?? Infinity)),
+    readsTopic:
+      group.topics.includes(id) || queues.some((queue) => view.pullOffset(group.id, queue) !== undefined),
+    ...(group.automatic !== undefined && !group.fifo && { isAutomatic: true }),
+  }
 }
 
-/** The times of a first contact, in log time. */
-export interface ClusterStart {
-  /** When the consumer group started in the cluster, as far as is known. */
+export interface ClusterStart extends GroupStart {
+  /** The creation of the oldest copy that is known, in log time. */
   readonly startedAt: Millis
-  /** No message stored at or after this time may be skipped. `undefined`: the start policy alone decides. */
-  readonly readFrom: Millis | undefined
 }
 
 /** `askedAt` is the log time just before the peers were asked. */
@@ -72,10 +71,16 @@ export function clusterStart(
   { copies, isComplete }: PeerCopies,
   askedAt: Millis,
 ): ClusterStart {
-  const ages = copies.flatMap(({ startAgeMs }) => startAgeMs ?? [])
-  const startedAt = millis(Math.max(0, askedAt - Math.max(0, ...ages)))
-  if (ages.length > 0) return { startedAt, readFrom: startedAt }
-  if (isComplete) return { startedAt, readFrom: undefined }
-  // It may have started in a group that did not answer. Only a copy that an operator created bounds that time.
-  return { startedAt, readFrom: group?.start.from === 'latest' ? group.createdAt : millis(0) }
+  const policy = (group ?? definitionIn(copies))?.start ?? { from: 'default' }
+  const times = copies.map(({ ageMs }) => Math.max(0, askedAt - ageMs))
+  const startedAt = millis(Math.min(askedAt, group?.createdAt ?? askedAt, ...times))
+  // A broker group that did not answer may have an older copy, unless a reader has asked it or an operator created all copies.
+  const isKnown = isComplete || policy.from === 'latest' || copies.some(({ readsTopic }) => readsTopic)
+  if (!isKnown) return { policy, startedAt, readFrom: millis(0) }
+  return { policy, startedAt, readFrom: group === undefined && copies.length === 0 ? undefined : startedAt }
+}
+
+/** The definition that an operator gave the consumer group in another broker group. */
+export function definitionIn(copies: readonly ConsumerGroupCopy[]): CreateGroup | undefined {
+  return copies.find(({ isAutomatic }) => isAutomatic !== true)?.definition
 }

@@ -1,4 +1,5 @@
 /** How far a consumer group is behind in a queue, and which topics it reads. */
+import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
@@ -40,11 +41,12 @@ export function queueBacklog(
   return { ready: Math.max(0, queue.nextOffset - next) + parked, inFlight, next, held }
 }
 
-/** The topics that a group receives from, stores offsets in or subscribes to as a classic group, each once. */
+/** The topics that a group receives from, stores offsets in or subscribes to as a classic group or JMS queue, each once. */
 export function* topicsReadBy(view: MachineView, group: GroupView): Generator<TopicView> {
   const ids = new Set(group.topics)
   for (const queue of view.pullQueues(group.id)) ids.add(view.queue(queue)?.topicId ?? 0)
   for (const { topic } of sharedSubscriptions(group)) ids.add(view.topic(topic)?.id ?? 0)
+  ids.add(jmsQueueOf(view, group)?.id ?? 0)
   for (const id of ids) {
     const topic = view.topicById(id)
     if (topic !== undefined) yield topic
@@ -55,9 +57,16 @@ function isSubscribed(view: MachineView, groupId: GroupId, { queue, queueId, top
   const topic = view.topicById(topicId)
   // The queue of a lite topic is not among its parent's, and classic clients cannot read it.
   if (topic?.queues[queueId] !== queue) return false
-  // Nor do they see the queues from the read count on.
+  if (jmsQueueOf(view, view.groupById(groupId))?.id === topicId) return true
+  // Classic clients do not see the queues from the read count on.
   if (queueId >= queueCountsOf(topic).readQueueNums) return false
   return sharedSubscriptions(view.groupById(groupId)).some((one) => one.topic === topic.name)
+}
+
+/** The group of a JMS queue starts at the oldest message, so it has a backlog before its first consumer. */
+function jmsQueueOf(view: MachineView, group: GroupView | undefined): TopicView | undefined {
+  if (group?.name.startsWith(QUEUE_GROUP_PREFIX) !== true || !view.amqp.reserves(group.name)) return undefined
+  return view.topic(group.name.slice(QUEUE_GROUP_PREFIX.length))
 }
 
 /** Broadcasting consumers commit nothing, so their subscriptions are no lag. Those of a stopped group stay. */

@@ -5,10 +5,20 @@ import { BrokerError } from '../../base/errors.ts'
 import { LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
 import { clientHash } from '../consume/client-liveness.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
-import type { Command, QueueNumber, Reply, RequestKey, TopicId } from '../machine/commands.ts'
+import { type GroupStart, startOffset } from '../consume/group-start.ts'
+import type {
+  Command,
+  QueueNumber,
+  QueuePlace,
+  Reply,
+  StartPolicy,
+  RequestKey,
+  TopicId,
+} from '../machine/commands.ts'
 import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from '../machine/index.ts'
-import type { LiteAction, LiteStart } from '../machine/lite/lite-commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { LiteAction, LiteStart, SyncLite } from '../machine/lite/lite-commands.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
@@ -28,7 +38,7 @@ export interface SyncLiteRequest {
   readonly names: readonly string[]
   /** The version of the client's set; 0 if it has none. */
   readonly version: number
-  /** The group's start in added lite topics; `null`: its position, or else the end. A time allows only one topic. */
+  /** The group's start in added lite topics; `null`: its position, or else its creation. A time allows only one topic. */
   readonly start: LiteStart | { readonly from: 'time'; readonly time: Millis } | null
 }
 
@@ -110,6 +120,7 @@ export class LiteOperations {
         version: request.version,
         start: await this.#start(request, queues),
         queues,
+        ...(adds && request.start === null && (await this.#newPositions(group, topic, queues))),
       })
       return reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'done')
     })
@@ -125,6 +136,33 @@ export class LiteOperations {
     if (request.names.length > Math.max(quota + LITE_SUBSCRIPTION_SLACK, known?.queues.size ?? 0)) {
       throw new BrokerError('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
     }
+  }
+
+  /** The group's start in the lite topics that are new to it. */
+  async #newPositions(
+    group: GroupView,
+    topic: TopicView,
+    queues: readonly QueueNumber[],
+  ): Promise<Pick<SyncLite, 'newPositions'>> {
+    const { view, names, reader } = this.#options
+    if (view.level < RESOURCES_LEVEL) return {}
+    // As in RocketMQ, a lite topic that still has its first message is no reason to start there.
+    const policy: StartPolicy = group.start.from === 'default' ? { from: 'latest' } : group.start
+    const newPositions: QueuePlace[] = []
+    let start: GroupStart | undefined
+    for (const number of queues) {
+      const queue = view.consumer(group.id, number) === undefined ? view.queue(number) : undefined
+      if (queue === undefined) continue
+      // Most lite topics are empty or younger than the group, and need neither a search nor the other broker groups.
+      const isYounger = policy.from !== 'time' && (view.liteTopicOf(number)?.createdAt ?? 0) > group.createdAt
+      let offset = queue.minOffset
+      if (!isYounger && offset < queue.nextOffset) {
+        start ??= { ...(await names.startOf(group.name, topic)), policy }
+        offset = await startOffset(reader, queue, start)
+      }
+      newPositions.push({ queue: number, offset })
+    }
+    return newPositions.length === 0 ? {} : { newPositions }
   }
 
   async #start({ start }: SyncLiteRequest, queues: readonly QueueNumber[]): Promise<LiteStart | null> {

@@ -51,7 +51,7 @@ export type {
 import type { ClassicCommand } from './classic/classic-commands.ts'
 export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
 
-/** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
+/** Where a new group starts to read a topic. `latest`: at its creation. `default`: the same, or 0 if nothing was removed. */
 export type StartPolicy =
   | { readonly from: 'default' | 'earliest' | 'latest' }
   | { readonly from: 'time'; readonly time: Millis }
@@ -88,9 +88,8 @@ export interface DeleteGroup {
 }
 
 /**
- * A group's first use of a topic: creates the group if it is missing and fixes its start positions. Idempotent. If
- * the group's start policy is a time, `timeOffsets` holds a start offset for each queue of the topic, in order;
- * otherwise it is empty.
+ * A group's first use of a topic: creates the group if it is missing and fixes its start positions. Idempotent.
+ * `timeOffsets` holds the start that the leader chose for each queue of the topic, in order (`group-start.ts`).
  */
 export interface Contact {
   readonly type: 'contact'
@@ -99,8 +98,8 @@ export interface Contact {
   readonly topicId: TopicId | null
   readonly timeOffsets: readonly QueueOffset[]
   /**
-   * In a cluster: when the consumer group started to read the topic in any broker group. If set, `timeOffsets` can
-   * accompany any policy and is an upper bound on the start of each queue.
+   * When the consumer group was first created in any broker group; 0 outside a cluster. If set, `timeOffsets` is an
+   * upper bound on the start under any policy. Otherwise it applies only to a policy that is a time.
    */
   readonly startedAt?: Millis
 }

@@ -90,6 +90,7 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   28: 3,
   29: 3,
   30: 3,
+  53: 2,
   104: 3,
 }
 
@@ -115,7 +116,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [FORWARD_KINDS.forward]: [2],
   [FORWARD_KINDS.stopForward]: [2],
   [LITE_KINDS.openLite]: [2],
-  [LITE_KINDS.syncLite]: [2],
+  [LITE_KINDS.syncLite]: [2, RESOURCES_LEVEL],
   [LITE_KINDS.dropLite]: [2],
   [BULK_KINDS.bulkStep]: [BULK_LEVEL],
   // reclaimGroups.

@@ -51,7 +51,10 @@ export function addGroupCommand(program: Command): void {
   const creation = withAttributes(withCommonOptions(group.command('create <NAME>')), 'create', GROUP_OPTIONS)
     .description('create a consumer group')
     .addOption(
-      new Option('--from <PLACE>', 'start position: earliest, latest or a time (ISO 8601, epoch or now)')
+      new Option(
+        '--from <PLACE>',
+        'start position: earliest, latest (its creation) or a time (ISO 8601, epoch or now)',
+      )
         .argParser(parseStart)
         .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )

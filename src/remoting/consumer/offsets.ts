@@ -7,7 +7,6 @@ import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
-import { startOffset } from './start-offset.ts'
 
 export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
   const ofQueue = (code: number, handle: (command: Command) => Promise<Reply>): Handler => ({
@@ -46,7 +45,7 @@ async function groupOffset(broker: Broker, command: Command): Promise<Reply> {
   const queue = queueNameOf(command)
   const wantsStart = booleanField(command, 'setZeroIfNotFound', true)
   const stored = await broker.classic.getOffset(group, queue)
-  const offset = stored ?? (wantsStart ? await startOffset(broker, group, queue) : undefined)
+  const offset = stored ?? (wantsStart ? await broker.classic.startOffset(group, queue) : undefined)
   if (offset !== undefined) return offsetReply(offset)
   const remark = `group "${group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}"`
   return { code: ResponseCode.QUERY_NOT_FOUND, remark }

@@ -3,7 +3,7 @@
  *
  *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1;
  *            4: it can store tagged attributes, which are otherwise left out)
- *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age of its start
+ *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age
  *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
  */
 import { withDefaults } from '../../base/attributes/attribute.ts'
@@ -117,9 +117,9 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   }
 }
 
-function encodeCopy({ definition, startAgeMs, isAutomatic = false }: ConsumerGroupCopy): Uint8Array {
-  const flags = (startAgeMs === undefined ? 0 : READS_TOPIC) | (isAutomatic ? AUTOMATIC : 0)
-  const writer = new Writer(128).uint8(flags).uint64(Math.ceil(startAgeMs ?? 0))
+function encodeCopy({ definition, ageMs, readsTopic, isAutomatic = false }: ConsumerGroupCopy): Uint8Array {
+  const flags = (readsTopic ? READS_TOPIC : 0) | (isAutomatic ? AUTOMATIC : 0)
+  const writer = new Writer(128).uint8(flags).uint64(Math.ceil(ageMs))
   writeCreateGroup(writer.uint8(catalogVersionOf(definition) ?? 1), definition)
   return writer.done()
 }
@@ -132,7 +132,8 @@ function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
   reader.end()
   return {
     definition,
-    startAgeMs: (flags & READS_TOPIC) !== 0 ? ageMs : undefined,
+    ageMs,
+    readsTopic: (flags & READS_TOPIC) !== 0,
     isAutomatic: (flags & AUTOMATIC) !== 0,
   }
 }

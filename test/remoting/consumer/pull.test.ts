@@ -188,7 +188,7 @@ test('a broker group that is added later starts a group at the time of its start
   const [first, added] = [await withMessages(), await withMessages()]
   const copy = (): ReturnType<typeof localCopy> =>
     localCopy(first.sim.broker.machine, 'g', 't', first.sim.broker.now())
-  expect(copy()?.startAgeMs).toBeUndefined()
+  expect(copy()?.readsTopic).toBe(false)
   await first.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset: 1 } })
   await first.sim.run(5_000, 500)
   const { sim } = added

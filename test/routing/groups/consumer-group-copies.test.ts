@@ -51,6 +51,17 @@ test('a later broker group copies the policy and starts where the cluster did, a
   expect(again.broker.machine.group('g')?.startTimes).toEqual(group?.startTimes)
 })
 
+test('a consumer group starts at its creation in another broker group, where it has never read', async () => {
+  const { a, b } = await linked()
+  await a.finish(a.admin.createGroup(groupRequest('g', 'latest', 0, 3)))
+  await a.run(2_000)
+  await send(b, 'old')
+  await b.run(3_000)
+  await send(b, 'new')
+  await b.run(1_000)
+  expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])
+})
+
 test('while the group that knows the start is down, a consumer group starts at its own creation', async () => {
   const { b, down } = await linked()
   down.add('a')

@@ -1,6 +1,6 @@
 /** The consumer groups behind JMS queues and named subscriptions. */
 import { broken } from '../../../base/assert.ts'
-import { queueOffset } from '../../../base/brand.ts'
+import { millis, queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
 import { isFencedByBulk } from '../bulk/bulk-operation.ts'
 import { unmarkAutomatic } from '../catalog/automatic-groups.ts'
@@ -8,12 +8,13 @@ import { contact, createGroup } from '../catalog/catalog-commands.ts'
 import { plainPolicy } from '../catalog/group-policy.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { GroupId, Refused as RefusedCommand } from '../commands.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { type Refused, refusedAs } from './operations.ts'
 
 /**
- * The id of the group, which is created if it is missing, and then reads the topic. An existing group keeps its policy.
- * If that is to start at a time, the leader's `contact` must come first, or else the group starts at the oldest message.
+ * The id of the group, which is created if it is missing, and then reads the topic. An existing group keeps its policy,
+ * but starts at the oldest message if `from` says so or its policy is a time.
  */
 export function readingGroup(
   state: MachineState,
@@ -37,7 +38,8 @@ export function readingGroup(
     if (created.type === 'refused') return refusalOf(created)
   }
   const timeOffsets = topic.queues.map(() => queueOffset(0))
-  const reply = contact(state, { type: 'contact', group: name, topicId: topic.id, timeOffsets })
+  const bound = from === 'earliest' && state.level >= RESOURCES_LEVEL && { startedAt: millis(0) }
+  const reply = contact(state, { type: 'contact', group: name, topicId: topic.id, timeOffsets, ...bound })
   if (reply.type === 'refused') return refusalOf(reply)
   const group = state.groups.named(name) ?? broken('a contact leaves a group', { name })
   unmarkAutomatic(state, group)

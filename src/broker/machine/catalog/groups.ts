@@ -38,7 +38,7 @@ export class Group extends Row implements GroupView {
   readonly name: string
   readonly start: StartPolicy
   policy: GroupPolicy
-  readonly createdAt: Millis
+  createdAt: Millis
   topics: TopicId[] = []
   /** Rule: every key is in `topics`, and every value is above 0. */
   readonly startTimes = new Map<TopicId, Millis>()

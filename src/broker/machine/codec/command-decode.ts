@@ -179,7 +179,7 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
     default:
       return (
         readConsume(kind, body) ??
-        readLite(kind, body) ??
+        readLite(kind, version, body) ??
         readForward(kind, body) ??
         readAccess(kind, body, policyTermsAt(level)) ??
         readCluster(kind, body) ??

@@ -202,6 +202,7 @@ export function isKnownVersion(kind: number, version: number): boolean {
 function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
   if (command.type === 'contact') return command.startedAt === undefined ? COMMAND_VERSION : 2
+  if (command.type === 'syncLite') return command.newPositions === undefined ? COMMAND_VERSION : 2
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION

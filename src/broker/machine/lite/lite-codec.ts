@@ -3,11 +3,12 @@
  *
  *  52 openLite   u32 topic id, list of names (u16 length, UTF-8)
  *  53 syncLite   16 bytes request, u32 group id, u32 topic id, 8 bytes client, u8 action (0 add, 1 remove, 2 replace,
- *                3 leave), u64 version, u8 start (0 none, 1 min, 2 max, 3 offset, 4 tail), u64 value, list of u32 queue
+ *                3 leave), u64 version, u8 start (0 none, 1 min, 2 max, 3 offset, 4 tail), u64 value, list of u32 queue;
+ *                in version 2 then the new positions, a list of: u32 queue, u64 offset
  *  54 dropLite   list of: u32 group id, 8 bytes client, u64 renewed at; list of u32 queue
  */
 import { unreachable } from '../../../base/assert.ts'
-import type { Millis } from '../../../base/brand.ts'
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import {
   LITE_ACTIONS,
@@ -24,6 +25,7 @@ const REQUEST_BYTES = 16
 const CLIENT_BYTES = 8
 const NAME_BYTES_MIN = 2
 const QUEUE_BYTES = 4
+const POSITION_BYTES = 12
 const LEASE_BYTES = 20
 const STARTS = [null, 'min', 'max', 'offset', 'tail'] as const
 
@@ -60,15 +62,18 @@ function writeSync(into: Writer, command: SyncLite): void {
   into.uint8(STARTS.indexOf(start?.from ?? null)).uint64(start !== null && 'value' in start ? start.value : 0)
   into.uint32(command.queues.length)
   for (const queue of command.queues) into.uint32(queue)
+  if (command.newPositions === undefined) return
+  into.uint32(command.newPositions.length)
+  for (const { queue, offset } of command.newPositions) into.uint32(queue).uint64(offset)
 }
 
 /** Reads the body of a command; `undefined` for a kind of another family. Throws `BytesError`. */
-export function readLite(kind: number, body: Reader): LiteCommand | undefined {
+export function readLite(kind: number, version: number, body: Reader): LiteCommand | undefined {
   switch (kind) {
     case LITE_KINDS.openLite:
       return readOpen(body)
     case LITE_KINDS.syncLite:
-      return readSync(body)
+      return version === 1 ? readSync(body) : { ...readSync(body), newPositions: readPositions(body) }
     case LITE_KINDS.dropLite:
       return readDrop(body)
     default:
@@ -92,6 +97,13 @@ function readSync(body: Reader): SyncLite {
   const queues = readList(body, QUEUE_BYTES, () => body.uint32())
   if (action === undefined) throw new BytesError('unknown kind of lite topic change')
   return { type: 'syncLite', request, groupId, topicId, client, action, version, start, queues }
+}
+
+function readPositions(body: Reader): NonNullable<SyncLite['newPositions']> {
+  return readList(body, POSITION_BYTES, () => ({
+    queue: body.uint32(),
+    offset: body.uint64() as QueueOffset,
+  }))
 }
 
 function startOf(kind: number, value: number): LiteStart | null {

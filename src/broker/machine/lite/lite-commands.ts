@@ -1,5 +1,5 @@
 /** The commands for lite topics, the lightweight queues within a topic of type LITE, and for their subscriptions. */
-import type { Millis } from '../../../base/brand.ts'
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { ClientHash, GroupId, QueueNumber, RequestKey, TopicId } from '../primitives.ts'
 
 /** Atomically creates the lite topics that are missing. Existing ones are unchanged. */
@@ -34,6 +34,8 @@ export interface SyncLite {
   readonly start: LiteStart | null
   /** The queues of the lite topics. */
   readonly queues: readonly QueueNumber[]
+  /** The leader's choice for the queues in which the group had no position. It never moves an existing one. */
+  readonly newPositions?: readonly { readonly queue: QueueNumber; readonly offset: QueueOffset }[]
 }
 
 /** A subscription as the leader saw it. */

@@ -67,7 +67,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
 
 /**
  * Changes a client's subscription. A group that is new to a lite topic begins at `start`. Without `start` it begins at
- * the end, unless its start policy is `earliest`.
+ * its entry in `newPositions`, and without one at the end, unless its start policy is `earliest`.
  */
 export function syncLite(state: MachineState, command: SyncLite): Reply {
   const kind = COMMAND_KINDS.syncLite
@@ -104,8 +104,10 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   subscription.version = Math.max(subscription.version, command.version)
   subscription.renewedAt = state.now
   state.rows.touch(subscription)
+  const chosen = new Map(command.newPositions?.map(({ queue, offset }) => [queue, offset]))
   for (const lite of new Set(added)) {
-    createPosition(state, group, lite, command.start)
+    const value = lite.positions.has(group.id) ? undefined : chosen.get(lite.queue)
+    createPosition(state, group, lite, value === undefined ? command.start : { from: 'offset', value })
     if (group.policy.exclusive === true) takeOver(state, subscription, lite)
   }
   if (added.length > 0) state.arrived.add(command.topicId)

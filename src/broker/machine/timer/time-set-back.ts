@@ -1,17 +1,17 @@
 /**
  * Sets log time back when the clocks of a majority were set back (docs/decisions/time.md). Claims
- * and deduplication windows are not affected, because `ledNow` does not move. Recorded timestamps are unchanged.
+ * and deduplication windows are not affected, because `ledNow` does not move. The timestamps of messages are unchanged.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
 import type { EntryTimes } from '../codec/entry-codec.ts'
 import type { Timer } from '../commands.ts'
-import { INTEGRITY_LEVEL } from '../levels.ts'
+import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 
 /**
- * Applies the times of an entry that sets log time back. The work is bounded by the limits on open transactions and
- * subscriptions.
+ * Applies the times of an entry that sets log time back. The work is bounded by the limits on open transactions,
+ * consumer groups and subscriptions.
  */
 export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs }: EntryTimes): void {
   const before = state.now
@@ -23,6 +23,7 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   if (state.now >= before) return
   rescheduleTransactions(state, before - state.now)
   limitLeases(state)
+  if (state.level >= RESOURCES_LEVEL) limitCreationTimes(state)
 }
 
 /**
@@ -56,5 +57,14 @@ function limitLeases({ lite, rows, now }: MachineState): void {
       subscription.renewedAt = now
       rows.touch(subscription)
     }
+  }
+}
+
+/** A group starts at its creation, so one created in what is now the future would skip the next messages. */
+function limitCreationTimes({ groups, rows, now }: MachineState): void {
+  for (const group of groups.byId.values()) {
+    if (group.createdAt <= now) continue
+    group.createdAt = now
+    rows.touch(group)
   }
 }

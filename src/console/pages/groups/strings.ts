@@ -19,7 +19,7 @@ export const t = strings({
     start: 'Start position',
     startDefault: 'Default',
     startHint:
-      'Where the group starts in a queue that it has never read. The default is the oldest message, or the end of a queue whose first messages were deleted.',
+      'Where the group starts in a queue that it has never read. The default is the oldest message, or the creation of the group in a queue whose first messages were deleted.',
     earliest: 'Earliest',
     latest: 'Latest',
     time: 'Time',
@@ -96,7 +96,7 @@ export const t = strings({
     start: '起始位置',
     startDefault: '默认',
     startHint:
-      '消费者组首次读取某个队列时的起点。默认从最早的消息开始；若队列开头的消息已被删除，则从末尾开始。',
+      '消费者组首次读取某个队列时的起点。默认从最早的消息开始；若队列开头的消息已被删除，则从消费者组创建时开始。',
     earliest: '最早',
     latest: '最新',
     time: '时间',

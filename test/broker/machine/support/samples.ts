@@ -287,6 +287,18 @@ export const SAMPLES: readonly Command[] = [
     start: null,
     queues: [],
   },
+  {
+    type: 'syncLite',
+    request: Buffer.from(requestKey(4)),
+    groupId: 1,
+    topicId: 2,
+    client: Buffer.from(clientHash(2)),
+    action: 'add',
+    version: 0,
+    start: null,
+    queues: [1, 2],
+    newPositions: [{ queue: 2, offset: FAR as QueueOffset }],
+  },
   ...(
     [{ from: 'min' }, { from: 'max' }, { from: 'offset', value: FAR }, { from: 'tail', value: 3 }] as const
   ).map(
