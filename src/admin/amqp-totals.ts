@@ -1,25 +1,26 @@
 /** The backlog of JMS queues and subscriptions, and the totals that the summary and the metrics report. */
 import { addressOfTopic, queueGroupName } from '../base/amqp/names.ts'
+import type { Scheduler } from '../base/scheduler.ts'
 import { queueBacklog, topicsReadBy } from '../broker/consume/group-lags.ts'
 import type { Link, Temporary } from '../broker/machine/amqp/amqp-rows.ts'
 import type { GroupView, MachineView } from '../broker/machine/view.ts'
-import { visitInSlices } from '../observe/slices.ts'
 import type { AmqpQueue, AmqpSummary } from '../rpc/generated/amqp-types.ts'
+import { visitRows } from './visit-rows.ts'
 
 export type AmqpTotals = Omit<AmqpSummary, 'brokerGroup' | 'members'>
 type Backlog = Pick<AmqpQueue, 'backlog' | 'inFlight'>
 
 /** Yields between queues, so the totals are not those of one entry. */
-export async function amqpTotals(view: MachineView): Promise<AmqpTotals> {
+export async function amqpTotals(view: MachineView, scheduler: Scheduler): Promise<AmqpTotals> {
   const { connections, links, subscriptions, temporaries } = view.amqp
   const sums = { backlog: 0, inFlight: 0 }
   const add = ({ backlog, inFlight }: Backlog): void => {
     sums.backlog += backlog
     sums.inFlight += inFlight
   }
-  const queues = await describeQueues(view)
+  const queues = await describeQueues(view, scheduler)
   queues.forEach(add)
-  await visitInSlices([...subscriptions.values()], ({ fields }) =>
+  await visitRows(scheduler, [...subscriptions.values()], ({ fields }) =>
     add(groupBacklog(view, view.groupById(fields.groupId))),
   )
   return {
@@ -32,9 +33,9 @@ export async function amqpTotals(view: MachineView): Promise<AmqpTotals> {
   }
 }
 
-export async function describeQueues(view: MachineView): Promise<AmqpQueue[]> {
+export async function describeQueues(view: MachineView, scheduler: Scheduler): Promise<AmqpQueue[]> {
   const queues: AmqpQueue[] = []
-  await visitInSlices([...view.groups()], (group) => {
+  await visitRows(scheduler, [...view.groups()], (group) => {
     if (!view.amqp.reserves(group.name)) return
     const topic = [...topicsReadBy(view, group)].find(({ name }) => queueGroupName(name) === group.name)
     if (topic === undefined) return
@@ -49,7 +50,7 @@ export async function describeQueues(view: MachineView): Promise<AmqpQueue[]> {
       ...groupBacklog(view, group),
     })
   })
-  await visitInSlices([...view.amqp.temporaries.values()], (temporary) => {
+  await visitRows(scheduler, [...view.amqp.temporaries.values()], (temporary) => {
     const { fields, queue, links } = temporary
     if (fields.kind !== 'queue') return
     const inFlight = heldCount(temporary)

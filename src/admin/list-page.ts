@@ -1,7 +1,8 @@
 /** Selects one page from many unordered rows. It holds at most two pages, and yields to the event loop. */
 import { BrokerError } from '../base/errors.ts'
 import { HOME_LIST_DEFAULT, HOME_LIST_MAX } from '../base/limits.ts'
-import { visitInSlices } from '../observe/slices.ts'
+import type { Scheduler } from '../base/scheduler.ts'
+import { visitRows } from './visit-rows.ts'
 
 /** The order is by descending weight, and then by key. Rule: keys are unique. */
 export interface Place {
@@ -22,6 +23,7 @@ export async function selectPage<Row>(
   rows: Iterable<Row>,
   placeOf: (row: Row) => Place | undefined,
   { limit, cursor }: { readonly limit: number; readonly cursor: string },
+  scheduler: Scheduler,
 ): Promise<Page<Row>> {
   const size = Math.min(limit || HOME_LIST_DEFAULT, HOME_LIST_MAX)
   const after = cursor === '' ? undefined : parseCursor(cursor)
@@ -32,7 +34,7 @@ export async function selectPage<Row>(
   const cut = (): void => {
     if (best.sort(compare).splice(size).length > 0) last = best.at(-1)
   }
-  await visitInSlices(rows, (row) => {
+  await visitRows(scheduler, rows, (row) => {
     const place = placeOf(row)
     if (place === undefined) return
     total++

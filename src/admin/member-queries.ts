@@ -43,9 +43,9 @@ export class MemberQueries {
   ) {
     this.#directory = directory
     this.index = index
-    const { machine, log } = options.broker
-    this.queries = new Queries({ view: machine, reader, index })
-    this.waiting = new WaitingMessages({ view: machine, log, reader, clock: options.clock })
+    const { machine, log, matcher, scheduler } = options.broker
+    this.queries = new Queries({ view: machine, reader, matcher, index })
+    this.waiting = new WaitingMessages({ view: machine, log, reader, scheduler })
     this.admin = new QueryAdmin({
       queries: this.queries,
       waiting: this.waiting,
@@ -62,13 +62,23 @@ export class MemberQueries {
   static async open(options: MemberQueriesOptions): Promise<MemberQueries> {
     const { broker, clock, logger } = options
     const directory = new IndexDirectory(options)
-    const { reader } = broker
+    const { reader, scheduler } = broker
     await broker.diskGuard.measuredSpace()
     const applied = (): LogIndex => broker.machine.appliedIndex
     const isDiskScarce = (): boolean => broker.diskGuard.isScarce
     const recreate = (reason: string): Promise<Kv> => directory.recreate(reason)
     const openOn = (kv: Kv): Promise<MessageIndex> =>
-      MessageIndex.open({ kv, recreate, view: broker.machine, reader, applied, isDiskScarce, clock, logger })
+      MessageIndex.open({
+        kv,
+        recreate,
+        view: broker.machine,
+        reader,
+        scheduler,
+        applied,
+        isDiskScarce,
+        clock,
+        logger,
+      })
     let index: MessageIndex
     try {
       index = await openOn(await directory.open())

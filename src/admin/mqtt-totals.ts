@@ -1,23 +1,24 @@
 /** The backlog of MQTT subscriptions, and the totals that the summary and the metrics report. */
+import type { Scheduler } from '../base/scheduler.ts'
 import type { Session, Share, Subscription } from '../broker/machine/mqtt/mqtt-rows.ts'
 import type { MqttView } from '../broker/machine/mqtt/mqtt-state.ts'
-import { visitInSlices } from '../observe/slices.ts'
 import type { MqttSummary } from '../rpc/generated/mqtt-types.ts'
+import { visitRows } from './visit-rows.ts'
 
 export type MqttTotals = Omit<MqttSummary, 'brokerGroup' | 'members'>
 
 /** Visits every subscription and held message, and yields in between, so the totals are not those of one entry. */
-export async function mqttTotals(mqtt: MqttView): Promise<MqttTotals> {
+export async function mqttTotals(mqtt: MqttView, scheduler: Scheduler): Promise<MqttTotals> {
   const sums = { shares: 0, backlog: 0, inFlight: 0, retainedBytes: 0 }
-  await visitInSlices([...mqtt.sessions.values()], (session) => {
+  await visitRows(scheduler, [...mqtt.sessions.values()], (session) => {
     sums.backlog += sessionBacklog(session)
     sums.inFlight += session.fields.deliveries.size
   })
-  await visitInSlices([...mqtt.filters.values()], ({ shares }) => {
+  await visitRows(scheduler, [...mqtt.filters.values()], ({ shares }) => {
     sums.shares += shares.length
     for (const share of shares) sums.backlog += unassignedOf(share)
   })
-  await visitInSlices([...mqtt.held.values()], ({ fields }) => {
+  await visitRows(scheduler, [...mqtt.held.values()], ({ fields }) => {
     if (!fields.isWill) sums.retainedBytes += fields.size
   })
   return {

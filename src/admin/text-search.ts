@@ -3,7 +3,6 @@ import { SEARCH_BYTES_MAX, SEARCH_MS_MAX } from '../base/limits.ts'
 import { DecompressionBudget, gunzipBody } from '../broker/message/compression.ts'
 import { plainMessage } from '../broker/message/plain-message.ts'
 import type { FoundMessage, MessageSearch } from '../broker/query/queries.ts'
-import { Slices } from '../observe/slices.ts'
 import { storedMessage } from './message-details.ts'
 
 /** `apache.rocketmq.v2.Encoding.GZIP`. */
@@ -16,7 +15,6 @@ export class TextSearch implements MessageSearch {
   readonly #text: string
   readonly #utf8: Buffer
   readonly #decompression = new DecompressionBudget()
-  readonly #slices = new Slices()
   readonly #endMs = performance.now() + SEARCH_MS_MAX
   #bytes = 0
 
@@ -31,7 +29,6 @@ export class TextSearch implements MessageSearch {
   }
 
   async matches(found: FoundMessage): Promise<boolean> {
-    if (this.#slices.isOver) await this.#slices.next()
     this.count++
     this.#bytes += found.stored.byteLength
     const stored = await plainMessage(found.stored, this.#decompression)

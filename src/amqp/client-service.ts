@@ -38,6 +38,7 @@ export class ClientService {
       random: () => randomInt(2 ** 48 - 1),
       clock,
       schedule: setImmediate,
+      scheduler: broker.scheduler,
       logger,
     })
   }

@@ -24,6 +24,10 @@ export type Owner = string
 
 /** Work that the MQTT and AMQP connections of all users wait for. This owner leads every second turn. */
 export const CONNECTIONS: Owner = jobOwner('connections')
+/** Listings, totals and the metrics page. */
+export const ADMINISTRATION: Owner = jobOwner('administration')
+/** Searches for messages by id, key, time or text. */
+export const QUERIES: Owner = jobOwner('queries')
 
 export class Scheduler {
   /** The most units of one turn. Each of the two phases can exceed its budget by its last step. */
@@ -82,6 +86,12 @@ export class Scheduler {
     return new Promise((resolve) => this.later(owner, resolve))
   }
 
+  /** Takes a synchronous step, now if the budget allows it. */
+  run(owner: Owner, step: () => void): void {
+    if (this.mustWait(owner)) this.later(owner, step)
+    else step()
+  }
+
   /** As `wait`, with a callback. The limits on requests and connections bound the number of waiters. */
   later(owner: Owner, resume: () => void): void {
     this.#beginTurn()
@@ -125,7 +135,8 @@ export class Scheduler {
     this.#enter('idle')
     if (this.#resumed.size > 0) this.#rotate()
     if (this.waitingCount === 0) return
-    for (let n = Math.min(this.waitingCount, RESUMED_PER_TURN_MAX); n > 0; n--) this.#schedule(this.#resumeOne)
+    for (let n = Math.min(this.waitingCount, RESUMED_PER_TURN_MAX); n > 0; n--)
+      this.#schedule(this.#resumeOne)
     this.#beginTurn()
   }
 
@@ -142,9 +153,9 @@ export class Scheduler {
   }
 }
 
-/** The owner of work that no single user has asked for. No user's name contains a space. */
+/** The owner of work that no single user has asked for. No user's name contains a slash. */
 export function jobOwner(name: string): Owner {
-  return `job ${name}`
+  return `job/${name}`
 }
 
 /** The cost of reading or copying a stored message. */

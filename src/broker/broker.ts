@@ -83,6 +83,7 @@ import { mqttMaintenanceJob } from './mqtt/mqtt-maintenance.ts'
 import { mqttReads } from './mqtt/mqtt-reads.ts'
 import type { MqttStore } from './mqtt/mqtt-store.ts'
 import { type GroupConfig, GroupSettings } from './settings/group-settings.ts'
+import { Matcher } from './filter/matcher.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -189,6 +190,7 @@ export class Broker {
   readonly clientClock: Clock
   /** Every scan of the member runs under this scheduler, including those of the front ends. */
   readonly scheduler: Scheduler
+  readonly matcher: Matcher
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
   readonly repeats: DroppedRepeats
@@ -223,6 +225,8 @@ export class Broker {
     this.clientClock = clockWithDeferredTimers(clockInTurns(clock, turns))
     const scheduler = new Scheduler(clock, options.schedule ?? setImmediate, options.turnUnits)
     this.scheduler = scheduler
+    const matcher = new Matcher(scheduler)
+    this.matcher = matcher
     this.#events = events
     const traffic = new Traffic({
       view: machine,
@@ -317,6 +321,7 @@ export class Broker {
       view: machine,
       log,
       reader,
+      matcher,
       protocols,
       traffic,
       clock: this.clientClock,
@@ -399,6 +404,7 @@ export class Broker {
       view: machine,
       log,
       reader,
+      matcher,
       names,
       arrivals: this.arrivals,
       traffic,
@@ -456,7 +462,7 @@ export class Broker {
     })
     this.mqtt = {
       submit: (batch) => mqttLeader.submit(batch),
-      ...mqttReads({ view: machine, log, reader, journal: this.#mqttChanges, clock }),
+      ...mqttReads({ view: machine, log, reader, scheduler, journal: this.#mqttChanges, clock }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
     this.#amqpMaintenance = amqpMaintenanceJob({ view: machine, log, ledNow, clock, logger })
@@ -464,6 +470,7 @@ export class Broker {
       view: machine,
       log,
       reader,
+      matcher,
       names,
       settings,
       delays,
@@ -479,7 +486,7 @@ export class Broker {
     })
     this.amqp = {
       submit: (batch, signal) => this.#amqpLeader.submit(batch, signal),
-      ...amqpReads({ view: machine, log, reader, traffic, journal: this.#amqpChanges, clock, now }),
+      ...amqpReads({ view: machine, log, reader, matcher, traffic, journal: this.#amqpChanges, clock, now }),
     }
     this.writePermission = new WritePermission({ view: machine, log, settings, ledNow, logger })
     this.#reclaimer = new GroupReclaimer({
@@ -505,6 +512,7 @@ export class Broker {
       protocols,
       operations: this.operations,
       reads: this.queueReads,
+      scheduler,
       delays,
       room: this.room,
       space: groupSpace,

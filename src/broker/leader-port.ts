@@ -46,6 +46,8 @@ export interface ReceiveRequest {
   readonly group: string
   readonly topic: string
   readonly filter: MessageFilter
+  /** The user to whom the work of the filter is charged. */
+  readonly user?: string | undefined
   readonly messagesMax: number
   readonly invisibleMs: number
   readonly autoRenew: boolean

@@ -3,7 +3,7 @@
  * them. The library is loaded by the first scrape, so the CLI and a member that nobody scrapes do not pay for it.
  */
 import type { Counter, Histogram } from '../base/health/metrics.ts'
-import { Slices } from './slices.ts'
+import { ADMINISTRATION, ITEM_UNITS, type Scheduler } from '../base/scheduler.ts'
 
 export type Labels = Readonly<Record<string, string>>
 
@@ -59,11 +59,14 @@ interface Formatter {
 const SAMPLES_PER_STEP = 64
 const NO_LABELS: Labels = {}
 
-/** The text of the page. `common` is on every series. Yields to the event loop between slices. */
-export async function exposition(families: readonly (Family | Collected)[], common: Labels): Promise<string> {
+/** The text of the page. `common` is on every series. Without a scheduler, the page is formatted in one turn. */
+export async function exposition(
+  families: readonly (Family | Collected)[],
+  common: Labels,
+  scheduler?: Scheduler,
+): Promise<string> {
   const { Registry } = await import('prom-client')
   const formatter = new Registry() as unknown as Formatter
-  const slices = new Slices()
   const withCommon = labelMerger(common)
   let page = ''
   for (const family of families) {
@@ -73,7 +76,8 @@ export async function exposition(families: readonly (Family | Collected)[], comm
       const text = await formatter.getMetricsAsString({ get: () => ({ name, help, type, values }) })
       page += `${isFirst ? text : withoutHeader(text)}\n`
       isFirst = false
-      if (slices.isOver) await slices.next()
+      scheduler?.charge(ITEM_UNITS * values.length)
+      if (scheduler?.mustWait(ADMINISTRATION) === true) await scheduler.wait(ADMINISTRATION)
     }
   }
   return page

@@ -75,6 +75,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   })
   const { machine: view, reader } = broker
   const index = await MessageIndex.open({
+    scheduler: broker.scheduler,
     recreate: async () => new SimKv(),
     kv: new SimKv(),
     view,
@@ -85,10 +86,10 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   })
   const stop = new AbortController()
   const running = index.run(stop.signal)
-  const queries = new Queries({ view, reader, index })
+  const queries = new Queries({ view, reader, index, matcher: broker.matcher })
   const queryAdmin = new QueryAdmin({
     queries,
-    waiting: new WaitingMessages({ view, log: broker.log, reader, clock }),
+    waiting: new WaitingMessages({ view, log: broker.log, reader, scheduler: broker.scheduler }),
     view,
     reader,
     readIndex: () => administration.broker.readIndex(),

@@ -84,6 +84,7 @@ export class SimEndpoint {
       random: () => this.#prng.uint32(),
       clock: this.sim.clock,
       schedule: setImmediate,
+      scheduler: this.sim.broker.scheduler,
       logger: new QuietLogger(),
       ...options,
     })

@@ -60,6 +60,7 @@ export interface SimBrokerOptions {
   readonly transactions?: TransactionConfig
   readonly diskReserveBytes?: number
   readonly labelSetsMax?: number
+  readonly turnUnits?: number
   readonly relay?: CheckRelay
   /** The last index of the backup that the group was restored from. */
   readonly foundedAt?: number
@@ -98,6 +99,7 @@ export class SimBroker {
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
     labelSetsMax,
+    turnUnits,
     foundedAt,
     memory,
     relay = { check: () => Promise.resolve(false) },
@@ -169,6 +171,7 @@ export class SimBroker {
         foundedAt,
         diskReserveBytes,
         labelSetsMax,
+        turnUnits,
         peerClocks,
         peerLevels,
         peerSpaces: { peers: () => [], ask: () => Promise.reject(new Error('there are no others')) },

@@ -79,6 +79,7 @@ export class SimMqtt {
       random: () => this.#prng.uint32(),
       clock: this.sim.clock,
       schedule: setImmediate,
+      scheduler: this.sim.broker.scheduler,
       logger,
       ...options,
     })

@@ -63,7 +63,7 @@ export class MemberMonitor {
       commitMs: log.metrics.quorumMs,
       fsyncMs: log.metrics.syncMs,
       isLeading: () => log.leading,
-      lag: new TotalLag(machine),
+      lag: new TotalLag(machine, broker.scheduler),
       journal: process.journal,
       clock,
     })

@@ -1,4 +1,5 @@
 /** The replicated state of MQTT and AMQP as metrics. */
+import type { Scheduler } from '../../base/scheduler.ts'
 import type { MqttView } from '../../broker/machine/mqtt/mqtt-state.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { Family } from '../../observe/prometheus.ts'
@@ -29,13 +30,15 @@ const AMQP_GAUGES: Gauges<AmqpTotals> = [
 ]
 
 /** For the leader. A broker group that has never stored MQTT state has none. */
-export async function mqttFamilies(mqtt: MqttView): Promise<Family[]> {
-  return mqtt.counters.fields.lastId === 0 ? [] : familiesOf('mqtt', MQTT_GAUGES, await mqttTotals(mqtt))
+export async function mqttFamilies(mqtt: MqttView, scheduler: Scheduler): Promise<Family[]> {
+  return mqtt.counters.fields.lastId === 0
+    ? []
+    : familiesOf('mqtt', MQTT_GAUGES, await mqttTotals(mqtt, scheduler))
 }
 
 /** For the leader. A broker group without AMQP state has none. */
-export async function amqpFamilies(view: MachineView): Promise<Family[]> {
-  return view.amqp.hasState ? familiesOf('amqp', AMQP_GAUGES, await amqpTotals(view)) : []
+export async function amqpFamilies(view: MachineView, scheduler: Scheduler): Promise<Family[]> {
+  return view.amqp.hasState ? familiesOf('amqp', AMQP_GAUGES, await amqpTotals(view, scheduler)) : []
 }
 
 function familiesOf<Totals extends Record<keyof Totals, number>>(

@@ -5,11 +5,11 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { ADMINISTRATION, ITEM_UNITS } from '../../base/scheduler.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { queueBacklog } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
 import { STORED_HEADER_BYTES, storedAtOf } from '../../broker/machine/queue/stored-message.ts'
-import { Slices } from '../../observe/slices.ts'
 import type { Ages, SubscriptionLag } from './lag-families.ts'
 
 /** No further subscription is started after this many look-ups on disk. Each reads a table row, a log record or both. */
@@ -33,13 +33,13 @@ interface Measured {
 }
 
 export class LagAges {
-  readonly #broker: Pick<Broker, 'machine' | 'reader' | 'now' | 'storeTime'>
+  readonly #broker: Pick<Broker, 'machine' | 'reader' | 'now' | 'storeTime' | 'scheduler'>
   readonly #clock: Clock
   /** Rule: in the order of measurement. */
   readonly #measured = new Map<string, Measured>()
   #lookupsLeft = 0
 
-  constructor(broker: Pick<Broker, 'machine' | 'reader' | 'now' | 'storeTime'>, clock: Clock) {
+  constructor(broker: Pick<Broker, 'machine' | 'reader' | 'now' | 'storeTime' | 'scheduler'>, clock: Clock) {
     this.#broker = broker
     this.#clock = clock
   }
@@ -58,11 +58,12 @@ export class LagAges {
 
   /** Measures within the budget, and forgets subscriptions without a lag. Calls must not overlap. */
   async refresh(lags: readonly SubscriptionLag[]): Promise<void> {
-    const slices = new Slices()
+    const { scheduler } = this.#broker
     this.#lookupsLeft = DISK_LOOKUPS_MAX
     for (const lag of this.#inTurn(lags)) {
-      if (slices.isOver) await slices.next()
+      if (scheduler.mustWait(ADMINISTRATION)) await scheduler.wait(ADMINISTRATION)
       const heads = this.#headsOf(lag)
+      scheduler.charge(ITEM_UNITS * heads.length)
       const text = heads
         .map(({ queue, offset, isUndelivered }) => `${queue}:${offset}:${+isUndelivered}`)
         .join()

@@ -6,8 +6,8 @@ import type { GroupId, QueueNumber } from '../../broker/machine/commands.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import { subscribedTopic } from '../../broker/traffic/traffic.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import { Slices } from '../../observe/slices.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
+import { ADMINISTRATION, type Scheduler } from '../../base/scheduler.ts'
 import { OTHER, subscriptionLabels } from './labels.ts'
 
 /** One consumer group on one topic. */
@@ -38,9 +38,8 @@ interface Row extends Pick<SubscriptionLag, 'group' | 'topic' | 'isRetry' | 'rea
 
 const NO_AGES: Ages = { lagMs: 0, queueingMs: 0 }
 
-/** Reads only memory, in slices, so the subscriptions are not all read at the same instant. */
-export async function measureLags(view: MachineView): Promise<SubscriptionLag[]> {
-  const slices = new Slices()
+/** Reads only memory, over several turns, so the subscriptions are not all read at the same instant. */
+export async function measureLags(view: MachineView, scheduler: Scheduler): Promise<SubscriptionLag[]> {
   const lags: SubscriptionLag[] = []
   for (const group of view.groups()) {
     for (const topic of topicsReadBy(view, group)) {
@@ -57,7 +56,9 @@ export async function measureLags(view: MachineView): Promise<SubscriptionLag[]>
       }
       let looked = 0
       for (const queue of allQueuesOf(view, topic)) {
-        if (looked++ % QUEUES_PER_SMALL_TOPIC_MAX === 0 && slices.isOver) await slices.next()
+        if (looked++ % QUEUES_PER_SMALL_TOPIC_MAX === 0 && scheduler.mustWait(ADMINISTRATION))
+          await scheduler.wait(ADMINISTRATION)
+        scheduler.charge(1)
         const backlog = queueBacklog(view, group.id, queue)
         if (backlog === undefined || backlog.ready + backlog.inFlight === 0) continue
         lag.ready += backlog.ready

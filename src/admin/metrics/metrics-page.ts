@@ -1,12 +1,12 @@
 /** Assembles a member's `/metrics` page. No step holds the event loop for long, and none waits long for the disk. */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
+import { ADMINISTRATION } from '../../base/scheduler.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { processMetrics } from '../../observe/process-metrics.ts'
 import { exposition, type Family } from '../../observe/prometheus.ts'
 import type { RequestMeter } from '../../observe/request-meter.ts'
-import { Slices } from '../../observe/slices.ts'
 import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import { brokerFamilies } from './broker-families.ts'
 import { connectionFamilies } from './connection-families.ts'
@@ -55,14 +55,14 @@ export class MetricsPage {
 
   async #render(): Promise<string> {
     const { identity, broker, requests, clients, ownFamilies, clock } = this.#options
-    const { machine, traffic, log } = broker
+    const { machine, traffic, log, scheduler } = broker
     const own = [...ownFamilies(), overflowFamily(traffic)]
-    const slices = new Slices()
-    await slices.next()
+    await scheduler.wait(ADMINISTRATION)
     const { leading } = log
-    const lags = leading ? await measureLags(machine) : []
+    const lags = leading ? await measureLags(machine, scheduler) : []
     own.push(...groupLagFamilies(groupLags(leading ? machine.groups() : [], lags), traffic.labelSetsMax))
-    if (leading) own.push(...(await mqttFamilies(machine.mqtt)), ...(await amqpFamilies(machine)))
+    if (leading)
+      own.push(...(await mqttFamilies(machine.mqtt, scheduler)), ...(await amqpFamilies(machine, scheduler)))
     await this.#read(lags)
     const rocketMq: Family[] = []
     for (const step of [
@@ -74,12 +74,13 @@ export class MetricsPage {
       () => requests.metrics(),
       () => this.#storage.families(clock.wall()),
     ]) {
-      if (slices.isOver) await slices.next()
+      if (scheduler.mustWait(ADMINISTRATION)) await scheduler.wait(ADMINISTRATION)
       rocketMq.push(...step())
     }
     const common = { cluster: identity.cluster, group: identity.group, peer_id: String(identity.id) }
-    const first = await exposition([...own, ...(await processMetrics())], common)
-    return first + (await exposition(rocketMq, { ...common, node_type: 'broker', node_id: identity.group }))
+    const first = await exposition([...own, ...(await processMetrics())], common, scheduler)
+    const ofBroker = { ...common, node_type: 'broker', node_id: identity.group }
+    return first + (await exposition(rocketMq, ofBroker, scheduler))
   }
 
   /** A read that fails, as while the member closes, leaves the previous values. */

@@ -1,4 +1,5 @@
-/** The lag of all consumer groups together, summed in slices so that a large catalog never blocks the event loop. */
+/** The lag of all consumer groups together, summed in slices so that a large catalog takes little CPU time per second. */
+import { ADMINISTRATION, type Scheduler } from '../../base/scheduler.ts'
 import { queueLag, topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 
@@ -11,10 +12,12 @@ export class TotalLag {
   /** The result of the last complete pass. */
   value: number | undefined
   readonly #view: AppliedView
+  readonly #scheduler: Scheduler
   #pass: Generator<void, number> | undefined
   #passIndex: number | undefined
 
-  constructor(view: AppliedView) {
+  constructor(view: AppliedView, scheduler: Scheduler) {
+    this.#scheduler = scheduler
     this.#view = view
   }
 
@@ -22,11 +25,15 @@ export class TotalLag {
   begin(): void {
     if (this.#pass !== undefined || this.#passIndex === this.#view.appliedIndex) return
     this.#passIndex = this.#view.appliedIndex
-    this.#pass = sumOfLags(this.#view)
+    this.#pass = sumOfLags(this.#view, this.#scheduler)
   }
 
   /** Runs one slice of the pass, if there is one. */
   advance(): void {
+    if (this.#pass !== undefined) this.#scheduler.run(ADMINISTRATION, () => this.#step())
+  }
+
+  #step(): void {
     const step = this.#pass?.next()
     if (step?.done !== true) return
     this.value = step.value
@@ -41,12 +48,13 @@ export class TotalLag {
   }
 }
 
-function* sumOfLags(view: MachineView): Generator<void, number> {
+function* sumOfLags(view: MachineView, scheduler: Scheduler): Generator<void, number> {
   let [total, steps] = [0, 0]
   for (const group of view.groups()) {
     for (const topic of topicsReadBy(view, group)) {
       for (const queue of topic.queues) {
         total += queueLag(view, group.id, queue) ?? 0
+        scheduler.charge(1)
         if (++steps % SLICE_QUEUES === 0) yield
       }
     }

@@ -33,7 +33,7 @@ type BacklogOperations = Pick<
 >
 
 function connectionOperations(
-  { machine, log }: Broker,
+  { machine, log, scheduler }: Broker,
   brokerGroup: string,
 ): Omit<Operations<AmqpCalls>, keyof BacklogOperations> {
   const connectionOf = (id: number): Connection => {
@@ -44,7 +44,7 @@ function connectionOperations(
   return {
     GetSummary: async () => ({
       brokerGroup,
-      ...(await amqpTotals(machine)),
+      ...(await amqpTotals(machine, scheduler)),
       members: describeMembers(machine.amqp.holders.values(), ({ connections }) => connections.size),
     }),
 
@@ -61,7 +61,12 @@ function connectionOperations(
         (member === '' || member === holder.fields.member)
           ? { weight: 0, key: keyOf(containerId, id) }
           : undefined
-      const { rows, total, next } = await selectPage([...machine.amqp.connections.values()], placeOf, request)
+      const { rows, total, next } = await selectPage(
+        [...machine.amqp.connections.values()],
+        placeOf,
+        request,
+        scheduler,
+      )
       return { connections: rows.map((row) => describeConnection(machine, row)), total, next }
     },
 
@@ -80,14 +85,19 @@ function connectionOperations(
   }
 }
 
-function backlogOperations({ machine, log }: Broker): BacklogOperations {
+function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperations {
   return {
     async ListQueues(request) {
       const placeOf = ({ address, backlog }: AmqpQueue): Place | undefined =>
         address.includes(request.contains)
           ? { weight: request.largestBacklogFirst ? backlog : 0, key: address }
           : undefined
-      const { rows, total, next } = await selectPage(await describeQueues(machine), placeOf, request)
+      const { rows, total, next } = await selectPage(
+        await describeQueues(machine, scheduler),
+        placeOf,
+        request,
+        scheduler,
+      )
       return { queues: rows, total, next }
     },
 
@@ -100,6 +110,7 @@ function backlogOperations({ machine, log }: Broker): BacklogOperations {
         describeSubscriptions(machine, [...machine.amqp.subscriptions.values()]),
         placeOf,
         request,
+        scheduler,
       )
       return { subscriptions: rows, total, next }
     },

@@ -97,7 +97,7 @@ export abstract class Feed {
   /** Runs `read` in its turn among the member's reads. It resolves to false if the next attempt should wait for a tick. */
   protected read(read: () => Promise<boolean>): void {
     this.isReading = true
-    this.host.shared.reads.add(async () => {
+    this.host.shared.reads.add(this.host.permissions.user, async () => {
       try {
         const isDone = await read()
         this.isReading = false

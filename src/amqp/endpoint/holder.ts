@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import type { AmqpStore } from '../../broker/amqp/amqp-store.ts'
 import { DONE, type Request, type Result, refusedAs } from '../../broker/machine/amqp/operations.ts'
 import { BatchStream } from '../../core/holder/batch-stream.ts'
@@ -35,6 +36,7 @@ export interface HolderOptions {
   readonly random: () => number
   readonly clock: Clock
   readonly schedule: (run: () => void) => void
+  readonly scheduler: Scheduler
   readonly logger: Logger
 }
 
@@ -66,7 +68,7 @@ export class Holder {
       ...options,
       counters: this.counters,
       memory: options.memory ?? clientMemoryOf(new ByteBudget(Number.POSITIVE_INFINITY, clock, logger)),
-      work: new WorkQueue(() => clock.mono(), schedule),
+      work: new WorkQueue(options.scheduler, schedule),
       watch,
       reads: new ReadQueue(),
       stream: new BatchStream<Request, Result>({

@@ -1,25 +1,40 @@
-/** Runs the reads of all links in turns. A page is charged only when it has arrived, so few are in flight. */
+/** Runs the reads of all links, in rotation by user. A page is charged only when it has arrived, so few are in flight. */
 
 const READS_MAX = 32
+/** Further slots for users without a running read, because another user's scans may wait long for the scheduler. */
+const RESERVED_READS_MAX = 8
 
 /** It never rejects. */
 type Read = () => Promise<void>
 
 export class ReadQueue {
-  readonly #waiting = new Set<Read>()
-  #running = 0
+  /** By user, in the order of the rotation. Rule: no queue is empty. */
+  readonly #waiting = new Map<string, Read[]>()
+  /** The user of each running read. */
+  readonly #running: string[] = []
 
-  add(read: Read): void {
-    this.#waiting.add(read)
-    if (this.#running < READS_MAX) void this.#run()
+  add(user: string, read: Read): void {
+    const reads = this.#waiting.get(user)
+    if (reads === undefined) this.#waiting.set(user, [read])
+    else reads.push(read)
+    this.#startNext()
   }
 
-  async #run(): Promise<void> {
-    this.#running++
-    for (const read of this.#waiting) {
-      this.#waiting.delete(read)
-      await read()
+  #startNext(): void {
+    if (this.#running.length >= READS_MAX + RESERVED_READS_MAX) return
+    for (const [user, reads] of this.#waiting) {
+      if (this.#running.length >= READS_MAX && this.#running.includes(user)) continue
+      const read = reads.shift()
+      this.#waiting.delete(user)
+      if (reads.length > 0) this.#waiting.set(user, reads)
+      this.#running.push(user)
+      void read?.().then(() => this.#ended(user))
+      return
     }
-    this.#running--
+  }
+
+  #ended(user: string): void {
+    this.#running.splice(this.#running.indexOf(user), 1)
+    this.#startNext()
   }
 }

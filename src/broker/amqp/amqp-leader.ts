@@ -95,9 +95,12 @@ export class AmqpLeader {
     if (batch.operations.some(({ type }) => type === 'take')) await log.waitApplied(log.commitIndex, signal)
     const destinations = new Destinations(this.#options, signal)
     await destinations.prepare(batch.operations)
-    const { groups, postponed } = this.#scheduleTakes(batch)
+    const taking = batch.operations.flatMap(
+      (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
+    )
+    const { groups, postponed } = this.#scheduleTakes(batch, taking)
     return this.#groups.run(groups, async () => {
-      const planner = new GrantPlanner(this.#options, this.#memory, postponed)
+      const planner = new GrantPlanner(this.#options, this.#memory, taking, postponed)
       const sends = new BatchSends(this.#options, destinations, batch)
       return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, sends, planner), sends)
     })
@@ -111,13 +114,12 @@ export class AmqpLeader {
   }
 
   /** The groups to lock, and the links whose takes are postponed because the batch's sends would wait for their lock. */
-  #scheduleTakes({ operations }: Batch<Request>): { groups: Set<number>; postponed: Set<Link> } {
-    const links = operations
-      .flatMap(
-        (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
-      )
-      // A temporary has only one reading connection, and so one member.
-      .filter(({ fields }) => fields.groupId !== 0)
+  #scheduleTakes(
+    { operations }: Batch<Request>,
+    taking: readonly Link[],
+  ): { groups: Set<number>; postponed: Set<Link> } {
+    // A temporary has only one reading connection, and so one member.
+    const links = taking.filter(({ fields }) => fields.groupId !== 0)
     const blocked = links.filter(({ fields }) => this.#groups.isHeld(fields.groupId))
     const mayPostpone =
       operations.some(({ type }) => type === 'send') &&

@@ -4,6 +4,7 @@
  * claims exhaustion only where those requests cannot add work.
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
+import { TURN_UNITS } from '../../base/scheduler.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
 import {
@@ -21,9 +22,12 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import { type ClaimNote, QueueDraft } from './queue-draft.ts'
 import { SelectorPlace } from './selector-place.ts'
 import { EXAMINED_MAX, groupOf, TakePlan } from './take-plan.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import { type Allowance, selectorAllowances } from './selector-allowance.ts'
 
 /** It bounds the time for which one batch is planned and applied. */
 const EXAMINED_PER_BATCH_MAX = 4 * EXAMINED_MAX
+const SELECTOR_UNITS_PER_BATCH_MAX = 4 * TURN_UNITS
 /** After this many empty takes that their batches kept from being exact, a link's next take starts a batch. */
 const INEXACT_TAKES_MAX = 2
 
@@ -61,6 +65,7 @@ export class PlannerMemory {
 export interface GrantPlannerOptions {
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly matcher: Matcher
   /** The current log time. */
   readonly now: () => number
 }
@@ -74,7 +79,9 @@ export class GrantPlanner {
   readonly #drafts = new Map<object, readonly QueueDraft[]>()
   readonly #shares = new Map<object, Map<string, number>>()
   readonly #granted = new Map<Connection, number>()
+  readonly #allowances: ReadonlyMap<Link, Allowance>
   #examined = 0
+  #selectorUnits = 0
   // The effects of the earlier operations.
   #isFirst = true
   readonly #feedsSentTo = new Set<number>()
@@ -83,10 +90,16 @@ export class GrantPlanner {
   #endsClaims = false
 
   /** The takes of the `postponed` links get no messages and are not exhausted, so the links ask again. */
-  constructor(options: GrantPlannerOptions, memory: PlannerMemory, postponed: ReadonlySet<Link>) {
+  constructor(
+    options: GrantPlannerOptions,
+    memory: PlannerMemory,
+    taking: readonly Link[],
+    postponed: ReadonlySet<Link>,
+  ) {
     this.#options = options
     this.#memory = memory
     this.#postponed = postponed
+    this.#allowances = selectorAllowances(taking, (link) => memory.of(link).postponedTakes)
   }
 
   /** Call it for each operation of the batch, in order. */
@@ -108,7 +121,7 @@ export class GrantPlanner {
     // `apply` refuses it.
     if (link?.connection.id !== connection || !link.isClaiming) return empty
     const memory = this.#memory.of(link)
-    if (this.#postponed.has(link)) {
+    if (this.#postponed.has(link) || (this.#allowances.get(link)?.units ?? 1) <= 0) {
       memory.postponedTakes++
       return { ...empty, isExhausted: false }
     }
@@ -130,25 +143,31 @@ export class GrantPlanner {
     return (
       this.#releasesConnection ||
       this.#groupsReturnedTo.has(groupOf(link)) ||
+      this.#selectorUnits >= SELECTOR_UNITS_PER_BATCH_MAX ||
       this.#examined >= EXAMINED_PER_BATCH_MAX ||
       this.#memory.of(link).inexactTakes >= INEXACT_TAKES_MAX
     )
   }
 
   async #search(link: Link, memory: LinkMemory, countMax: number): Promise<TakePlan> {
-    const { view, reader, now } = this.#options
+    const { view, reader, matcher, now } = this.#options
+    const allowance = this.#allowances.get(link)
+    const unitsBefore = allowance?.units ?? 0
     const { source, temporary } = link.fields
     const leavesMismatches = source.mode === 'queue' && source.selector !== ''
     const plan = new TakePlan({
       view,
       reader,
+      matcher,
       link,
+      allowance,
       countMax: Math.min(countMax, this.#shareOf(link)),
       now: now(),
       placeIn: ({ position }) => (leavesMismatches ? placeIn(memory, position) : undefined),
     })
     for (const drafts of this.#ranks(link, memory.turn++)) if (!plan.isUnfinished) await plan.search(drafts)
     this.#examined += plan.examined
+    this.#selectorUnits += unitsBefore - (allowance?.units ?? 0)
     if (temporary === 0)
       this.#granted.set(link.connection, (this.#granted.get(link.connection) ?? 0) + plan.granted)
     return plan

@@ -4,18 +4,28 @@ import type { Link } from '../machine/amqp/amqp-rows.ts'
 import { holdsOldMessages } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import { senderOf } from '../message/amqp-part.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import type { Pointer } from '../machine/commands.ts'
 
 const selectors = new WeakMap<Link, Selector>()
 
 /** Rule: the leader has parsed the selector before it proposed the link. */
-export function matchesLink(link: Link, stored: Uint8Array): boolean {
+export function matchesLink(
+  matcher: Matcher,
+  link: Link,
+  stored: Uint8Array,
+  pointer: Pointer | undefined,
+): boolean {
   const { selector: text, noLocal, mode } = link.fields.source
   const isOfTopic = mode === 'topic' || mode === 'subscription'
   if (noLocal && isOfTopic && senderOf(stored) === link.connection.fields.containerId) return false
   if (text === '') return true
-  const selector = selectors.get(link) ?? parseSelector(text)
-  selectors.set(link, selector)
-  return selector.matches(stored)
+  let selector = selectors.get(link)
+  if (selector === undefined) {
+    selector = parseSelector(text)
+    selectors.set(link, selector)
+  }
+  return matcher.matches(selector, stored, pointer)
 }
 
 /** As for other protocols, the time to live does not apply to dead letters or to redriven messages. */

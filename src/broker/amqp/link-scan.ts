@@ -1,6 +1,7 @@
 /** Reads the next page for a link that copies messages: a topic subscriber or a browser. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { type Millis, queueOffset } from '../../base/brand.ts'
+import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { isExpired } from '../consume/time-to-live.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
@@ -13,10 +14,12 @@ import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
 import { canExpireIn, matchesLink } from './link-filter.ts'
 import { OutgoingPage } from './outgoing-page.ts'
 import { EXAMINED_BYTES_TARGET, EXAMINED_MAX, groupOf } from './take-plan.ts'
+import type { Matcher } from '../filter/matcher.ts'
 
 export interface LinkScanOptions {
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly traffic: Pick<Traffic, 'pulled'>
   /** The current log time. */
   readonly now: () => Millis
@@ -30,8 +33,19 @@ interface Remainder {
   readonly end: number
 }
 
+/** A selector's page ends when the scheduler's budget is spent. The link continues from the cursor of the page. */
 export async function scanLink(options: LinkScanOptions, request: ScanRequest): Promise<ScanPage> {
-  const { view, reader, traffic } = options
+  const { scheduler } = options.matcher
+  const link = options.view.amqp.links.get(request.link)
+  const owner =
+    link === undefined || link.fields.source.selector === '' ? CONNECTIONS : link.connection.fields.user
+  if (scheduler.mustWait(owner)) await scheduler.wait(owner)
+  return readPage(options, request, owner)
+}
+
+async function readPage(options: LinkScanOptions, request: ScanRequest, owner: Owner): Promise<ScanPage> {
+  const { view, reader, matcher, traffic } = options
+  const { scheduler } = matcher
   const link = view.amqp.links.get(request.link)
   const topic = view.topicById(link?.fields.topicId ?? 0)
   if (
@@ -44,6 +58,7 @@ export async function scanLink(options: LinkScanOptions, request: ScanRequest): 
   const cursor = new Map(request.cursor.map(({ queue, offset }) => [queue, offset]))
   const remainders = remaindersOf(view, link, cursor)
   const isBrowser = link.fields.source.mode === 'browser'
+  const hasSelector = link.fields.source.selector !== ''
   let skipped = 0
   for (const { queue, start } of isBrowser ? [] : remainders) {
     skipped += start - (cursor.get(queue) ?? 0)
@@ -58,19 +73,27 @@ export async function scanLink(options: LinkScanOptions, request: ScanRequest): 
   for (const [queue, offset] of placesOf(remainders)) {
     isExhausted =
       messages.length < countMax && !page.isFull && examined < EXAMINED_MAX && bytes < EXAMINED_BYTES_TARGET
+    if (hasSelector && examined > 0 && scheduler.isSpent) isExhausted = false
     if (!isExhausted) break
     // The queue goes to the end of the cursor, so that the next scan starts with another one.
     cursor.delete(queue)
     cursor.set(queue, offset + 1)
-    const stored = await reader.read(queue, queueOffset(offset))
     examined++
+    const pointer = reader.cachedPointer(queue, queueOffset(offset))
+    // A selector rejects a message in memory without a copy or an await.
+    const inMemory = hasSelector ? pointer && reader.cachedNoCopy(pointer) : undefined
+    if (inMemory !== undefined && !matchesLink(matcher, link, inMemory, pointer)) continue
+    const stored = await reader.read(queue, queueOffset(offset), pointer)
+    if (scheduler.isSpent) await scheduler.wait(inMemory === undefined ? owner : CONNECTIONS)
+    scheduler.charge(messageUnits(stored?.length ?? 0))
     if (stored === undefined) {
       if (!isBrowser) skipped++
       continue
     }
     bytes += stored.length
     const canExpire = canExpireIn(view, queue)
-    if ((canExpire && isExpired(stored, now)) || !matchesLink(link, stored)) continue
+    if (canExpire && isExpired(stored, now)) continue
+    if (inMemory === undefined && !matchesLink(matcher, link, stored, pointer)) continue
     messages.push(await page.add(stored, 0, canExpire))
     receipts.push({ group: groupOf(link), queue, offset, attempt: 1 })
     delivered.push({ stored })

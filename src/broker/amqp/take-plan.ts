@@ -1,5 +1,6 @@
 /** Chooses the messages of one `take`. `apply` validates each choice again. */
 import { queueOffset } from '../../base/brand.ts'
+import { CONNECTIONS } from '../../base/scheduler.ts'
 import { expiresAtOf } from '../consume/time-to-live.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { GrantPart } from '../machine/amqp/operations.ts'
@@ -8,6 +9,8 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import { canExpireIn, matchesLink } from './link-filter.ts'
 import type { DraftClaim, QueueDraft } from './queue-draft.ts'
 import { NEVER, type SelectorPlace } from './selector-place.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import type { Allowance } from './selector-allowance.ts'
 
 /** A take ends with the message that reaches one of these limits. */
 export const EXAMINED_MAX = 2_048
@@ -17,7 +20,10 @@ const GRANTED_BYTES_TARGET = 4 * 1024 * 1024
 export interface TakePlanOptions {
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly link: Link
+  /** `undefined` for a link without a selector. */
+  readonly allowance: Allowance | undefined
   readonly countMax: number
   readonly now: number
   /** `undefined` unless the link leaves the messages that it does not match. */
@@ -142,6 +148,7 @@ export class TakePlan {
     this.isUnfinished ||=
       this.granted >= this.#options.countMax ||
       this.#grantedBytes >= GRANTED_BYTES_TARGET ||
+      (this.#options.allowance?.units ?? 1) <= 0 ||
       this.examined >= EXAMINED_MAX ||
       this.#examinedBytes >= EXAMINED_BYTES_TARGET
     return this.isUnfinished
@@ -152,7 +159,7 @@ export class TakePlan {
     offset: number,
     orderHash: number,
   ): Promise<Verdict> {
-    const { reader, link, now } = this.#options
+    const { reader, matcher, link, allowance, now } = this.#options
     place?.note(offset, 0)
     const waits =
       orderHash !== 0 &&
@@ -163,13 +170,19 @@ export class TakePlan {
       this.isBlocked = true
       return 'leave'
     }
-    const stored = await reader.readNoCopy(draft.position.queue, queueOffset(offset))
+    // The whole batch waits here, so the wait is not behind the other scans of the link's user.
+    if (allowance !== undefined && matcher.scheduler.isSpent) await matcher.scheduler.wait(CONNECTIONS)
+    const pointer = reader.cachedPointer(draft.position.queue, queueOffset(offset))
+    const stored = await reader.readNoCopy(draft.position.queue, queueOffset(offset), pointer)
     this.examined++
     if (stored === undefined) return 'drop'
     this.#examinedBytes += stored.length
     const expiryMs = (canExpire && expiresAtOf(stored)) || NEVER
     if (now >= expiryMs) return 'drop'
-    if (!matchesLink(link, stored)) {
+    const unitsBefore = matcher.unitsTotal
+    const matches = matchesLink(matcher, link, stored, pointer)
+    if (allowance !== undefined) allowance.units -= matcher.unitsTotal - unitsBefore
+    if (!matches) {
       place?.note(offset, expiryMs)
       return place === undefined ? 'drop' : 'leave'
     }

@@ -2,6 +2,7 @@
 import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { OffsetOperations } from '../consume/offset-operations.ts'
 import type { WritePermission } from '../groups/write-permission.ts'
@@ -24,6 +25,7 @@ export interface ClassicContext {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
+  readonly scheduler: Scheduler
   readonly names: NameResolver
   readonly protocols: GroupProtocols
   readonly leases: Leases

@@ -3,7 +3,12 @@
  * sequence over shared tentative state, so no message is chosen twice. `apply` validates each choice again.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from '../filter/filter-reads.ts'
+import {
+  FilterReads,
+  type FilterReadsOptions,
+  type Missing,
+  type PointerLookup,
+} from '../filter/filter-reads.ts'
 import type { ClaimPart, Pointer, QueueNumber } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import { attributesOf, MESSAGE_TYPE_PRIORITY } from '../machine/index.ts'
@@ -64,22 +69,22 @@ export class ClaimPlanner {
   readonly #isBusy: (queue: QueueNumber) => boolean
   readonly #tentative = new Map<QueueNumber, Tentative>()
 
-  constructor(options: {
-    readonly view: MachineView
-    readonly group: GroupView
-    readonly topic: TopicView
-    readonly now: Millis
-    readonly pointer: PointerLookup
-    readonly stored: MessageLookup
-    /** Claims on the queue are in progress, so its state is unknown. */
-    readonly isBusy: (queue: QueueNumber) => boolean
-  }) {
+  constructor(
+    options: FilterReadsOptions & {
+      readonly group: GroupView
+      readonly topic: TopicView
+      readonly now: Millis
+      readonly pointer: PointerLookup
+      /** Claims on the queue are in progress, so its state is unknown. */
+      readonly isBusy: (queue: QueueNumber) => boolean
+    },
+  ) {
     this.#view = options.view
     this.#group = options.group
     this.#now = options.now
     this.#inFlightMax = options.view.inFlightMax(options.group.id)
     this.#pointer = options.pointer
-    this.#reads = new FilterReads(options.view, options.pointer, options.stored)
+    this.#reads = new FilterReads(options, options.pointer)
     this.#isBusy = options.isBusy
     const { queues, messageType } = options.topic
     this.#byPriority = messageType === MESSAGE_TYPE_PRIORITY

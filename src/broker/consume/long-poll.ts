@@ -1,4 +1,5 @@
 /** Waiting receivers, in one `WaitList` per group and topic. One exists while it has receivers or pending claims. */
+import type { Owner } from '../../base/scheduler.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
@@ -41,6 +42,10 @@ export interface WaitList {
   readonly busy: Set<QueueNumber>
   rotation: number
   loading: boolean
+  /** The user of the latest receiver with a filter. A list without one is planned outside the scheduler. */
+  owner: Owner | undefined
+  /** Planning waits for the scheduler. */
+  isScheduled: boolean
   /** Consecutive rounds that claimed none of the planned messages. */
   emptyRounds: number
   /** Planning is briefly suspended. */
@@ -76,7 +81,17 @@ export class LongPolls {
       const [waiting, busy] = [new Set<Waiting>(), new Set<QueueNumber>()]
       const lite = isLite ? new LiteLongPolls<Waiting>() : undefined
       const idle = { loading: false, emptyRounds: 0, paused: false, fetched: NOTHING_FETCHED }
-      waitList = { groupId, topicId, waiting, lite, busy, rotation, ...idle }
+      waitList = {
+        groupId,
+        topicId,
+        waiting,
+        lite,
+        busy,
+        rotation,
+        owner: undefined,
+        isScheduled: false,
+        ...idle,
+      }
       this.#waitLists.set(key, waitList)
       const others = this.#byTopic.get(topicId)
       if (others === undefined) this.#byTopic.set(topicId, new Set([waitList]))

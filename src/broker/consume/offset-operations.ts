@@ -23,9 +23,13 @@ import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
 import { isExpired } from './time-to-live.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 
 /** Messages that a pull scans before it yields. */
 const SCAN_MAX = 2048
+/** A scan that waits for the scheduler ends after this time, so that the pull reports its progress before its deadline. */
+const SCAN_MS_MAX = 250
 
 /** A queue as clients name it. */
 export interface QueueName {
@@ -38,6 +42,8 @@ export interface PullRequest extends QueueName {
   /** The first message wanted. */
   readonly offset: number
   readonly filter: MessageFilter
+  /** The user to whom the work of the filter is charged. */
+  readonly user?: string | undefined
   readonly messagesMax: number
   /** Lowers the limit on the stored bytes of a reply. The first message is returned whatever its size. */
   readonly bytesMax?: number
@@ -93,6 +99,7 @@ export interface OffsetOperationsOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
@@ -130,6 +137,8 @@ export class QueueReads implements OffsetOperations {
 
   async pull(request: PullRequest, isInterrupted?: () => boolean): Promise<PullResult> {
     const { log, names, clock, arrivals } = this.#options
+    const { scheduler } = this.#options.matcher
+    const { filter, user = '' } = request
     if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
     await readBarrier(log)
     const found = await this.#find(request)
@@ -141,6 +150,7 @@ export class QueueReads implements OffsetOperations {
       request.signal.aborted || clock.mono() >= request.pollUntilMono || isInterrupted?.() === true
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
     for (;;) {
+      if (filter !== ALL_MESSAGES && scheduler.mustWait(user)) await scheduler.wait(user)
       // The topic may have been closed, or the group paused, while the pull waited.
       const refusal = deliveryRefusal(this.#options.view.group(request.group), found.topic)
       if (refusal !== undefined) throw refusal
@@ -151,7 +161,8 @@ export class QueueReads implements OffsetOperations {
       this.#options.traffic.pulled(request.group, found.topic, scan.messages)
       if (scan.messages.length > 0 || isPollEnded()) return { messages: scan.messages, nextOffset: scan.next }
       request.memory?.release()
-      if (scan.next < nextOffset) await clock.sleep(0, request.signal).catch(() => undefined)
+      if (scan.next < nextOffset) await scheduler.wait(user)
+      else if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
       else await arrivals.wait(found.topic.id, request.pollUntilMono, request.signal)
     }
   }
@@ -222,11 +233,19 @@ export class QueueReads implements OffsetOperations {
 
   /** Collects at most one batch of matching messages, scanning at most `SCAN_MAX`. */
   async #scan(found: Found, request: PullRequest, into: Scan): Promise<void> {
-    const { reader, now } = this.#options
+    const { reader, matcher, clock, now } = this.#options
+    const { scheduler } = matcher
+    const { filter, user = '' } = request
+    let endMono: number | undefined
+    let isLate = false
     const { topic, queue } = found
     const isDead = isDeadLetterTopic(topic.name)
     let bytes = 0
-    for (let looked = 0; looked < SCAN_MAX && into.messages.length < request.messagesMax; looked++) {
+    for (
+      let looked = 0;
+      looked < SCAN_MAX && into.messages.length < request.messagesMax && !isLate;
+      looked++
+    ) {
       const offset = this.#atLeastMinimum(found, request, into.next)
       into.next = offset
       if (offset >= this.#queue(found).nextOffset) return
@@ -236,7 +255,16 @@ export class QueueReads implements OffsetOperations {
       if (wanted && bytes > 0 && bytes + pointer.size > (request.bytesMax ?? RECEIVE_BYTES_MAX)) return
       const stored = wanted ? await reader.read(queue, offset, pointer) : undefined
       into.next = queueOffset(offset + 1)
-      if (stored === undefined || !request.filter.matches(stored)) continue
+      if (filter !== ALL_MESSAGES) {
+        if (scheduler.isSpent) {
+          endMono ??= clock.mono() + SCAN_MS_MAX
+          await scheduler.wait(user)
+          isLate = clock.mono() >= endMono
+        }
+        scheduler.charge(1)
+        if (stored !== undefined && !matcher.matches(filter, stored, pointer)) continue
+      }
+      if (stored === undefined) continue
       if (!isDead && isExpired(stored, now())) continue
       bytes += stored.byteLength
       into.messages.push({

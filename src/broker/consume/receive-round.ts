@@ -14,6 +14,7 @@ import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type OrderPlan, OrderPlanner } from '../fifo/order-planner.ts'
+import type { Matcher } from '../filter/matcher.ts'
 
 /** The fields of a claim command that come from the request rather than the plan. */
 export interface ClaimHead {
@@ -36,6 +37,7 @@ export interface RoundPlan {
 export interface RoundOptions {
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly group: GroupView
   readonly topic: TopicView
   readonly now: Millis
@@ -62,13 +64,14 @@ export function roundPlanner(options: RoundOptions): RoundPlanner {
   return options.group.fifo ? orderedRound(options) : freeRound(options)
 }
 
-function freeRound({ view, group, topic, now, stored, reader, busy }: RoundOptions): RoundPlanner {
+function freeRound({ view, group, topic, now, stored, reader, matcher, busy }: RoundOptions): RoundPlanner {
   const planner = new ClaimPlanner({
     view,
     group,
     topic,
     now,
     stored,
+    matcher,
     pointer: reader.cachedPointers(),
     isBusy: (queue) => busy.has(queue),
   })

@@ -48,6 +48,7 @@ import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers, type WatchersOptions } from './watchers.ts'
+import type { Matcher } from '../filter/matcher.ts'
 
 /**
  * A wait list pauses for this long after two empty rounds of claims. One empty round means that the state changed after
@@ -69,6 +70,7 @@ export interface ReceiversOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly protocols: WatchersOptions['protocols']
   readonly traffic: Traffic
   readonly clock: Clock
@@ -126,6 +128,7 @@ export class Receivers {
     if (this.#parked >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
     const isLite = this.#options.view.topicById(topicId)?.messageType === MESSAGE_TYPE_LITE
     const waitList = this.#waitLists.open(groupId, topicId, isLite)
+    if (request.filter !== ALL_MESSAGES) waitList.owner = request.user ?? ''
     return new Promise((resolve, reject) => {
       const waiting: Waiting = {
         request,
@@ -139,11 +142,14 @@ export class Receivers {
         if (!waiting.claiming) this.#end(waitList, waiting, [])
       }
       const left = Math.max(0, request.pollUntilMono - this.#options.clock.mono())
-      waiting.cancelTimer = this.#options.clock.timer(left, () => {
-        // A poll must not end empty while its messages only wait for their turn.
-        if (!waiting.claiming && this.#smallClaims.cancel(waitList)) this.#pump(waitList, true)
-        giveUp()
-      })
+      waiting.cancelTimer = this.#options.clock.timer(left, () =>
+        this.#inTurn(waitList, () => {
+          // A poll must not end empty while its messages only wait for their turn.
+          if (!waiting.claiming && (this.#smallClaims.cancel(waitList) || waitList.isScheduled))
+            this.#plan(waitList, true)
+          giveUp()
+        }),
+      )
       request.signal.addEventListener('abort', giveUp, { once: true })
       waitList.waiting.add(waiting)
       waitList.lite?.add(waiting)
@@ -254,13 +260,29 @@ export class Receivers {
     }
   }
 
+  /** Calls `#plan` now or, for a list with filters, when the scheduler allows it. */
+  #pump(waitList: WaitList, isItsTurn = false): void {
+    if (waitList.owner === undefined) return this.#plan(waitList, isItsTurn)
+    if (waitList.isScheduled || waitList.waiting.size === 0) return
+    waitList.isScheduled = true
+    this.#inTurn(waitList, () => {
+      waitList.isScheduled = false
+      this.#plan(waitList, isItsTurn)
+    })
+  }
+
+  #inTurn({ owner }: WaitList, step: () => void): void {
+    if (owner === undefined) step()
+    else this.#options.matcher.scheduler.run(owner, step)
+  }
+
   /**
    * Plans and proposes claims for the wait list's receivers that have none in progress. Does nothing during a disk
    * read for the list: each plan would miss the same data, and the read plans again when it ends. With `isItsTurn`, a
    * small claim is not deferred.
    */
-  #pump(waitList: WaitList, isItsTurn = false): void {
-    const { view, log, reader } = this.#options
+  #plan(waitList: WaitList, isItsTurn: boolean): void {
+    const { view, log, reader, matcher } = this.#options
     if (waitList.waiting.size === 0 || waitList.paused || waitList.loading || !log.leading) return
     if (this.#smallClaims.isDeferred(waitList)) return
     const group = view.groupById(waitList.groupId)
@@ -282,7 +304,7 @@ export class Receivers {
     const { busy, fetched } = waitList
     const stored: MessageLookup = (pointer) => fetched.get(pointer.position) ?? reader.cachedNoCopy(pointer)
     const [now, liteTurns] = [this.#options.now(), this.#liteTurns]
-    const round = { view, group, topic, now, busy, reader, stored, liteTurns }
+    const round = { view, group, topic, now, busy, reader, matcher, stored, liteTurns }
     const planFor = roundPlanner(round)
     const plans: Planned[] = []
     const missing = new Map<string, Missing>()
@@ -321,10 +343,14 @@ export class Receivers {
     } catch (error) {
       for (const waiting of waitList.waiting) if (!waiting.claiming) this.#fail(waitList, waiting, error)
     }
+    this.#inTurn(waitList, () => this.#loaded(waitList, fetched))
+  }
+
+  #loaded(waitList: WaitList, fetched: WaitList['fetched']): void {
     waitList.loading = false
     waitList.fetched = fetched
     // Deferring now would discard what was read, and the next turn would read it again.
-    this.#pump(waitList, true)
+    this.#plan(waitList, true)
     waitList.fetched = NOTHING_FETCHED
   }
 
@@ -419,21 +445,25 @@ export class Receivers {
     waiting.claiming = true
     try {
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
-      const { memory } = waiting.request
+      const { memory, filter, user = '' } = waiting.request
       if (memory !== undefined) await memory.reserve(bytesOf(chosen))
       const messages: ReceivedMessage[] = []
       const passedOver: ReceivedMessage[] = []
       const expired: ReceivedMessage[] = []
       const unreadable: Receipt[] = []
-      const { view } = this.#options
+      const { view, matcher } = this.#options
       const now = this.#options.now()
       for (const message of claimed) {
-        const received = await readClaimed(this.#options, waitList, message, pointerOf(chosen, message))
+        const pointer = pointerOf(chosen, message)
+        const received = await readClaimed(this.#options, waitList, message, pointer)
         if (received === undefined) {
           unreadable.push({ groupId: waitList.groupId, ...message })
           continue
         }
-        const matches = waiting.request.filter.matches(received.stored)
+        if (filter.readsMessage && matcher.scheduler.isSpent) await matcher.scheduler.wait(user)
+        const matches = filter.readsMessage
+          ? matcher.matches(filter, received.stored, pointer)
+          : filter.matches(received.stored)
         // The time to live does not apply to dead letters or to redriven messages, which are in another topic.
         const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== waitList.topicId
         if (matches && !wasDead && isExpired(received.stored, now)) expired.push(received)

@@ -9,6 +9,7 @@ import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
+import type { Owner } from '../../base/scheduler.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { MessageLookup } from '../filter/filter-reads.ts'
@@ -23,6 +24,8 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { claimKeyOf } from './claim-keys.ts'
 import { type Receiver, receiverOf, roundPlanner } from './receive-round.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 
 /** How long a woken watcher has for its claim before the same work wakes another one. */
 const CLAIM_GRACE_MS = 50
@@ -39,6 +42,7 @@ export interface WatchersOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'leading'>
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly protocols: Pick<GroupProtocols, 'receiveStarted' | 'receiveEnded'>
   readonly clock: Clock
   /** The current log time. */
@@ -57,6 +61,9 @@ interface WatchList {
   readonly topicId: TopicId
   readonly watchers: Set<Watcher>
   readonly lite: LiteLongPolls<Watcher> | undefined
+  /** Both as in `WaitList`. */
+  owner: Owner | undefined
+  isScheduled: boolean
   cancelRecheck: (() => void) | undefined
 }
 
@@ -83,7 +90,9 @@ export class Watchers {
 
   /** Writes nothing to the log. Throws BUSY and NOT_LEADER, both with outcome `none`. */
   async watch(request: ReceiveRequest): Promise<Readiness> {
-    const { view, log, clock, protocols } = this.#options
+    const { view, log, clock, protocols, matcher } = this.#options
+    const owner = request.filter === ALL_MESSAGES ? undefined : (request.user ?? '')
+    if (owner !== undefined && matcher.scheduler.mustWait(owner)) await matcher.scheduler.wait(owner)
     if (!log.leading) throw notLeader()
     if (this.#count >= RECEIVERS_PARKED_MAX) throw new BrokerError('BUSY', 'too many receivers are waiting')
     const [group, topic] = [view.group(request.group), view.topic(request.topic)]
@@ -93,6 +102,7 @@ export class Watchers {
     if (view.claimsOfRequest(claimKeyOf(view, request.requestKey)).length > 0) return 'held'
     if (request.signal.aborted) return 'idle'
     const list = this.#open(group.id, topic.id, topic.messageType === MESSAGE_TYPE_LITE)
+    list.owner = owner ?? list.owner
     return new Promise((resolve, reject) => {
       const giveUp = (): void => watcher.end('idle')
       const watcher: Watcher = {
@@ -114,7 +124,7 @@ export class Watchers {
       list.lite?.add(watcher)
       protocols.receiveStarted(group.id)
       this.#count++
-      this.#check(list, watcher)
+      this.#wake(list, watcher)
       if (leftMs <= 0) giveUp()
     })
   }
@@ -151,9 +161,19 @@ export class Watchers {
     for (const list of this.#all()) for (const watcher of list.watchers) watcher.end(notLeader())
   }
 
+  #check(list: WatchList): void {
+    if (list.owner === undefined) return this.#wake(list)
+    if (list.isScheduled) return
+    list.isScheduled = true
+    this.#options.matcher.scheduler.run(list.owner, () => {
+      list.isScheduled = false
+      this.#wake(list)
+    })
+  }
+
   /** Wakes as many watchers as there is work for; with `only`, at most that one. */
-  #check(list: WatchList, only?: Watcher): void {
-    const { view, reader, clock } = this.#options
+  #wake(list: WatchList, only?: Watcher): void {
+    const { view, reader, matcher, clock } = this.#options
     const [group, topic] = [view.groupById(list.groupId), view.topicById(list.topicId)]
     if (group === undefined || topic === undefined || deliveryRefusal(group, topic) !== undefined) {
       for (const watcher of list.watchers) watcher.end('ready')
@@ -162,7 +182,8 @@ export class Watchers {
     const stored: MessageLookup = (pointer) => reader.cachedNoCopy(pointer)
     // These plans are discarded, so they must not use up the turns of lite topics.
     const liteTurns = new LiteTurns()
-    const round = { view, group, topic, now: this.#options.now(), busy: NO_QUEUES, reader, stored, liteTurns }
+    const now = this.#options.now()
+    const round = { view, group, topic, now, busy: NO_QUEUES, reader, matcher, stored, liteTurns }
     const planFor = roundPlanner(round)
     let isWoken = false
     for (const watcher of only ? [only] : (list.lite?.due(round, list.watchers) ?? list.watchers)) {
@@ -187,6 +208,8 @@ export class Watchers {
       topicId,
       watchers: new Set<Watcher>(),
       lite: isLite ? new LiteLongPolls<Watcher>() : undefined,
+      owner: undefined,
+      isScheduled: false,
       cancelRecheck: undefined,
     }
     ofTopic.set(groupId, list)

@@ -6,10 +6,10 @@
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { type Chosen, Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import { FilterReads, type MessageLookup, type Missing } from '../filter/filter-reads.ts'
+import { FilterReads, type FilterReadsOptions, type Missing } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
-import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
+import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
 
 /** New messages that one plan scans. */
 const SCAN_MAX = 2048
@@ -42,13 +42,11 @@ export interface OrderPlan {
   readonly missing: readonly Missing[]
 }
 
-export interface OrderPlannerOptions {
-  readonly view: MachineView
+export interface OrderPlannerOptions extends FilterReadsOptions {
   readonly group: GroupView
   readonly topic: TopicView
   readonly now: Millis
   readonly reader: PointerReader
-  readonly stored: MessageLookup
   /** For tests: override the system limits. */
   readonly lanesMax?: number
   readonly parkedMax?: number
@@ -68,7 +66,7 @@ export class OrderPlanner {
   constructor(options: OrderPlannerOptions) {
     const { view, group, topic, reader } = options
     this.#options = options
-    this.#reads = new FilterReads(view, (queue, offset) => reader.cachedEntry(queue, offset), options.stored)
+    this.#reads = new FilterReads(options, (queue, offset) => reader.cachedEntry(queue, offset))
     this.#queues = topic.queues.flatMap((queue) => {
       const consumer = view.consumer(group.id, queue)
       const end = view.queue(queue)?.nextOffset

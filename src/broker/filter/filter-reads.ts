@@ -1,14 +1,19 @@
 /**
  * Evaluates filters that read message contents, for one planner. A message in memory is tested directly; any other is
- * reported as missing, together with its successors for read-ahead. The number of reads is bounded.
+ * reported as missing, together with its successors for read-ahead. The number of reads is bounded, and a filter stops
+ * when the scheduler's budget is spent.
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageFilter } from './message-filter.ts'
+import type { Matcher } from './matcher.ts'
+import { ALL_MESSAGES } from './tag-filter.ts'
 
 /** Messages that one planner's filters may read: a few milliseconds of work. */
 const READ_MAX = 1024
+/** The work that a planner does even if the budget is spent, so that its claim is worth a log entry. */
+const UNITS_MIN = 192
 /** The read-ahead per queue, in messages and in bytes. */
 const AHEAD_MAX = 256
 const AHEAD_BYTES_MAX = 1024 * 1024
@@ -27,21 +32,31 @@ export type MessageLookup = (pointer: Pointer) => Uint8Array | undefined
 /** The placeholder for an unreadable message. It matches every filter, so it is claimed, then dropped as a loss. */
 export const UNREADABLE = new Uint8Array(0)
 
+export interface FilterReadsOptions {
+  readonly view: MachineView
+  readonly stored: MessageLookup
+  /** Absent where a state machine is planned for without a member. */
+  readonly matcher?: Matcher
+}
+
 export class FilterReads {
   readonly #view: MachineView
   readonly #pointer: PointerLookup
   readonly #stored: MessageLookup
   /** Queues whose read-ahead is already requested. Later plans request only the message that they need. */
   readonly #named = new Set<QueueNumber>()
+  readonly #matcher: Matcher | undefined
   #left = READ_MAX
+  #units = 0
 
-  constructor(view: MachineView, pointer: PointerLookup, stored: MessageLookup) {
+  constructor({ view, stored, matcher }: FilterReadsOptions, pointer: PointerLookup) {
+    this.#matcher = matcher
     this.#view = view
     this.#pointer = pointer
     this.#stored = stored
   }
 
-  /** `undefined` if the result is not known yet: the message was added to `missing`, or the read budget is spent. */
+  /** `undefined` if the result is not known yet: the message was added to `missing`, or a budget is spent. */
   matches(
     filter: MessageFilter,
     queue: QueueNumber,
@@ -49,10 +64,22 @@ export class FilterReads {
     pointer: Pointer,
     missing: Missing[],
   ): boolean | undefined {
+    if (filter === ALL_MESSAGES) return true
+    const matcher = this.#matcher
+    if (this.#units++ >= UNITS_MIN && matcher?.scheduler.isSpent === true) return undefined
+    matcher?.scheduler.charge(1)
     if (!filter.mayMatch(pointer.tagHash)) return false
     if (!filter.readsMessage) return true
     const stored = this.read(queue, offset, pointer, missing)
-    return stored && (stored === UNREADABLE || filter.matches(stored))
+    return stored && (stored === UNREADABLE || this.#evaluate(filter, stored, pointer))
+  }
+
+  #evaluate(filter: MessageFilter, stored: Uint8Array, pointer: Pointer): boolean {
+    if (this.#matcher === undefined) return filter.matches(stored)
+    const before = this.#matcher.unitsTotal
+    const matches = this.#matcher.matches(filter, stored, pointer)
+    this.#units += this.#matcher.unitsTotal - before
+    return matches
   }
 
   /** The stored message; `undefined` as with `matches`. */

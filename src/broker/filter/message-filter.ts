@@ -1,4 +1,5 @@
 /** The interface of a message filter, independent of the expression language. Types only. */
+import type { ParsedMessage } from './parsed-message.ts'
 
 /** Decides whether a message matches. The front end's `filterOf` builds it from an expression. */
 export interface MessageFilter {
@@ -12,6 +13,6 @@ export interface MessageFilter {
    * that passes `mayMatch` matches, so `matches` can wait until the message is read for delivery.
    */
   readonly readsMessage: boolean
-  /** Whether a stored message (header and raw bytes) matches. Definitive. Never throws. */
-  matches(stored: Uint8Array): boolean
+  /** Whether a stored message (header and raw bytes) matches. Definitive. Never throws. A scan uses `Matcher`. */
+  matches(stored: Uint8Array, parsed?: ParsedMessage): boolean
 }

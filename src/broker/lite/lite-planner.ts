@@ -5,10 +5,10 @@
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import { FilterReads, type MessageLookup, type PointerLookup } from '../filter/filter-reads.ts'
+import { FilterReads, type FilterReadsOptions, type PointerLookup } from '../filter/filter-reads.ts'
 import type { ClaimInOrder, ClientHash, GroupId, NextMessage, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
-import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
+import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
 import type { OrderPlan } from '../fifo/order-planner.ts'
 
 /** New messages that one plan scans per lite topic. */
@@ -40,14 +40,12 @@ export class LiteTurns {
   }
 }
 
-export interface LitePlannerOptions {
-  readonly view: MachineView
+export interface LitePlannerOptions extends FilterReadsOptions {
   readonly group: GroupView
   /** The parent, of type LITE. */
   readonly topic: TopicView
   readonly now: Millis
   readonly pointer: PointerLookup
-  readonly stored: MessageLookup
   /** Queues with claims in progress, whose state is unknown. */
   readonly busy: ReadonlySet<QueueNumber>
   readonly liteTurns: LiteTurns
@@ -67,7 +65,7 @@ export class LitePlanner {
 
   constructor(options: LitePlannerOptions) {
     this.#options = options
-    this.#reads = new FilterReads(options.view, options.pointer, options.stored)
+    this.#reads = new FilterReads(options, options.pointer)
   }
 
   plan(request: ClaimRequest, client: ClientHash): LitePlan {

@@ -12,11 +12,16 @@ import {
   PARKED_PER_GROUP_TOPIC_MAX,
 } from '../../base/limits.ts'
 import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import { FilterReads, type MessageLookup, type Missing, type PointerLookup } from '../filter/filter-reads.ts'
+import {
+  FilterReads,
+  type FilterReadsOptions,
+  type Missing,
+  type PointerLookup,
+} from '../filter/filter-reads.ts'
 import type { ClaimInOrder, ClientHash, NextMessage, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import { orderHashOf } from '../machine/queue/stored-message.ts'
-import type { GroupView, LaneView, MachineView, TopicView } from '../machine/view.ts'
+import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
 import type { OrderPlan } from '../fifo/order-planner.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
 
@@ -25,8 +30,7 @@ const SCAN_MAX = 2048
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
-export interface LiteRedriveOptions {
-  readonly view: MachineView
+export interface LiteRedriveOptions extends FilterReadsOptions {
   readonly group: GroupView
   /** The parent, of type LITE. */
   readonly topic: TopicView
@@ -34,7 +38,6 @@ export interface LiteRedriveOptions {
   readonly retry: TopicView
   readonly now: Millis
   readonly pointer: PointerLookup
-  readonly stored: MessageLookup
 }
 
 /** Plans for one group and topic, at one moment. */
@@ -47,7 +50,7 @@ export class LiteRedrivePlanner {
 
   constructor(options: LiteRedriveOptions) {
     this.#options = options
-    this.#reads = new FilterReads(options.view, options.pointer, options.stored)
+    this.#reads = new FilterReads(options, options.pointer)
   }
 
   plan(request: ClaimRequest, client: ClientHash): OrderPlan {

@@ -1,7 +1,6 @@
 /** The header fields and properties of a stored message under their JMS names, with the values that Qpid JMS reports. */
 import type { Value as AmqpValue } from '../../base/amqp/types.ts'
 import { utf8Text } from '../../base/bytes.ts'
-import type { Fields } from '../filter/jms/compile.ts'
 import type { Value } from '../filter/jms/values.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import { foreignEnvelopeOf } from './amqp-envelope.ts'
@@ -27,20 +26,22 @@ const HEADER_FIELDS = new Map<string, (envelope: Envelope) => Value | undefined>
 ])
 
 /** The properties of a message of another protocol are strings. Bytes that are not a message have no fields. */
-export function selectorFieldsOf(stored: Uint8Array): Fields {
+export function selectorFieldsOf(stored: Uint8Array): Map<string, Value> {
+  const fields = new Map<string, Value>()
   const header = readStoredHeader(stored)
-  if (header === undefined) return () => null
+  if (header === undefined) return fields
   const part = amqpPartOf(stored, header)
   const envelope =
     part === undefined
       ? foreignEnvelopeOf(stored, header)
       : { ...readSections(part.head), header: part.header }
-  return (name) => {
-    const field = HEADER_FIELDS.get(name)
-    if (field !== undefined) return field(envelope) ?? null
-    const property = envelope.applicationProperties.get(name)
-    return property === undefined ? null : selectorValueOf(property)
+  for (const [name, property] of envelope.applicationProperties)
+    if (!HEADER_FIELDS.has(name)) fields.set(name, selectorValueOf(property))
+  for (const [name, field] of HEADER_FIELDS) {
+    const value = field(envelope) ?? null
+    if (value !== null) fields.set(name, value)
   }
+  return fields
 }
 
 function selectorValueOf({ type, value }: AmqpValue): Value {

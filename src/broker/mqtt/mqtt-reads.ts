@@ -1,6 +1,5 @@
 /** The reads of `MqttStore`, on any member of the broker group. */
 import { type LogIndex, type LogPosition, queueOffset } from '../../base/brand.ts'
-import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Filter, HeldMessage } from '../machine/mqtt/mqtt-rows.ts'
 import { cursorOf } from '../machine/mqtt/subscriptions.ts'
@@ -11,26 +10,25 @@ import { plainMessage } from '../message/plain-message.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { ChangeJournal } from './change-journal.ts'
-import type { Changes, FeedMessage, FeedPage, MqttStore, RetainedRange } from './mqtt-store.ts'
+import type { Changes, FeedMessage, FeedPage, MqttStore } from './mqtt-store.ts'
+import { RetainedSearches, type RetainedSearchesOptions } from './retained-searches.ts'
 
 /** A page ends with the message that reaches either limit. */
 const PAGE_MESSAGES_MAX = 128
 const PAGE_BYTES_TARGET = 256 * 1024
-/** A search for retained messages yields to the event loop after this many levels of their names. */
-const SLICE_NODES = 4_096
 export const CHANGES_WAIT_MS = 2_000
 
-export interface MqttReadsOptions {
+export interface MqttReadsOptions extends RetainedSearchesOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }
   readonly log: Pick<ReplicatedLog, 'waitApplied'>
   readonly reader: MessageReader
   readonly journal: ChangeJournal
-  readonly clock: Clock
 }
 
 export function mqttReads(options: MqttReadsOptions): Omit<MqttStore, 'submit'> {
   const { view, log, journal } = options
   const { mqtt } = view
+  const searches = new RetainedSearches(options)
   const applied = (index: number, signal: Signal): Promise<void> => log.waitApplied(index as LogIndex, signal)
   return {
     async session({ index, connection }, signal) {
@@ -61,7 +59,7 @@ export function mqttReads(options: MqttReadsOptions): Omit<MqttStore, 'submit'> 
 
     async retained(request, signal) {
       await applied(request.index, signal)
-      return retainedIds(options, request, signal)
+      return searches.list(request)
     },
 
     async changes({ index }, signal) {
@@ -70,23 +68,6 @@ export function mqttReads(options: MqttReadsOptions): Omit<MqttStore, 'submit'> 
       return changesOf(options, journal.after(index))
     },
   }
-}
-
-async function retainedIds(
-  { view, clock }: MqttReadsOptions,
-  { filter, start, end, countMax }: RetainedRange,
-  signal: Signal,
-): Promise<number[]> {
-  const lowest = (ids: number[]): number[] => ids.sort((one, other) => one - other).slice(0, countMax)
-  let ids: number[] = []
-  let nodes = 0
-  for (const message of view.mqtt.retained.search(filter)) {
-    if (message !== undefined && message.id >= start && message.id < end) ids.push(message.id)
-    if (++nodes % SLICE_NODES !== 0) continue
-    if (ids.length > 2 * countMax) ids = lowest(ids)
-    await clock.sleep(0, signal)
-  }
-  return lowest(ids)
 }
 
 function changesOf({ view }: MqttReadsOptions, ids: ReadonlySet<number> | undefined): Changes {

@@ -19,7 +19,10 @@ export interface MqttStore {
     request: AtIndex & { readonly feed: number; readonly offset: number },
     signal: Signal,
   ): Promise<FeedPage>
-  /** The lowest ids in `[start, end)` of the retained messages that match, ascending. Each is a feed of one message. */
+  /**
+   * The lowest ids in `[start, end)` of the retained messages that match, ascending. Each is a feed of one message.
+   * The result may be empty if no subscription is owed the range any longer.
+   */
   retained(request: AtIndex & RetainedRange, signal: Signal): Promise<readonly number[]>
   /** What has changed after the index. If nothing has, it waits for a bounded time. */
   changes(request: AtIndex, signal: Signal): Promise<Changes>

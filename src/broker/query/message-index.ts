@@ -15,6 +15,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Clock, Kv, Logger } from '../../base/ports.ts'
+import { QUERIES, type Scheduler } from '../../base/scheduler.ts'
 import type { Pointer, QueueNumber, TopicId } from '../machine/commands.ts'
 import { isLightQueue } from '../machine/queue/light-queues.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'
@@ -32,8 +33,6 @@ const APPLIED_BYTES_MAX = 256 * 1024
 const IDLE_MS = 1_000
 /** The sleep between rounds of the backfill unless a query is waiting. */
 const ROUND_INTERVAL_MS = 20
-/** A lookup yields to the event loop after this many candidates. */
-const SLICE_LOCATIONS = 2_048
 /** How often a waiting query checks the progress. */
 const POLL_INTERVAL_MS = 5
 /**
@@ -53,6 +52,7 @@ export interface MessageIndexOptions {
   readonly recreate: (reason: string) => Promise<Kv>
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly scheduler: Scheduler
   /** This member's applied index. */
   readonly applied: () => LogIndex
   /** The backfill waits while this is true. */
@@ -356,10 +356,9 @@ export class MessageIndex {
    * stored meanwhile, its candidates appear twice.
    */
   async *runsWith(topic: TopicId | null, wordHash: number): AsyncGenerator<readonly MessageLocation[]> {
-    const { clock } = this.#options
+    const { scheduler } = this.#options
     const rows = this.#rows
     const hash = topic === null ? wordHash : topicHash(topic, wordHash)
-    let inSlice = 0
     try {
       if (this.#damage !== undefined) throw this.#damage
       const buffered = [...this.#open.find(hash), ...this.#closed.find(hash)]
@@ -367,10 +366,8 @@ export class MessageIndex {
       for await (const value of rows.words(hash)) {
         const locations = known(placesIn(value, hash))
         if (locations.length > 0) yield locations.filter((location) => this.#isRetained(location))
-        inSlice += locations.length
-        if (inSlice < SLICE_LOCATIONS) continue
-        inSlice = 0
-        await new Promise<void>((resolve) => clock.timer(0, resolve))
+        scheduler.charge(locations.length)
+        if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
       }
     } catch (error) {
       if (rows === this.#rows && error instanceof IndexDamaged) this.#damage = error

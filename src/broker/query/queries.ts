@@ -6,6 +6,7 @@
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { INDEX_CANDIDATES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
+import { messageUnits, QUERIES } from '../../base/scheduler.ts'
 import { topicMissing } from '../catalog/name-resolver.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
@@ -18,10 +19,12 @@ import { KeySearch } from './key-search.ts'
 import type { MessageIndex } from './message-index.ts'
 import type { MessageLocation, MessageMatch } from './message-location.ts'
 import { hasId, wordHash } from './message-words.ts'
+import type { Matcher } from '../filter/matcher.ts'
 
 export interface QueriesOptions {
   readonly view: MachineView
   readonly reader: MessageReader
+  readonly matcher: Matcher
   readonly index: MessageIndex
 }
 
@@ -185,6 +188,7 @@ export class Queries {
   async #advance(lane: Lane, query: BrowseQuery, budget: { reads: number }): Promise<void> {
     lane.head = undefined
     const { queue } = lane
+    const { matcher } = this.#options
     for (; lane.offset < queue.nextOffset && budget.reads > 0; lane.offset++) {
       budget.reads--
       const found = await this.#read({ queue: queue.queue, offset: lane.offset as QueueOffset })
@@ -193,7 +197,8 @@ export class Queries {
         lane.offset = queue.nextOffset
         return
       }
-      if (query.filter.matches(found.stored)) {
+      if (matcher.scheduler.mustWait(QUERIES)) await matcher.scheduler.wait(QUERIES)
+      if (matcher.matches(query.filter, found.stored)) {
         lane.head = found
         return
       }
@@ -233,11 +238,14 @@ export class Queries {
 
   async #read(location: MessageLocation): Promise<FoundMessage | undefined> {
     const { view, reader } = this.#options
+    const { scheduler } = this.#options.matcher
+    if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
     const queue = view.queue(location.queue)
     const topic = queue === undefined ? undefined : view.topicById(queue.topicId)
     if (queue === undefined || topic === undefined || location.offset < queue.minOffset) return undefined
     if (view.redriven(location.queue).has(location.offset)) return undefined
     const stored = await reader.read(location.queue, location.offset)
+    scheduler.charge(messageUnits(stored?.length ?? 0))
     const header = stored && readStoredHeader(stored)
     if (stored === undefined || header === undefined) return undefined
     const { storedAtMs } = header

@@ -5,7 +5,7 @@
 import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_SCANNED_MAX } from '../../base/limits.ts'
-import type { Clock } from '../../base/ports.ts'
+import { messageUnits, QUERIES, type Scheduler } from '../../base/scheduler.ts'
 import { topicMissing } from '../catalog/name-resolver.ts'
 import type { Pointer, Timer, TopicId } from '../machine/commands.ts'
 import { encodeTransactionId, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
@@ -14,8 +14,6 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { hasId } from './message-words.ts'
 
-/** A search yields to the event loop after this many messages. */
-const SLICE_MESSAGES = 256
 const FIRST_TIMER: TimerPosition = { dueMs: 0, timerId: 0 }
 
 /** A pending delayed message or a half message. */
@@ -65,7 +63,7 @@ export interface WaitingMessagesOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'scanRows'>
   readonly reader: MessageReader
-  readonly clock: Clock
+  readonly scheduler: Scheduler
   /** The timers that one count or list examines. The default is `WAITING_SCANNED_MAX`. */
   readonly timersScannedMax?: number
 }
@@ -85,7 +83,7 @@ export class WaitingMessages {
 
   /** The message with this id, in one topic or in all (`null`). An abort ends the search early, without an error. */
   async byId(id: string, topic: string | null, signal: AbortSignal): Promise<WaitingAnswer> {
-    const { view, reader, clock } = this.#options
+    const { view, reader, scheduler } = this.#options
     const topicId = topic === null ? undefined : view.topic(topic)?.id
     const { timers, transactionCounts } = view
     let unseen = timers.count + transactionCounts.open
@@ -98,8 +96,9 @@ export class WaitingMessages {
       if (topicId !== undefined && one.topicId !== topicId) continue
       looked++
       bytes += one.size
-      if (looked % SLICE_MESSAGES === 0) await new Promise<void>((resolve) => void clock.timer(0, resolve))
       const stored = await reader.message(one)
+      if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
+      scheduler.charge(messageUnits(one.size))
       if (!hasId(stored, id)) continue
       const { dueMs, transactionId, parked, queueId = 0 } = one
       const position = one.transaction ?? one.position

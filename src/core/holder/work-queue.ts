@@ -1,18 +1,17 @@
-/** Runs tasks in order, in slices, so that a fan-out to thousands of connections does not delay Raft's heartbeats. */
+/** Runs tasks in order under the scheduler, so that a fan-out to thousands of connections does not delay Raft's heartbeats. */
 import { asBrokerError } from '../../base/health/defects.ts'
-
-const SLICE_MS = 5
+import { CONNECTIONS, ITEM_UNITS, type Scheduler } from '../../base/scheduler.ts'
 
 export type Task = () => void
 
 export class WorkQueue {
-  readonly #mono: () => number
+  readonly #scheduler: Scheduler
   readonly #schedule: (run: () => void) => void
   readonly #tasks = new Set<Task>()
   #isScheduled = false
 
-  constructor(mono: () => number, schedule: (run: () => void) => void) {
-    this.#mono = mono
+  constructor(scheduler: Scheduler, schedule: (run: () => void) => void) {
+    this.#scheduler = scheduler
     this.#schedule = schedule
   }
 
@@ -25,9 +24,9 @@ export class WorkQueue {
   }
 
   readonly #run = (): void => {
-    const endMono = this.#mono() + SLICE_MS
     for (const task of this.#tasks) {
-      if (this.#mono() >= endMono) return this.#schedule(this.#run)
+      if (this.#scheduler.isSpent) return this.#scheduler.later(CONNECTIONS, this.#run)
+      this.#scheduler.charge(ITEM_UNITS)
       this.#tasks.delete(task)
       try {
         task()

@@ -2,6 +2,7 @@
  * The leader marks the wills that their users may not publish, and clears the mark when the permission returns. A will can
  * outlast its connection, which checks it too: for its delay, or because its member has died.
  */
+import { ITEM_UNITS, jobOwner } from '../../base/scheduler.ts'
 import { onMqtt } from '../../auth/permission.ts'
 import { hostOf } from '../../auth/source-address.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -13,10 +14,10 @@ import type { Core } from '../../core/core.ts'
 import { sessionRefusal } from './session-access.ts'
 
 const ROUND_EVERY_MS = 1_000
-const WILLS_PER_TURN = 1_024
+const OWNER = jobOwner('mqtt_wills')
 
 export interface RevokedWillsOptions extends Pick<Core, 'access' | 'clock' | 'logger'> {
-  readonly broker: Pick<Broker, 'log' | 'machine'>
+  readonly broker: Pick<Broker, 'log' | 'machine' | 'scheduler'>
 }
 
 /** It may run on every member. It checks each new will, and all wills after a change of the users or the leader. */
@@ -39,13 +40,10 @@ export function revokedWillsJob(options: RevokedWillsOptions): LeaderJob {
   return new LeaderJob({ name: 'mqtt_wills', phrase, everyMs: ROUND_EVERY_MS, round, clock, logger })
 }
 
-async function changedWills(
-  { access, broker, clock }: RevokedWillsOptions,
-  checkedId: number,
-): Promise<Step[]> {
+async function changedWills({ access, broker }: RevokedWillsOptions, checkedId: number): Promise<Step[]> {
   const { sessions, held } = broker.machine.mqtt
   const steps: Step[] = []
-  let count = 0
+  const { scheduler } = broker
   for (const session of sessions.values()) {
     const { id, fields } = session
     const will = fields.will > checkedId ? held.get(fields.will) : undefined
@@ -59,7 +57,8 @@ async function changedWills(
         steps.push({ type: 'denyWill', session: id, will: will.id, isDenied })
       else steps.push({ type: 'discardWill', session: id, will: will.id })
     }
-    if (++count % WILLS_PER_TURN === 0) await new Promise<void>((resolve) => clock.timer(0, resolve))
+    scheduler.charge(ITEM_UNITS)
+    if (scheduler.mustWait(OWNER)) await scheduler.wait(OWNER)
   }
   return steps
 }

@@ -5,12 +5,12 @@ import { mqttTotals, sessionBacklog } from '../../admin/mqtt-totals.ts'
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { filterFault, nameFault, splitShare } from '../../base/mqtt/names.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { HeldMessage, Session } from '../../broker/machine/mqtt/mqtt-rows.ts'
 import type { MqttView } from '../../broker/machine/mqtt/mqtt-state.ts'
 import { mqttMessageOf } from '../../broker/message/mqtt-message.ts'
 import { proposeSteps } from '../../broker/mqtt/mqtt-maintenance.ts'
-import { visitInSlices } from '../../observe/slices.ts'
 import type { ListMqttSessionsRequest, MqttCalls, MqttSession } from '../../rpc/generated/mqtt-types.ts'
 import {
   type Audience,
@@ -27,6 +27,7 @@ import {
   type SuspensionOf,
   versionOf,
 } from './descriptions.ts'
+import { visitRows } from '../../admin/visit-rows.ts'
 
 export class MqttAdmin extends HomeAdmin<MqttCalls> {
   constructor(broker: Broker, ownGroup: string, suspensionOf: SuspensionOf = () => '') {
@@ -38,7 +39,7 @@ export class MqttAdmin extends HomeAdmin<MqttCalls> {
 }
 
 function sessionOperations(
-  { machine, log }: Broker,
+  { machine, log, scheduler }: Broker,
   brokerGroup: string,
   suspensionOf: SuspensionOf,
 ): Omit<Operations<MqttCalls>, `${string}Retained`> {
@@ -48,7 +49,7 @@ function sessionOperations(
   return {
     GetSummary: async () => ({
       brokerGroup,
-      ...(await mqttTotals(mqtt)),
+      ...(await mqttTotals(mqtt, scheduler)),
       members: describeMembers(mqtt.holders.values(), ({ sessions }) => sessions.size),
     }),
 
@@ -64,7 +65,7 @@ function sessionOperations(
               key: session.fields.clientId,
             }
           : undefined
-      const { rows, total, next } = await selectPage([...mqtt.sessions.values()], placeOf, request)
+      const { rows, total, next } = await selectPage([...mqtt.sessions.values()], placeOf, request, scheduler)
       return { sessions: rows.map(describe), total, next }
     },
 
@@ -83,6 +84,7 @@ function sessionOperations(
         audiencesOf([...mqtt.filters.values()]),
         placeOf,
         request,
+        scheduler,
       )
       return { filters: rows.map(describeAudience), total, next }
     },
@@ -104,13 +106,15 @@ function retainedOperations({
   machine: { mqtt },
   log,
   reader,
+  scheduler,
 }: Broker): Pick<Operations<MqttCalls>, 'ListRetained' | 'GetRetained' | 'DeleteRetained'> {
   return {
     async ListRetained(request) {
-      const held = request.filter === '' ? [...mqtt.held.values()] : await retainedOf(mqtt, request.filter)
+      const held =
+        request.filter === '' ? [...mqtt.held.values()] : await retainedOf(mqtt, request.filter, scheduler)
       const placeOf = ({ fields }: HeldMessage): Place | undefined =>
         fields.isWill ? undefined : { weight: 0, key: fields.name }
-      const { rows, total, next } = await selectPage(held, placeOf, request)
+      const { rows, total, next } = await selectPage(held, placeOf, request, scheduler)
       return { messages: rows.map(describeRetained), total, next }
     },
 
@@ -127,7 +131,7 @@ function retainedOperations({
     },
 
     async DeleteRetained({ filter, dryRun }) {
-      const steps = (await retainedOf(mqtt, filter)).map(
+      const steps = (await retainedOf(mqtt, filter, scheduler)).map(
         ({ id }) => ({ type: 'deleteRetained', message: id }) as const,
       )
       if (!dryRun) await proposeSteps(log, steps)
@@ -159,11 +163,15 @@ function sessionOf(mqtt: MqttView, clientId: string): Session {
   )
 }
 
-async function retainedOf(mqtt: MqttView, filter: string): Promise<readonly HeldMessage[]> {
+async function retainedOf(
+  mqtt: MqttView,
+  filter: string,
+  scheduler: Scheduler,
+): Promise<readonly HeldMessage[]> {
   refuse(filterFault(filter))
   if (splitShare(filter).share !== '') refuse('a shared subscription has no retained messages')
   const found: HeldMessage[] = []
-  await visitInSlices(mqtt.retained.search(filter), (message) => {
+  await visitRows(scheduler, mqtt.retained.search(filter), (message) => {
     if (message !== undefined) found.push(message)
   })
   return found

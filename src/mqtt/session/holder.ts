@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Aborter } from '../../base/signal.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import type { AtIndex, Changes, FeedPage, MqttStore } from '../../broker/mqtt/mqtt-store.ts'
 import { ByteBudget } from '../../rpc/limits/byte-budget.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
@@ -37,6 +38,7 @@ export interface HolderOptions {
   readonly random: () => number
   readonly clock: Clock
   readonly schedule: (run: () => void) => void
+  readonly scheduler: Scheduler
   readonly logger: Logger
 }
 
@@ -61,7 +63,7 @@ export class Holder {
     const { store, clock, schedule, logger } = options
     this.#options = options
     this.#readFailures = new RefusalLog(clock, logger, 'MQTT messages could not be read')
-    const work = new WorkQueue(() => clock.mono(), schedule)
+    const work = new WorkQueue(options.scheduler, schedule)
     const memory = options.memory ?? clientMemoryOf(new ByteBudget(Number.POSITIVE_INFINITY, clock, logger))
     this.#shared = {
       ...options,

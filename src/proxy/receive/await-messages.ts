@@ -1,5 +1,6 @@
 /** Waits at the leader for messages without claiming them. Takes a `ReceiveMessageRequest` and returns one byte. */
 import { BrokerError } from '../../base/errors.ts'
+import { splitClientId } from '../../base/access/client-id.ts'
 import type { Readiness } from '../../broker/consume/watchers.ts'
 import { receiveRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
@@ -14,6 +15,7 @@ export const awaitMessages: LeaderPart = async ({ watchers, clock }, head, reque
   const readiness = await watchers.watch({
     requestKey: head.requestKey,
     clientId: head.clientId,
+    user: splitClientId(head.clientId).user,
     pollUntilMono: clock.mono() + head.remainingMs,
     signal,
     ...receiveParametersOf(receiveRequests.decode(request)),

@@ -5,6 +5,7 @@
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { checkGroup } from '../../base/text/request-rules.ts'
+import { splitClientId } from '../../base/access/client-id.ts'
 import type { PulledMessage, PullRequest } from '../../broker/consume/offset-operations.ts'
 import type { PullMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
@@ -30,7 +31,8 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
   if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
   const pollUntilMono = clock.mono() + head.remainingMs
   const memory = budget?.replyMemory(signal)
-  const pulling = offsets.pull({ ...parameters, pollUntilMono, signal, memory })
+  const { user } = splitClientId(head.clientId)
+  const pulling = offsets.pull({ ...parameters, user, pollUntilMono, signal, memory })
   const pulled = await pulling.finally(() => memory?.release())
   const messages = hasCompressedBody(pulled.messages)
     ? await withPlainBodies(pulled.messages)

@@ -2,6 +2,7 @@
 import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
+import { splitClientId } from '../../base/access/client-id.ts'
 import type { ReceivedMessage } from '../../broker/leader-port.ts'
 import { issueHandle } from './issued-handle.ts'
 import type { MessageFilter } from '../../broker/filter/message-filter.ts'
@@ -45,6 +46,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
     messages = await operations.receive({
       requestKey: head.requestKey,
       clientId: head.clientId,
+      user: splitClientId(head.clientId).user,
       pollUntilMono: clock.mono() + head.remainingMs,
       signal,
       memory,

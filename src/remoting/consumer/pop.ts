@@ -53,6 +53,7 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
     group: textField(command, 'consumerGroup'),
     topic: textField(command, 'topic'),
     filter: classicFilter(textField(command, 'expType', '') || 'TAG', textField(command, 'exp', '') || '*'),
+    user: call.principal?.name,
     messagesMax: Math.min(wanted, RECEIVE_MESSAGES_MAX),
     pollUntilMono: clock.mono() + Math.min(waitMsOf(command), call.remainingMs() - ANSWER_MS),
     startsAtOldest: integerField(command, 'initMode', 1) === FROM_OLDEST,

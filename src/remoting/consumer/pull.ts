@@ -83,6 +83,7 @@ class Pulls {
         group,
         offset,
         filter,
+        user: call.principal?.name,
         messagesMax,
         bytesMax: bytesMaxOf(command),
         pollUntilMono,

@@ -2,6 +2,7 @@ import { afterEach, expect, test } from 'vitest'
 import { GROUP_LAGS_MAX, groupLags } from '../../../src/admin/metrics/group-lag-families.ts'
 import { measureLags } from '../../../src/admin/metrics/lag-families.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
+import { countingScheduler } from '../../support/scheduler.ts'
 
 let sim: SimBroker
 
@@ -15,7 +16,10 @@ test('the groups that are furthest behind are told with what their consumers hol
   await sim.finish(Promise.all(names.map((name) => sim.broker.operations.contact(name, [], 'client'))))
   await sim.finish(sim.receive({ group: 'busy', messagesMax: 2 }))
   await sim.send('t', ['d'])
-  const lags = groupLags(sim.broker.machine.groups(), await measureLags(sim.broker.machine))
+  const lags = groupLags(
+    sim.broker.machine.groups(),
+    await measureLags(sim.broker.machine, countingScheduler()),
+  )
   expect(lags).toHaveLength(GROUP_LAGS_MAX)
   expect(lags[0]).toEqual({ group: 'busy', lag: 4, inFlight: 2 })
 })
@@ -27,7 +31,7 @@ test('a group is reported however many queues it reads', async () => {
   for (const topic of topics) await sim.finish(sim.broker.operations.contact('wide', [topic], 'client'))
   await sim.send('t319', ['a'])
   const { machine } = sim.broker
-  expect(groupLags(machine.groups(), await measureLags(machine))).toEqual([
+  expect(groupLags(machine.groups(), await measureLags(machine, countingScheduler()))).toEqual([
     { group: 'wide', lag: 1, inFlight: 0 },
   ])
 })

@@ -5,6 +5,7 @@ import { quantile, startSampler } from '../../../src/admin/monitor/sampler.ts'
 import { SLICE_QUEUES, TotalLag } from '../../../src/admin/monitor/total-lag.ts'
 import { Histogram } from '../../../src/base/health/metrics.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { countingScheduler } from '../../support/scheduler.ts'
 
 /** One consumer group that is 3 messages behind in each queue of one topic. Queue 0 is also pulled. */
 function catalog(queueCount: number) {
@@ -22,7 +23,10 @@ function catalog(queueCount: number) {
     },
     queue: () => ({ topicId: 1, minOffset: 0, nextOffset: 10 }),
   }
-  return { view, lag: new TotalLag(view as unknown as ConstructorParameters<typeof TotalLag>[0]) }
+  return {
+    view,
+    lag: new TotalLag(view as unknown as ConstructorParameters<typeof TotalLag>[0], countingScheduler()),
+  }
 }
 
 function setUp() {

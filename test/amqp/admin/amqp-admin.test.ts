@@ -42,7 +42,7 @@ test('the pages list each connection once, also if their container ids are equal
 })
 
 test('a returned message is backlog again, and a browser is no consumer of the queue', async () => {
-  expect(await amqpFamilies(amqp.sim.broker.machine)).toEqual([])
+  expect(await amqpFamilies(amqp.sim.broker.machine, amqp.sim.broker.scheduler)).toEqual([])
   await amqp.fill('orders.in', ['one', 'two', 'three'])
   const session = await amqp.session()
   await session.receiver({ address: 'orders.in', distributionMode: 'copy' })
@@ -61,7 +61,7 @@ test('a returned message is backlog again, and a browser is no consumer of the q
   session.settle(first?.id ?? 0, first?.id, { type: 'released' })
   await amqp.run(500)
   expect(await queues()).toMatchObject([{ backlog: 2, inFlight: 1 }])
-  expect(valuesOf(await amqpFamilies(amqp.sim.broker.machine))).toMatchObject({
+  expect(valuesOf(await amqpFamilies(amqp.sim.broker.machine, amqp.sim.broker.scheduler))).toMatchObject({
     consumers: 2,
     queues: 1,
     backlog_messages: 2,

@@ -6,11 +6,12 @@ import { Output } from '../../../src/core/holder/output.ts'
 import { WorkQueue } from '../../../src/core/holder/work-queue.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { countingScheduler } from '../../support/scheduler.ts'
 
 const ignore = (): void => undefined
 
 test('delivery ids and the window wrap at 2^32', () => {
-  const work = new WorkQueue(() => 0, ignore)
+  const work = new WorkQueue(countingScheduler(), ignore)
   const peer = { host: '', port: 0, isTls: false, certificateName: undefined }
   const transport = { peer, isBlocked: false, write: ignore, pause: ignore, resume: ignore, end: ignore }
   const memory = clientMemoryOf(new ByteBudget(2 ** 20, new ManualClock(), new QuietLogger()))

@@ -239,7 +239,7 @@ test('a group with a JMS name keeps working until AMQP is first used', async () 
   await sim.finish(sim.admin.createTopic('q', MESSAGE_TYPE_NORMAL, 1))
   await sim.send('q', ['one'])
   expect(await sim.finish(sim.receive({ group: 'JMS_QUEUE_q', topic: 'q' }))).toHaveLength(1)
-  expect(await describeQueues(sim.broker.machine)).toEqual([])
+  expect(await describeQueues(sim.broker.machine, sim.broker.scheduler)).toEqual([])
 })
 
 test('the connections of a silent member are ended, and their messages return', async () => {

@@ -29,6 +29,7 @@ import {
   type SimBrokerOptions,
 } from '../../support/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
+import { countingScheduler } from '../../support/scheduler.ts'
 
 const LEVELS_MS = [100, 200, 300, 400]
 const RETRY = '%RETRY%g'
@@ -58,7 +59,9 @@ class World {
 
   async lag(): Promise<number | undefined> {
     const { machine } = this.sim.broker
-    return groupLags(machine.groups(), await measureLags(machine)).find(({ group }) => group === 'g')?.lag
+    return groupLags(machine.groups(), await measureLags(machine, countingScheduler())).find(
+      ({ group }) => group === 'g',
+    )?.lag
   }
 
   async propose(command: Command): Promise<void> {
@@ -498,7 +501,7 @@ describe('lag', () => {
   /** As the metrics, the CLI, the console and a drain see it. */
   async function lagsOf(world: World): Promise<unknown[]> {
     const { machine } = world.sim.broker
-    const total = new TotalLag(machine)
+    const total = new TotalLag(machine, countingScheduler())
     total.begin()
     total.advance()
     const drained = drainProgress(machine).largest.find(({ consumerGroup }) => consumerGroup === 'g')

@@ -3,6 +3,7 @@ import { ChangeJournal } from '../../../src/broker/mqtt/change-journal.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 import { connectOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publishOf, SIGNAL } from '../support/mqtt-world.ts'
+import type { AtIndex, RetainedRange } from '../../../src/broker/mqtt/mqtt-store.ts'
 
 test('a page is bounded by count and by bytes, and a feed that is gone ends at 0', async () => {
   const world = await MqttWorld.start()
@@ -58,15 +59,69 @@ test('the journal says when it has forgotten changes', () => {
 })
 
 test('a long search for retained messages yields, survives their deletion, and returns the lowest ids', async () => {
-  const world = await MqttWorld.start()
+  const world = await MqttWorld.start({ turnUnits: 512 })
   const connection = await world.connect('c')
   const names = Array.from({ length: 300 }, (_, at) => `${at % 7}/${at}${'/'.repeat(29)}`)
   const retain = (name: string, body: string) => publishOf(connection, name, body, { isRetained: true })
   await world.submit(...names.map((name) => retain(name, 'x')))
   const ids = [...world.mqtt.held.keys()]
-  const request = { index: world.index, filter: '#', start: ids[10] ?? 0, end: 1e9, countMax: 20 }
+  const { end } = await owedRange(world, connection, '#')
+  const request = { index: world.index, filter: '#', start: ids[10] ?? 0, end, countMax: 20 }
   const listing = world.sim.broker.mqtt.retained(request, SIGNAL)
   expect(await Promise.race([listing, settle().then(() => 'yielded')])).toBe('yielded')
   await world.submit(...names.slice(100).map((name) => retain(name, '')))
   expect(await world.sim.finish(listing)).toEqual(ids.slice(10, 30))
 })
+
+test('devices that each ask for their own name behind a wildcard do not visit the other names', async () => {
+  const { world, connection, list } = await withFleet()
+  for (let n = 0; n < 20; n++) {
+    const range = await owedRange(world, connection, `sites/+/d${n}/config`)
+    expect(await world.sim.finish(list(range))).toHaveLength(1)
+  }
+  expect(world.sim.broker.scheduler.unitsTotal).toBeLessThan(20 * 5)
+})
+
+test('long searches share the budget by user, and a repeated call does not start its search again', async () => {
+  const { world, list } = await withFleet()
+  const users = [...Array<string>(10).fill('fleet'), 'other']
+  const ranges: (AtIndex & RetainedRange)[] = []
+  for (const [n, user] of users.entries())
+    ranges.push(await owedRange(world, await world.connect(`d${n}`, { user }), '#'))
+  const served: number[] = []
+  const timedOut = ranges.map((range) => list(range, AbortSignal.abort()))
+  const repeated = ranges.map((range, n) => list(range).finally(() => served.push(n)))
+  const lists = await world.sim.finish(Promise.all([...timedOut, ...repeated]))
+  expect(new Set(lists.map(({ length }) => length))).toEqual(new Set([400]))
+  expect(served.indexOf(10)).toBeLessThan(6)
+  const { unitsTotal, turnUnitsMax } = world.sim.broker.scheduler
+  // A search visits 1,200 nodes and sorts 400 ids.
+  expect(unitsTotal).toBeLessThan(users.length * 1_700)
+  expect(turnUnitsMax).toBeLessThan(1_024)
+})
+
+test('a long search ends with its subscription', async () => {
+  const { world, connection, list } = await withFleet()
+  const range = await owedRange(world, connection, '#')
+  await world.submit({ type: 'unsubscribe', connection, text: '#' })
+  expect(await world.sim.finish(list(range))).toEqual([])
+})
+
+async function withFleet() {
+  const world = await MqttWorld.start({ turnUnits: 512 })
+  const connection = await world.connect('c')
+  const names = Array.from({ length: 400 }, (_, n) => `sites/s${n}/d${n}/config`)
+  await world.submit(...names.map((name) => publishOf(connection, name, 'x', { isRetained: true })))
+  const list = (range: AtIndex & RetainedRange, signal = SIGNAL) =>
+    world.sim.broker.mqtt.retained(range, signal)
+  return { world, connection, list }
+}
+
+async function owedRange(
+  world: MqttWorld,
+  connection: number,
+  filter: string,
+): Promise<AtIndex & RetainedRange> {
+  const { fields } = await world.subscribe(connection, filter, { sendsRetained: 'always' })
+  return { index: world.index, filter, start: 0, end: fields.retainedEnd, countMax: 1_000 }
+}

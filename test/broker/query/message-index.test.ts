@@ -65,6 +65,7 @@ async function open(runWords?: number): Promise<MessageIndex> {
   const { machine } = sim.broker
   const applied = (): typeof machine.appliedIndex => machine.appliedIndex
   return MessageIndex.open({
+    scheduler: sim.broker.scheduler,
     kv,
     recreate: async () => {
       rebuildCount++

@@ -29,6 +29,7 @@ beforeEach(async () => {
   const applied = (): typeof view.appliedIndex => view.appliedIndex
   const shared = { view, reader, applied, clock: sim.clock, logger: new QuietLogger() }
   const index = await MessageIndex.open({
+    scheduler: sim.broker.scheduler,
     ...shared,
     kv: new SimKv(),
     recreate: async () => new SimKv(),
@@ -36,7 +37,7 @@ beforeEach(async () => {
   })
   stop = new AbortController()
   running = index.run(stop.signal)
-  queries = new Queries({ view, reader, index })
+  queries = new Queries({ view, reader, index, matcher: sim.broker.matcher })
 })
 
 afterEach(async () => {

@@ -15,7 +15,7 @@ beforeEach(async () => {
   await sim.finish(sim.admin.createTopic('later', DELAY, 1))
   await sim.finish(sim.admin.createTopic('paid', TRANSACTION, 1))
   const { machine: view, log, reader } = sim.broker
-  waiting = new WaitingMessages({ view, log, reader, clock: sim.clock })
+  waiting = new WaitingMessages({ view, log, reader, scheduler: sim.broker.scheduler })
 })
 
 async function send(topic: string, messageId: string, messageType: number, dueMs?: number) {
@@ -58,7 +58,13 @@ test('a half message is found by its id until its transaction ends, with the id 
 
 test('a count and a list of delayed messages end at the scan limit and say so', async () => {
   const { machine: view, log, reader } = sim.broker
-  const limited = new WaitingMessages({ view, log, reader, clock: sim.clock, timersScannedMax: 2 })
+  const limited = new WaitingMessages({
+    view,
+    log,
+    reader,
+    scheduler: sim.broker.scheduler,
+    timersScannedMax: 2,
+  })
   const { signal } = new AbortController()
   const dueMs = sim.broker.now() + 60_000
   for (const topic of ['busy', 'quiet']) await sim.finish(sim.admin.createTopic(topic, 3, 1))

@@ -283,6 +283,7 @@ describe('a compaction', () => {
     const { machine: view, reader } = after.broker
     expect(movedMessages(view)).toBe(1)
     const index = await MessageIndex.open({
+      scheduler: sim.broker.scheduler,
       view,
       reader,
       applied: () => view.appliedIndex,
@@ -293,7 +294,7 @@ describe('a compaction', () => {
     })
     const stop = new AbortController()
     const running = index.run(stop.signal)
-    const queries = new Queries({ view, reader, index })
+    const queries = new Queries({ view, reader, index, matcher: sim.broker.matcher })
     const query = { topic: 't', key: 'key', beginMs: 0, endMs: Number.POSITIVE_INFINITY, messagesMax: 9 }
     const found = [{ topic: 't', offset: 0 }]
     expect(await after.finish(queries.byId('id', null, stop.signal))).toMatchObject(found)

@@ -73,7 +73,7 @@ function valuesOf(families: readonly Family[]): Record<string, unknown> {
 
 test('sessions, filters, the summary and the metrics agree on what waits and what is in flight', async () => {
   await start()
-  expect(await mqttFamilies(mqtt.sim.broker.machine.mqtt)).toEqual([])
+  expect(await mqttFamilies(mqtt.sim.broker.machine.mqtt, mqtt.sim.broker.scheduler)).toEqual([])
   const publisher = await mqtt.connect({ clientId: 'publisher', version: 4 })
   const away = await subscriber('away', 'a/+')
   await away.subscribe('a/#', { qos: 0 })
@@ -108,7 +108,7 @@ test('sessions, filters, the summary and the metrics agree on what waits and wha
     lostAtMs: 0,
     members: [1, 2].map((id) => ({ member: `group/${id}`, connections: 1 })),
   })
-  expect(valuesOf(await mqttFamilies(mqtt.sim.broker.machine.mqtt))).toEqual({
+  expect(valuesOf(await mqttFamilies(mqtt.sim.broker.machine.mqtt, mqtt.sim.broker.scheduler))).toEqual({
     ...totals,
     connected_sessions: 2,
     backlog_messages: 13,

@@ -68,6 +68,7 @@ export class MqttWorld {
       random: () => ++this.#incarnations,
       clock,
       schedule: setImmediate,
+      scheduler: broker.scheduler,
       logger,
     })
     this.#members.set(name, { groups, holder })

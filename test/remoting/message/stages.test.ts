@@ -48,7 +48,16 @@ beforeEach(async () => {
   await sim.finish(sim.admin.createTopic('orders', TOPIC_TYPE_MIXED, 2))
   const recreate = async (): Promise<SimKv> => new SimKv()
   const applied = () => view.appliedIndex
-  const index = await MessageIndex.open({ kv: new SimKv(), recreate, view, reader, applied, clock, logger })
+  const index = await MessageIndex.open({
+    scheduler: sim.broker.scheduler,
+    kv: new SimKv(),
+    recreate,
+    view,
+    reader,
+    applied,
+    clock,
+    logger,
+  })
   const stop = new AbortController()
   const running = index.run(stop.signal)
   stopIndex = () => {
@@ -69,8 +78,8 @@ beforeEach(async () => {
     clients: {
       send: async (_: unknown, request: Request) => checks.push(decodeRecord(commandOf(request).body)) > 0,
     },
-    queries: new Queries({ view, reader, index }),
-    waiting: new WaitingMessages({ view, log, reader, clock }),
+    queries: new Queries({ view, reader, index, matcher: sim.broker.matcher }),
+    waiting: new WaitingMessages({ view, log, reader, scheduler: sim.broker.scheduler }),
     queryAdmin: { read: (query: (signal: AbortSignal) => unknown) => query(stop.signal) },
   }
   options = context as unknown as ProducerOptions

@@ -32,6 +32,7 @@ export interface HolderParts {
     readonly random: () => number
     readonly clock: Clock
     readonly schedule: (run: () => void) => void
+    readonly scheduler: Broker['scheduler']
     readonly logger: Logger
   }
 }
@@ -156,6 +157,7 @@ export class HolderNetwork implements Network {
           random: () => this.#prng.below(2 ** 48),
           clock,
           schedule: (run) => clock.timer(0, run),
+          scheduler: broker.scheduler,
           logger: this.#cluster.loggerOf(member.id),
         },
       }),

@@ -16,9 +16,10 @@ import { checkText } from '../../../base/text/request-rules.ts'
 import { likeMatcher } from './like.ts'
 import { selectorError, type Token, tokensOf } from './tokens.ts'
 import { and, type Arithmetic, calculate, compare, not, or, truthOf, type Value } from './values.ts'
+import { searchPasses } from '../find-pattern.ts'
 
 /** The value of a header field or property; `null` if the message has none. */
-export type Fields = (name: string) => Value
+type Fields = (name: string) => Value
 type Evaluate = (fields: Fields) => Value
 
 /** The type of an identifier is `any`, because it depends on the message. */
@@ -32,8 +33,15 @@ interface Expression {
 
 const LONG_END = 2n ** 63n
 
-/** The function returns `true` for a match. `undefined` for a blank selector. Throws BAD_REQUEST with the position. */
-export function compileSelector(text: string): Evaluate | undefined {
+export interface SelectorProgram {
+  /** Returns `true` for a match. */
+  readonly evaluate: Evaluate
+  /** An upper bound on the work of an evaluation, in passes over the longest text that it reads. */
+  readonly passes: number
+}
+
+/** `undefined` for a blank selector. Throws BAD_REQUEST with the position. */
+export function compileSelector(text: string): SelectorProgram | undefined {
   const tokens = tokensOf(checkText('a selector', text, SELECTOR_BYTES_MAX))
   return tokens.length === 0 ? undefined : new Parser(tokens, text.length).selector()
 }
@@ -43,16 +51,17 @@ class Parser {
   readonly #end: Token
   #index = 0
   #depth = 0
+  #passes = 0
 
   constructor(tokens: readonly Token[], length: number) {
     this.#tokens = tokens
     this.#end = { type: 'end', text: '', value: null, at: length }
   }
 
-  selector(): Evaluate {
+  selector(): SelectorProgram {
     const whole = this.#or()
     if (this.#next.type !== 'end') this.#unexpected()
-    return typed('condition', whole)
+    return { evaluate: typed('condition', whole), passes: this.#passes }
   }
 
   #or(): Expression {
@@ -134,6 +143,7 @@ class Parser {
     if (escape !== undefined && !/^.$/su.test(escape)) throw selectorError(at, 'ESCAPE takes one character')
     const matcher = likeMatcher(pattern, escape)
     if (matcher === undefined) throw selectorError(at, 'the pattern ends with its escape character')
+    this.#passes += searchPasses(pattern.length)
     return matcher
   }
 
@@ -154,6 +164,7 @@ class Parser {
 
   #unary(isAfterMinus = false): Expression {
     const { type, text, value, at } = this.#next
+    this.#passes++
     const sign = this.#take('+', '-')
     if (sign !== undefined) {
       const operand = typed(

@@ -1,38 +1,52 @@
 /**
  * The patterns of LIKE. Each part between two `%` has a fixed length, and its first occurrence is always the best, so
- * matching never backtracks and takes at most the product of the two lengths. Pure.
+ * matching never returns to earlier text. Pure.
  */
+import { ANY, findPattern } from '../find-pattern.ts'
 
 /** `undefined` if the pattern ends with the escape character. */
 export function likeMatcher(pattern: string, escape?: string): ((text: string) => boolean) | undefined {
-  const sources: string[] = []
-  let source = '^'
+  const first: number[] = []
+  const middle: number[][] = []
+  let last = first
   let isEscaped = false
   for (const character of pattern) {
-    if (isEscaped) {
-      source += literal(character)
+    if (!isEscaped && character === escape) isEscaped = true
+    else if (!isEscaped && character === '%') {
+      if (last !== first && last.length > 0) middle.push(last)
+      last = []
+    } else {
+      last.push(!isEscaped && character === '_' ? ANY : (character.codePointAt(0) ?? 0))
       isEscaped = false
-    } else if (character === escape) isEscaped = true
-    else if (character !== '%') source += character === '_' ? '.' : literal(character)
-    else {
-      if (source !== '') sources.push(source)
-      source = ''
     }
   }
   if (isEscaped) return undefined
-  if (source !== '') sources.push(`${source}$`)
-  const parts = sources.map((part) => new RegExp(part, 'gsu'))
+  if (last === first) return (text) => matchAt(text, first, 0) === text.length
   return (text) => {
-    let at = 0
-    for (const part of parts) {
-      part.lastIndex = at
-      if (!part.test(text)) return false
-      at = part.lastIndex
+    let at = matchAt(text, first, 0)
+    for (const part of middle) {
+      if (at === -1) break
+      at = findPattern(text, part, at)
     }
-    return true
+    const lastStart = suffixStart(text, last.length)
+    return at !== -1 && lastStart >= at && matchAt(text, last, lastStart) !== -1
   }
 }
 
-function literal(character: string): string {
-  return `\\u{${character.codePointAt(0)?.toString(16)}}`
+/** The end of the part if the text has it at `start`; otherwise -1. */
+function matchAt(text: string, part: readonly number[], start: number): number {
+  let at = start
+  for (const wanted of part) {
+    const point = text.codePointAt(at)
+    if (point === undefined || (wanted !== ANY && wanted !== point)) return -1
+    at += point > 0xffff ? 2 : 1
+  }
+  return at
+}
+
+/** Where the last `count` code points begin; negative if the text has fewer. */
+function suffixStart(text: string, count: number): number {
+  let at = text.length
+  for (let left = count; left > 0 && at >= 0; left--) at -= (text.codePointAt(at - 2) ?? 0) > 0xffff ? 2 : 1
+  return at
 }

@@ -8,6 +8,7 @@
 import { unreachable } from '../../../base/assert.ts'
 import { compareDoubles, compareIntegers, parseDouble, parseInteger } from './numbers.ts'
 import type { Order, SqlNode, TruthNode, ValueNode } from './tree.ts'
+import { findPattern, searchPasses } from '../find-pattern.ts'
 
 /** `null` is unknown (SQL's NULL); `undefined` could not be evaluated. */
 export type Truth = boolean | null | undefined
@@ -19,7 +20,9 @@ export type PropertyTexts = readonly (string | null)[]
 export interface SqlProgram {
   /** The properties that it names, each once. */
   readonly names: readonly string[]
-  /** Never throws. Takes time proportional to the size of the expression and the values. */
+  /** An upper bound on the work of an evaluation, in passes over the longest value. */
+  readonly passes: number
+  /** Never throws. */
   readonly evaluate: (texts: PropertyTexts) => Truth
 }
 
@@ -28,13 +31,15 @@ type Program = (texts: PropertyTexts) => Truth
 export function compileSql(tree: TruthNode): SqlProgram {
   const compiler = new Compiler()
   const evaluate = compiler.truth(tree)
-  return { names: compiler.names, evaluate }
+  return { names: compiler.names, passes: compiler.passes, evaluate }
 }
 
 class Compiler {
   readonly names: string[] = []
+  passes = 0
 
   truth(node: TruthNode): Program {
+    this.passes++
     switch (node.type) {
       case 'constant':
         return () => node.value
@@ -116,12 +121,14 @@ class Compiler {
     const operand = this.#operand(node.of)
     const { text, search } = node
     if (text === '') return () => false
+    const contains = containsTest(text)
+    if (search === 'contains') this.passes += searchPasses(text.length)
     return (texts) => {
       const value = operand(texts)
       if (typeof value !== 'string') return value === undefined ? undefined : false
       const found =
         search === 'contains'
-          ? value.includes(text)
+          ? contains(value)
           : search === 'startsWith'
             ? value.startsWith(text)
             : value.endsWith(text)
@@ -151,6 +158,13 @@ const HOLDS: Readonly<Record<Order, (compared: number) => boolean>> = {
   '<=': (compared) => compared <= 0,
   '>': (compared) => compared > 0,
   '>=': (compared) => compared >= 0,
+}
+
+/** The built-in search is faster for a short text, for which its worst case is small. */
+function containsTest(text: string): (value: string) => boolean {
+  if (searchPasses(text.length) === 1) return (value) => value.includes(text)
+  const pattern = Array.from(text, (character) => character.codePointAt(0) ?? 0)
+  return (value) => findPattern(value, pattern, 0) !== -1
 }
 
 function not(of: Program): Program {

@@ -1,9 +1,10 @@
 /** Filters by an SQL92 expression over a message's properties (RocketMQ: FilterType SQL). */
 import { SQL_FILTERS_CACHED_MAX } from '../../../base/limits.ts'
 import type { MessageFilter } from '../message-filter.ts'
-import { compileSql, type SqlProgram } from './evaluate.ts'
+import { compileSql, type PropertyTexts, type SqlProgram } from './evaluate.ts'
 import { MessageProperties } from './message-properties.ts'
 import { parseSql } from './parse.ts'
+import { ParsedMessage } from '../parsed-message.ts'
 
 /** A message matches when the expression is true for it: not when it is unknown or cannot be evaluated. */
 export class SqlFilter implements MessageFilter {
@@ -22,9 +23,31 @@ export class SqlFilter implements MessageFilter {
     return true
   }
 
-  matches(stored: Uint8Array): boolean {
+  matches(stored: Uint8Array, parsed: ParsedMessage = new ParsedMessage()): boolean {
+    const texts = this.#cached(parsed) ?? this.#parse(stored, parsed)
+    if (texts === undefined) return false
+    let longest = 0
+    for (const text of texts) longest = Math.max(longest, text?.length ?? 0)
+    parsed.evaluated(this.#program.passes, longest)
+    return this.#program.evaluate(texts) === true
+  }
+
+  #cached({ texts }: ParsedMessage): PropertyTexts | undefined {
+    const found = texts && this.#program.names.map((name) => texts.get(name))
+    return found?.every((text) => text !== undefined) ? found : undefined
+  }
+
+  /** Decodes only the named properties, so that a message with a single reader costs little. */
+  #parse(stored: Uint8Array, into: ParsedMessage): PropertyTexts | undefined {
     const texts = this.#properties.read(stored)
-    return texts !== undefined && this.#program.evaluate(texts) === true
+    if (texts === undefined) return undefined
+    into.texts ??= new Map()
+    for (const [slot, name] of this.#program.names.entries()) {
+      const text = texts[slot] ?? null
+      into.texts.set(name, text)
+      into.added(name, text)
+    }
+    return texts
   }
 }
 

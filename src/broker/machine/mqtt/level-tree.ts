@@ -2,15 +2,26 @@
 import { isOpenToWildcard } from '../../../base/mqtt/names.ts'
 
 interface Node<Value> {
+  readonly parent: Node<Value> | undefined
+  readonly level: string
   value: Value | undefined
   children: Map<string, Node<Value>> | undefined
+}
+
+/** The nodes that a search has yet to visit. Each has `depth` levels, and counts only if it lies below `from`. */
+interface Branches<Value> {
+  readonly nodes: Iterator<Node<Value>>
+  readonly depth: number
+  readonly from?: Node<Value>
 }
 
 export class LevelTree<Value> {
   size = 0
   /** Without the root. */
   nodeCount = 0
-  readonly #root: Node<Value> = { value: undefined, children: undefined }
+  readonly #root: Node<Value> = { parent: undefined, level: '', value: undefined, children: undefined }
+  /** For each depth, the nodes by their level. A level that only one node has needs no set. */
+  readonly #index: Map<string, Node<Value> | Set<Node<Value>>>[] = []
 
   get(text: string): Value | undefined {
     let node: Node<Value> | undefined = this.#root
@@ -21,10 +32,11 @@ export class LevelTree<Value> {
   /** Rule: the text has no value yet. */
   add(text: string, value: Value): void {
     let node = this.#root
-    for (const level of text.split('/')) {
+    for (const [depth, level] of text.split('/').entries()) {
       let child = node.children?.get(level)
       if (child === undefined) {
-        child = { value: undefined, children: undefined }
+        child = { parent: node, level, value: undefined, children: undefined }
+        this.#addToIndex(child, depth)
         node.children = (node.children ?? new Map<string, Node<Value>>()).set(level, child)
         this.nodeCount++
       }
@@ -63,20 +75,60 @@ export class LevelTree<Value> {
    * In a tree of names: those that a filter matches, in no defined order. Every other node that is visited yields
    * `undefined`, so that the caller can pause a long search. A name that is added or deleted meanwhile may be left out.
    */
-  search(filter: string): Iterable<Value | undefined> {
+  *search(filter: string): Generator<Value | undefined> {
     const levels = filter.split('/')
-    function* visit(node: Node<Value> | undefined, depth: number): Generator<Value | undefined> {
-      if (node === undefined) return
-      const level = levels[Math.min(depth, levels.length - 1)] ?? ''
-      const isEnd = depth >= levels.length
-      yield isEnd || level === '#' ? node.value : undefined
-      if (isEnd && level !== '#') return
-      if (level === '+' || level === '#') {
-        for (const [name, child] of node.children ?? [])
-          if (isOpenToWildcard(name, depth)) yield* visit(child, depth + 1)
-      } else yield* visit(node.children?.get(level), depth + 1)
+    const stack: Branches<Value>[] = [{ nodes: [this.#root].values(), depth: 0 }]
+    for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
+      const next = top.nodes.next()
+      if (next.done === true) {
+        stack.pop()
+        continue
+      }
+      let { depth } = top
+      let node = isOnPath(next.value, depth, top.from, levels) ? next.value : undefined
+      while (node !== undefined && isLiteral(levels[depth])) node = node.children?.get(levels[depth++] ?? '')
+      const isRest = depth >= levels.length - 1 && levels.at(-1) === '#'
+      const isEnd = depth === levels.length
+      yield isRest || isEnd ? node?.value : undefined
+      if (node?.children !== undefined && (isRest || !isEnd))
+        stack.push(this.#branches(node, node.children, depth, levels))
     }
-    return visit(this.#root, 0)
+  }
+
+  /**
+   * The nodes to visit for a wildcard: the children or, if they are fewer, the nodes that have a later level of the
+   * filter. So `sites/+/device7` visits only the sites that have this device.
+   */
+  #branches(
+    from: Node<Value>,
+    children: ReadonlyMap<string, Node<Value>>,
+    depth: number,
+    levels: readonly string[],
+  ): Branches<Value> {
+    let fewest: typeof children | ReadonlySet<Node<Value>> = children
+    let fewestAt = depth
+    for (let at = depth + 1; at < levels.length; at++) {
+      if (!isLiteral(levels[at])) continue
+      const found = this.#index[at]?.get(levels[at] ?? '')
+      const nodes = found instanceof Set ? found : new Set(found && [found])
+      if (nodes.size >= fewest.size) continue
+      fewest = nodes
+      fewestAt = at
+    }
+    return { nodes: fewest.values(), depth: fewestAt + 1, from }
+  }
+
+  #addToIndex(node: Node<Value>, depth: number): void {
+    const byLevel = (this.#index[depth] ??= new Map<string, Node<Value> | Set<Node<Value>>>())
+    const others = byLevel.get(node.level)
+    if (others instanceof Set) others.add(node)
+    else byLevel.set(node.level, others === undefined ? node : new Set([others, node]))
+  }
+
+  #deleteFromIndex(node: Node<Value>, depth: number): void {
+    const nodes = this.#index[depth]?.get(node.level)
+    if (nodes instanceof Set && nodes.size > 1) nodes.delete(node)
+    else this.#index[depth]?.delete(node.level)
   }
 
   /** Clears the value at `levels`, and returns whether the node is empty then. */
@@ -87,10 +139,28 @@ export class LevelTree<Value> {
       const child = node.children?.get(level)
       if (child !== undefined && this.#prune(child, levels, depth + 1)) {
         node.children?.delete(level)
+        this.#deleteFromIndex(child, depth)
         this.nodeCount--
       }
       if (node.children?.size === 0) node.children = undefined
     }
     return node.value === undefined && node.children === undefined
   }
+}
+
+/** Whether a node lies below `from`, and the levels between them match the filter. Only the root has no `from`. */
+function isOnPath<Value>(
+  node: Node<Value>,
+  depth: number,
+  from: Node<Value> | undefined,
+  levels: readonly string[],
+): boolean {
+  if (from === undefined || node === from) return true
+  const wanted = levels[depth - 1]
+  const matches = isLiteral(wanted) ? wanted === node.level : isOpenToWildcard(node.level, depth - 1)
+  return matches && node.parent !== undefined && isOnPath(node.parent, depth - 1, from, levels)
+}
+
+function isLiteral(level: string | undefined): boolean {
+  return level !== undefined && level !== '+' && level !== '#'
 }

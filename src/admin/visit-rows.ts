@@ -1,0 +1,15 @@
+/** Runs the loop of a listing or a total under the member's scheduler. */
+import { ADMINISTRATION, ITEM_UNITS, type Scheduler } from '../base/scheduler.ts'
+
+/** The state can change between two rows. */
+export async function visitRows<Row>(
+  scheduler: Scheduler,
+  rows: Iterable<Row>,
+  visit: (row: Row) => void,
+): Promise<void> {
+  for (const row of rows) {
+    visit(row)
+    scheduler.charge(ITEM_UNITS)
+    if (scheduler.mustWait(ADMINISTRATION)) await scheduler.wait(ADMINISTRATION)
+  }
+}
