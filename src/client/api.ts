@@ -68,7 +68,7 @@ export interface Message {
   readonly tag?: string | undefined
   readonly keys?: readonly string[] | undefined
   readonly properties?: Readonly<Record<string, string>> | undefined
-  /** Default: a new id. Set it to have your own retries deduplicated too. */
+  /** Default: a new id. Set it to have your own retries deduplicated too; they need `deliverAt` instead of `delayMs`. */
   readonly messageId?: string | undefined
   /** For FIFO topics: messages of one group are delivered in order. */
   readonly messageGroup?: string | undefined

@@ -100,7 +100,8 @@ test('devices keep to their own names, outlast the leader, and end with their pe
   expect([service, signed, certified].map(({ connected }) => connected)).toEqual([true, true, true])
 
   await run(`acl delete fleet ${OWN}`)
-  await vi.waitFor(() => expect([signed.connected, certified.connected]).toEqual([false, false]), WAIT)
+  await vi.waitFor(() => expect([signed.connected, certified.connected]).toEqual([false, true]), WAIT)
+  expect(await run('mqtt session list --state suspended')).toContain('1 suspended')
   await service.publishAsync('cars/last', 'last', { qos: 1 })
   await vi.waitFor(() => expect(received).toEqual(['before', 'after', 'last']), WAIT)
 })

@@ -15,6 +15,7 @@ import { LITE_MUTANTS } from './lite-mutants.ts'
 import { MEMBER_MUTANTS } from './member-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
+import { REPEAT_MUTANTS } from './repeat-mutants.ts'
 import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { REQUEST_MUTANTS } from './request-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SKIP_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
+  ...REPEAT_MUTANTS,
   ...REQUEST_MUTANTS,
   ...AMQP_MUTANTS,
 ]

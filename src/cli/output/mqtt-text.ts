@@ -73,6 +73,9 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
     ['Backlog', session.backlog],
     ['In flight', session.inFlight],
     ['Lost', session.lost],
+    ...subscriptions.map(
+      ({ filter, suspension }): Fact => ['Suspended', suspension && `${filter}: ${suspension}`],
+    ),
   ])
   if (subscriptions.length === 0) return `${facts}\n\nNo subscriptions.`
   const rows = table(subscriptions, [
@@ -82,10 +85,7 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
     count('IN FLIGHT', 6, (one) => one.inFlight),
     { head: 'OPTIONS', worth: 1, cell: optionsText },
   ])
-  const suspended = subscriptions
-    .filter((one) => one.suspension !== '')
-    .map((one) => `${one.filter} is suspended: ${one.suspension}`)
-  return [facts, rows, ...suspended].join('\n\n')
+  return `${facts}\n\n${rows}`
 }
 
 export function filtersText({ filters }: MqttFilterList): string {

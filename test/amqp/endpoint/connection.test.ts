@@ -6,6 +6,7 @@ import { AUTHENTICATION_MS_MAX, IN_USE_MS_MAX } from '../../../src/amqp/endpoint
 import { IDLE_MS_MAX } from '../../../src/amqp/endpoint/open.ts'
 import type { Authenticate, Fault } from '../../../src/amqp/endpoint/ports.ts'
 import { LINKS_PER_CONNECTION_MAX, SESSIONS_PER_CONNECTION_MAX } from '../../../src/base/amqp/amqp-limits.ts'
+import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../src/base/limits.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { verdictOf } from '../../support/amqp-client.ts'
 import { recordDefects } from '../../support/defects.ts'
@@ -248,6 +249,21 @@ test('a suspended client is neither read nor served, and a revoked one is closed
   fault = DENIED
   await amqp.fill('q', ['b'])
   expect([await session.client.ended(), receiver.texts, closes]).toEqual([DENIED.condition, ['a'], 1])
+})
+
+test('revocations use none of the attempts of a message', async () => {
+  const amqp = await SimEndpoint.start()
+  await amqp.fill('q', ['a'])
+  let fault: Fault | undefined
+  const at = amqp.addHolder({ authenticate: admitting({ ...AMQP_ALLOW_ALL, review: () => fault }) })
+  for (let round = 0; round <= DELIVERY_ATTEMPTS_DEFAULT; round++) {
+    fault = undefined
+    const receiver = await (await amqp.session({ at })).receiver('q')
+    await receiver.drain()
+    expect(receiver.texts).toEqual(['a'])
+    fault = DENIED
+    await amqp.run(1_400, 200)
+  }
 })
 
 test('a defect ends only its connection', async () => {

@@ -18,6 +18,7 @@ const SESSION = {
   backlog: 7,
   inFlight: 2,
   lost: 3,
+  suspendedCount: 0,
 }
 const PAGE = { total: 1, next: '' }
 
@@ -28,9 +29,10 @@ test('a session shows since when it is offline, when it expires, and its will', 
   const options = { qos: 1, noLocal: true, retainAsPublished: false, identifier: 9 }
   const text = sessionText({
     session: SESSION,
-    subscriptions: [{ filter: 'a/#', ...options, backlog: 7, inFlight: 2 }],
+    subscriptions: [{ filter: 'a/#', ...options, backlog: 7, inFlight: 2, suspension: 'no permission' }],
   })
   expect(text).toMatch(/^Expiry +1h, at 1970-01-01T01:00:10\.000Z$/m)
+  expect(text).toMatch(/^Suspended +a\/#: no permission$/m)
   expect(text).toMatch(/^Will +gone\/lamp, retained, after 5s$/m)
   expect(text).toMatch(/^a\/# +1 +7 +2 +no local, identifier 9$/m)
 })

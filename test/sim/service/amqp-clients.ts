@@ -24,6 +24,7 @@ import { admitting } from '../../support/sim-amqp-endpoint.ts'
 import {
   type AmqpConnection,
   type AmqpContext,
+  ConnectionLost,
   DURABLE,
   FAILED,
   RELEASED,
@@ -147,7 +148,7 @@ export class AmqpClients {
           }
           pending = key
           const id = link.transfer(textMessage(`<${key}>`, options))
-          if (prng.chance(0.05)) return
+          if (prng.chance(0.05)) throw new ConnectionLost()
           if (verdictOf(await session.outcomeOf(id)) === 'accepted') {
             this.#history.confirmed.add(key)
             pending = undefined

@@ -24,7 +24,7 @@ export interface AmqpContext {
 }
 
 /** The connection has ended, or the client has given it up. */
-class ConnectionLost extends Error {}
+export class ConnectionLost extends Error {}
 
 /** Connects to a random member and runs `use` until it returns or the connection is lost. Then it leaves, and pauses. */
 export async function withConnection(

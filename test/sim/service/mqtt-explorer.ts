@@ -9,6 +9,7 @@ import { MQTT_DEFAULT_TOPIC } from '../../../src/base/mqtt/names.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
+import { RESOURCES_LEVEL } from '../../../src/broker/machine/levels.ts'
 import type { Step } from '../../../src/broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import type { Cluster } from './cluster.ts'
@@ -128,6 +129,12 @@ export class MqttExplorer {
         { type: 'takeRole', epoch: cluster.fields.epoch + prng.below(2) },
         await relayStep(broker),
       ]
+      if (session !== undefined && broker.machine.level >= RESOURCES_LEVEL) {
+        const { will, isWillDenied } = session.fields
+        await proposeSteps(broker.log, [
+          { type: 'denyWill', session: session.id, will, isDenied: !isWillDenied },
+        ])
+      }
       await proposeSteps(broker.log, [steps[this.#stepCount++ % steps.length] as Step])
     })
   }

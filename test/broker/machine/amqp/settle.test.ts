@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { queueOffset } from '../../../../src/base/brand.ts'
+import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { UNCOUNTED_MAX } from '../../../../src/broker/machine/consume/consumer.ts'
 import { AmqpScene, Q } from '../support/amqp-scene.ts'
@@ -98,4 +99,15 @@ test('a lost connection raises every delivery count, but only its first message 
   scene.check()
   expect(exhausted(scene)).toEqual([0])
   expect(scene.shown(scene.take(scene.attach(scene.open())))).toEqual(['b#3', 'c#3'])
+})
+
+test('the loss of a member uses no attempt', () => {
+  const { scene, connection, link, receipts } = holding()
+  scene.one({ type: 'activate', level: 15 })
+  scene.settle(connection, receipts, 'fail')
+  scene.take(link)
+  const [holder = 0] = scene.amqp.holders.keys()
+  scene.maintain({ type: 'endHolder', holder, connections: [connection] }, HOLDER_LEASE_MS)
+  expect(exhausted(scene)).toEqual([])
+  scene.check()
 })

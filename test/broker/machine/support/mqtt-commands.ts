@@ -73,6 +73,10 @@ function anyOperation(random: Prng, session: Session): Operation<StoredPublicati
     return subscribeOf(connection, text, { qos, sendsRetained, window: random.below(4) })
   }
   if (draw < 75) return { type: 'unsubscribe', connection, text }
+  if (draw < 79) {
+    const subscription = session.subscriptions.get(text)?.id ?? 0
+    return { type: 'suspend', connection, subscription, isSuspended: draw < 78 }
+  }
   if (draw < 96) return anyProgress(random, session)
   const sessionExpiryMs = random.pick([undefined, undefined, 0])
   return { type: 'close', connection, discardsWill: random.chance(0.3), sessionExpiryMs }
@@ -116,6 +120,7 @@ function anyStep(random: Prng, { mqtt }: MachineView): Step {
     { type: 'yieldRole' },
     { type: 'deleteRetained', message: idOf(mqtt.held) },
     { type: 'discardWill', session: idOf(mqtt.sessions), will: idOf(mqtt.held) },
+    { type: 'denyWill', session: idOf(mqtt.sessions), will: idOf(mqtt.held), isDenied: true },
     { type: 'moveHeld', message: idOf(mqtt.held), stored: storedMessage(1, 'x') },
   ])
 }

@@ -1,0 +1,36 @@
+/** The store of the home group, reached as bytes from another broker group. */
+import { expect, test } from 'vitest'
+import { serveElection } from '../../src/core/holder/election-calls.ts'
+import { GroupLocator } from '../../src/core/holder/group-locator.ts'
+import { serveStore, storeAt } from '../../src/mqtt/store-calls.ts'
+import { NEVER, World } from '../admin/growth/world.ts'
+
+const SESSION = {
+  eviction: 'none',
+  level: 15,
+  receipts: [{ packetId: 7, fingerprint: 9 }],
+  deliveries: [],
+  subscriptions: [],
+} as const
+
+test.each([
+  ['this version', 0, SESSION],
+  ['level 14', 137, { ...SESSION, level: 13, receipts: [{ packetId: 7, fingerprint: undefined }] }],
+])('a session is read from a member of %s', async (_version, unknownId, expected) => {
+  const world = await World.start('a', 'b')
+  await world.record('a', 'b')
+  for (const { sim, links, leader } of [world.at('a'), world.at('b')]) {
+    for (const calls of [links.calls, leader]) serveElection(calls, sim.broker)
+    const serve: typeof leader.serve = (call, handler) => {
+      if (call.address.id !== unknownId) leader.serve(call, handler)
+    }
+    serveStore({ serve } as typeof leader, { ...sim.broker.mqtt, session: async () => SESSION })
+  }
+  const { sim, links } = world.at('b')
+  const store = storeAt(
+    links.calls,
+    new GroupLocator({ broker: sim.broker, links, clock: sim.clock, logger: sim.logger }),
+  )
+  await world.finish(store.submit({ member: 'b/2', incarnation: 1, sequence: 0, operations: [] }, NEVER))
+  expect(await world.finish(store.session({ index: 0, connection: 1 }, NEVER))).toEqual(expected)
+})

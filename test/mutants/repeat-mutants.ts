@@ -1,0 +1,58 @@
+/** Bugs that take a new message for a repeat, or that let a passing condition destroy something. */
+import { type Mutant, mutantsOf } from './mutant.ts'
+
+export const REPEAT_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('mqtt/session/inbox.ts', 'service', [
+    [
+      "takes a restarted device's publish for a repeat because of its packet id",
+      'isRepeat(known, packet, fingerprint)',
+      'isRepeat(known, packet, fingerprint) || qos === 2',
+    ],
+  ]),
+  ...mutantsOf('broker/amqp/resends.ts', 'service', [
+    [
+      'takes a job that an AMQP worker sends back for a repeat',
+      '      if (originalKeys.length === 0) return { key, originalKeys }',
+      '      if (id > 0) return { key, originalKeys: [key, ...originalKeys] }',
+    ],
+    ['takes a job that a worker sends back after a reconnect for a repeat', 'mayBeSentBack || ', ''],
+  ]),
+  ...mutantsOf('broker/message/amqp-transfer.ts', 'service', [
+    ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
+  ]),
+  ...mutantsOf('proxy/send/cut-message.ts', 'service', [
+    [
+      'takes a gRPC message with other attributes for a repeat',
+      'attributesHash(bytes, scan.start, scan.end)',
+      '0',
+    ],
+  ]),
+  ...mutantsOf('mqtt/session/session.ts', 'service', [
+    [
+      'deletes an MQTT subscription and its backlog in a passing condition, a missing permission',
+      '    this.#inbox.resume(stored)',
+      "    this.#inbox.resume(stored)\n    for (const { text } of subscriptions) if (this.#host.permissions.subscribeFault(text)) this.#host.requests.submit({ type: 'unsubscribe', connection: this.#host.connection, text }, () => undefined)",
+    ],
+  ]),
+  ...mutantsOf('mqtt/access/revoked-wills.ts', null, [
+    [
+      'discards a delayed will in a passing condition, a missing permission',
+      'broker.machine.level >= RESOURCES_LEVEL',
+      '!isDenied',
+    ],
+  ]),
+  ...mutantsOf('amqp/endpoint/sessions.ts', 'service', [
+    [
+      'uses an attempt of an AMQP delivery in a passing condition, a missing permission',
+      'if (isExcused) for',
+      'if (isExcused && !isLost) for',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/amqp/settle.ts', 'service', [
+    [
+      'uses an attempt of an AMQP delivery in a passing condition, a lost member',
+      '!isExcused && !charged',
+      '!charged',
+    ],
+  ]),
+]
