@@ -7,7 +7,7 @@ import { openClient, type RequestOptions, type ServiceClient } from '../rpc/clie
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
 import { describeTlsFailure } from './access-failure.ts'
-import { describeError, moreInformative } from './error-description.ts'
+import { describeError, moreInformative, networkFailureOf } from './error-description.ts'
 
 /** Errors of one address that say nothing about the others. */
 const NEXT_CODES: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
@@ -80,10 +80,10 @@ export class FailoverClient<Calls extends CallTypes> {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
-        // No request leaves before the handshake.
-        const isTlsFailure = describeTlsFailure(error) !== undefined
+        // No request leaves before the connection and its handshake.
+        const isUnsent = describeTlsFailure(error) !== undefined || networkFailureOf(error) === 'refused'
         last = moreInformative(last, error)
-        if (error.outcome === 'unknown' && !isTlsFailure) outcome = 'unknown'
+        if (error.outcome === 'unknown' && !isUnsent) outcome = 'unknown'
       }
     }
     const refusers =

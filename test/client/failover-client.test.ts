@@ -107,6 +107,10 @@ test('a call that every member refuses in its answer is not reported as unanswer
     outcome: 'none',
     message: 'every member refused (asked a, b, c): the disk is full',
   })
-  const { client } = clientOf(new Map([['a', 'CLOSED']]), { a: 'none' })
-  await expect(client.call('Ask', { what: 'x' }, ONCE, full)).rejects.toThrow('no member could answer')
+  for (const code of ['CLOSED', 'TIMEOUT', 'NO_LEADER'] as const) {
+    const { client } = clientOf(new Map([['c', code]]))
+    await expect(client.call('Ask', { what: 'x' }, ONCE, full)).rejects.toThrow(
+      '2 of 3 members refused (asked a, b, c): the disk is full',
+    )
+  }
 })

@@ -5,7 +5,7 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
-import { cli, startInVain } from './programs.ts'
+import { cli } from './programs.ts'
 import { clear, fill, NO_SMALL_DISKS, SmallDisks } from '../../jepsen-like/cluster/small-disk.ts'
 
 const MIB = 1024 * 1024
@@ -155,7 +155,10 @@ possible('after one topic has filled all disks, a purge and a compaction bring s
   expect(await run('status')).toMatchObject({ code: 2, text: expect.stringContaining('REFUSING SENDS') })
   expect(await run('topic', 'purge', 'noisy')).toMatchObject({ code: 64 })
   expect((await run('topic', 'purge', 'noisy', '--yes')).text).toContain('Purged 36 messages')
-  expect(await run('log', 'compact')).toMatchObject({ code: 0, text: expect.stringMatching(/(Freed about 6\d.* on member \d.*\n?){3}/) })
+  expect(await run('log', 'compact')).toMatchObject({
+    code: 0,
+    text: expect.stringMatching(/(Freed about 6\d.* on member \d.*\n?){3}/),
+  })
 
   await running.healthy()
   await until('sends are taken again', WAIT_MS_MAX, async () => {
@@ -201,7 +204,11 @@ possible(
       return acknowledged.length >= enough
     })
     leader.start()
-    await until('it runs on the full disk', WAIT_MS_MAX, async () => (await leader.admin.describeMember()) !== undefined)
+    await until(
+      'it runs on the full disk',
+      WAIT_MS_MAX,
+      async () => (await leader.admin.describeMember()) !== undefined,
+    )
     clear(leader.dataFolder)
     await running.healthy()
     const names = (await client.drain(topic, 'g', acknowledged.length)).map((message) =>

@@ -6,6 +6,7 @@ import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CLASSIC_MUTANTS } from './classic-mutants.ts'
 import { DURABILITY_MUTANTS } from './durability-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
+import { DISK_SPACE_MUTANTS } from './disk-space-mutants.ts'
 import { FILTER_MUTANTS } from './filter-mutants.ts'
 import { FILES_MUTANTS } from './files-mutants.ts'
 import { FRONT_END_MUTANTS } from './front-end-mutants.ts'
@@ -31,6 +32,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
   ...GROWTH_MUTANTS,
   ...CONSERVATION_MUTANTS,
+  ...DISK_SPACE_MUTANTS,
   ...RETENTION_MUTANTS,
   ...LITE_MUTANTS,
   ...CLASSIC_MUTANTS,

@@ -49,3 +49,14 @@ test('a guard that is stopped during a check does not check again', async () => 
   await starting
   expect(clock.timers).toBe(0)
 })
+
+test('a follower uses its last reserve only for a backlog that fits half of its free space', async () => {
+  const disk = new SimDisk()
+  disk.capacityBytes = 3_000
+  const guard = new DiskGuard(disk, 16_000, new ManualClock(), new QuietLogger())
+  await guard.start()
+  expect([guard.admit(2_000, 9_000), guard.admit(1, 1)]).toEqual([true, false])
+  disk.capacityBytes = 800
+  await guard.currentSpace()
+  expect([guard.admit(100, 401), guard.admit(100, 400)]).toEqual([false, true])
+})

@@ -184,3 +184,24 @@ test('who leads no more knows nothing and asks nobody', async () => {
   space.requireSpace()
   expect(clock.timers).toBe(0)
 })
+
+test('sends stop at the reserve without waiting for the next poll', async () => {
+  await become(110, 110)
+  space.appended(11 * MIB)
+  expect(space.hasSpace).toBe(false)
+})
+
+test('copies need room above the last reserve on a majority, and a purge does not', async () => {
+  await become(30, 50)
+  expect(await space.room()).toEqual({ member: THREE, bytes: 43.75 * MIB })
+  await become(7, 7)
+  expect(space.refusalOf({ ...encodeMove([]), size: MIB })).toMatchObject({ code: 'DISK_FULL' })
+  expect(space.refusalOf({ ...encodeCommand({ type: 'purgeTimers', timers: [] }), size: MIB })).toBeNull()
+})
+
+test('a leader without room for copies hands over to a member with half of its reserve', async () => {
+  disk.capacityBytes = RESERVE_BYTES / 8
+  await own.currentSpace()
+  await become(50, 49)
+  expect([...space.unfitToLead]).toEqual([ONE, THREE])
+})
