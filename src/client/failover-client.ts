@@ -6,8 +6,8 @@ import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
 import { openClient, type RequestOptions, type ServiceClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
-import { describeTlsFailure } from './access-failure.ts'
-import { describeError, moreInformative, networkFailureOf } from './error-description.ts'
+import { describeError, moreInformative } from './error-description.ts'
+import { publicError } from './error-mapping.ts'
 
 /** Errors of one address that say nothing about the others. */
 const NEXT_CODES: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
@@ -81,9 +81,8 @@ export class FailoverClient<Calls extends CallTypes> {
         if (!(error instanceof BrokerError)) throw error
         if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
         // No request leaves before the connection and its handshake.
-        const isUnsent = describeTlsFailure(error) !== undefined || networkFailureOf(error) === 'refused'
+        if (publicError(error).outcome === 'unknown') outcome = 'unknown'
         last = moreInformative(last, error)
-        if (error.outcome === 'unknown' && !isUnsent) outcome = 'unknown'
       }
     }
     const refusers =

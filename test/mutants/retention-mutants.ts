@@ -23,7 +23,11 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
     ['forgets the size of summarized pages', 'messageBytes: uint64At(value, SIZE_AT)', 'messageBytes: 0'],
   ]),
   ...mutantsOf('broker/retention/retention.ts', null, [
-    ['completes an interrupted compaction as retention', 'if (view.isCompacting) {', 'if (view.level < 0) {'],
+    [
+      'completes an interrupted compaction as retention',
+      'if (view.isCompacting) return { target: rising }',
+      '',
+    ],
     ['counts the copies of a compaction toward the size', ' - view.copiedBytesFrom(position) >', ' >'],
     [
       'keeps compacted messages beyond their time',

@@ -14,7 +14,7 @@ import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 import { Compaction } from './compaction.ts'
-import { FloorRaiser, type PartMover } from './floor-raiser.ts'
+import { type Expiry, FloorRaiser, type PartMover } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -199,16 +199,17 @@ export class Retention {
 
   async #raiseFloor(since: Millis): Promise<void> {
     const { view } = this.#options
-    if (view.isCompacting) return this.#raiser.raise(view.compactedTo)
-    const mark = await this.#exclusively(async () => {
-      const { position: floor, rising } = view.floors
-      if (view.isCompacting) return undefined
-      const target = rising > floor ? rising : await this.#target(floor)
-      return target > floor ? this.#markAt(target) : undefined
-    })
-    if (mark === undefined) return
-    const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
-    await this.#raiser.raise(mark.position, { mark, since, budget })
+    const { target, expiry } = await this.#exclusively(
+      async (): Promise<{ target: LogPosition; expiry?: Expiry }> => {
+        const { position: floor, rising } = view.floors
+        if (view.isCompacting) return { target: rising }
+        const position = rising > floor ? rising : await this.#target(floor)
+        if (position <= floor) return { target: floor }
+        const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
+        return { target: position, expiry: { mark: await this.#markAt(position), since, budget } }
+      },
+    )
+    await this.#raiser.raise(target, expiry)
   }
 
   /** Trims the expired messages of segments that stay, such as the newest one, which a quiet group never fills. */

@@ -101,6 +101,75 @@ test('a member that a compaction ignored gets the moved messages by a state tran
     await expectKept(cluster, absent, start)
   }))
 
+/** Returns a follower whose disk has filled after the first of two runs of noise. */
+async function withFullFollower(cluster: Cluster, leader: ServiceMember): Promise<ServiceMember> {
+  const full = cluster.members.find((member) => member !== leader) ?? expect.fail('there is a follower')
+  await makeNoise(serviceOf(leader), 6)
+  await cluster.sleep(1_000)
+  full.resizeDisk(full.directory.disk.usedBytes + 100_000)
+  await cluster.sleep(3_000)
+  await makeNoise(serviceOf(leader), 2)
+  return full
+}
+
+async function makeNoise({ broker }: Service, segments: number): Promise<void> {
+  const { retained } = broker.log
+  const end = retained.span.end + segments * LOG_SHAPE.segmentBytes
+  while (retained.span.end < end)
+    await broker.operations.send(
+      message('noisy', String(retained.span.end).padEnd(20_000), '', broker.storeTime()),
+    )
+  await broker.retention.purge.run('noisy')
+}
+
+test.each([WAITING, IGNORING])(
+  'a full follower frees its disk and catches up after a compaction with %o',
+  (request) =>
+    simulate({}, async (cluster) => {
+      const leader = await leaderOf(cluster)
+      await populate(serviceOf(leader))
+      const full = await withFullFollower(cluster, leader)
+      const { compaction } = serviceOf(leader).broker.retention
+      const { target } = await compaction.plan(request)
+      while ((await compaction.step({ ...request, target })) < target);
+      await expectKept(cluster, full, target)
+      await cluster.sleep(1_000)
+      await (await full.server.states.freeze()).release()
+    }),
+)
+
+test('a follower that deleted segments ahead of its state restarts, and is no source of a backup', () =>
+  simulate({}, async (cluster) => {
+    const leader = await leaderOf(cluster)
+    await populate(serviceOf(leader))
+    const full = await withFullFollower(cluster, leader)
+    const { groupSpace, retention } = serviceOf(leader).broker
+    groupSpace.spares = (peer) => peer === full.id
+    const { target } = await retention.compaction.plan(WAITING)
+    const start = await retention.compaction.step({ ...WAITING, target })
+    await cluster.until('it has deleted', 60_000, () => full.server.retained.span.start === start)
+    const { lastIndex } = full.server.status
+    full.stop(true)
+    full.start()
+    await cluster.sleep(3_000)
+    expect(full.server.status).toMatchObject({ lastIndex, doubtTerm: null })
+    await expect(full.server.states.freeze()).rejects.toThrow('lacks messages')
+  }))
+
+test('a follower without room for a snapshot does not keep the leader from deleting segments', () =>
+  simulate({}, async (cluster) => {
+    const leader = await leaderOf(cluster)
+    const full = cluster.members.find((member) => member !== leader) ?? expect.fail('there is a follower')
+    await cluster.sleep(1_000)
+    full.resizeDisk(full.directory.disk.usedBytes + 1_000)
+    await cluster.sleep(3_000)
+    await populate(serviceOf(leader))
+    const { compaction } = serviceOf(leader).broker.retention
+    const { target } = await compaction.plan(IGNORING)
+    while ((await compaction.step({ ...IGNORING, target })) < target) await cluster.sleep(3_000)
+    expect(leader.server.retained.span.start).toBe(target)
+  }))
+
 test('a compaction whose leader dies waits for that member with a retryable error, and then goes on', () =>
   simulate({}, async (cluster) => {
     const first = await leaderOf(cluster)
