@@ -22,7 +22,10 @@ export class AmqpListeners extends StreamListeners<Connection> {
       const authentication = authenticate(peer)
       const admission = this.takeAdmission(peer)
       const noted = (step: SaslStep): SaslStep => {
-        if (step.type === 'passed') admission.authenticated()
+        if (step.type !== 'passed') return step
+        const excess = admission.assign(step.permissions.user)
+        if (excess !== undefined) return { type: 'failed', isTransient: true, text: excess }
+        admission.authenticated()
         return step
       }
       return {

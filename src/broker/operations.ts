@@ -84,7 +84,7 @@ export class Operations implements LeaderOperations {
     const isNormal = messageTypes.size === 1 && messageTypes.has(MESSAGE_TYPE_NORMAL)
     if (isNormal) receivers.pendingSends.add(topic.id, request)
     try {
-      const { reply } = await room.admit(request, () =>
+      const { reply } = await room.admit(topic.id, request, () =>
         log.propose(encodeSend(topic.id, count, stored, bytes)),
       )
       const { messages } = expectReply(reply, 'sent')

@@ -2,6 +2,7 @@
 import { unreachable } from '../base/assert.ts'
 import type { LogIndex, Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import { LEDGER_POINTER_BYTES } from '../base/limits.ts'
 import type { RetainedBudget } from '../broker/retention/retained-budget.ts'
 import type { EncodedCommand } from '../broker/machine/index.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
@@ -45,12 +46,12 @@ export class LedgerLeader {
         this.#options.requireSpace()
         const { view, room } = this.#options
         const { body } = request
-        const { id } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
+        const { id, bytes, entries } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
         const append = (): Promise<LedgerAnswer> => this.#propose(encodeAppend(id, body))
         const [head] = body.chunks
         // A repeat stores nothing, so it bypasses the limit. A client that lost the answer gets it again.
         if (head !== undefined && view.isRepeat(id, head)) return append()
-        return room.admitEntries(body.size, append)
+        return room.admitEntries(bytes + entries * LEDGER_POINTER_BYTES, body.size, append)
       }
       case 'command':
         return this.#command(request.command)

@@ -35,7 +35,10 @@ export class MqttListeners extends StreamListeners<Connection> {
       const text = await levelFault()
       if (text !== undefined) return { reason: 'unavailable', text }
       const result = await authenticate(packet, clientId, peer)
-      if (!('reason' in result)) admission.authenticated()
+      if ('reason' in result) return result
+      const excess = admission.assign(result.user)
+      if (excess !== undefined) return { reason: 'busy', text: excess }
+      admission.authenticated()
       return result
     }
   }

@@ -8,6 +8,7 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'
 import type { MachineCounts, MachineView } from '../../broker/machine/view.ts'
 import type { Family } from '../../observe/prometheus.ts'
+import { amqpHolder, type FindHolder, groupHolder, mqttHolder, topicHolder } from './largest-holders.ts'
 
 const LOG_CHECK_MS = 10_000
 const FEWER_SESSIONS = 'delete unused MQTT sessions, or shorten their expiry'
@@ -16,7 +17,7 @@ const NEW_GROUP = 'these numbers are never reused: add a broker group and drain 
 type LedgerCounts = Readonly<Record<'ledgers' | 'ledgerPages' | 'ledgerIds', number>>
 type Counts = MachineCounts &
   LedgerCounts &
-  Readonly<Record<'classicOffsetPercent' | 'mqttMemoryPercent' | 'amqpMemoryPercent', number>>
+  Readonly<Record<'classicOffsetPercent' | 'mqttShapes' | 'mqttMemoryPercent' | 'amqpMemoryPercent', number>>
 
 /** The metric label, the noun for people, the limit and the remedy. */
 type CountLimit = readonly [resource: string, noun: string, max: number, remedy: string]
@@ -70,6 +71,12 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
     'MQTT subscriptions',
     mqtt.MQTT_SUBSCRIPTIONS_MAX,
     FEWER_SESSIONS,
+  ],
+  mqttShapes: [
+    'mqtt_patterns_per_level',
+    'wildcard patterns of the MQTT filters with one first level',
+    mqtt.MQTT_SHAPES_MAX,
+    'delete the sessions that use many',
   ],
   mqttRetained: ['mqtt_retained', 'retained MQTT messages', mqtt.MQTT_RETAINED_MAX, 'delete unused ones'],
   mqttReceipts: [
@@ -125,6 +132,28 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   ],
 }
 
+const HOLDERS: Readonly<Partial<Record<keyof Counts, FindHolder>>> = {
+  timers: topicHolder((view, id) => view.timersByTopic.get(id)),
+  transactions: topicHolder((view, id) => view.transactionsByTopic.get(id)),
+  transactionBytes: topicHolder((view, id) => view.transactionBytesByTopic.get(id)),
+  parked: groupHolder('parked'),
+  liteTopics: topicHolder((view, id) => [...view.liteTopics(id)].length),
+  litePositions: groupHolder('litePositions'),
+  liteSubscriptions: groupHolder('liteSubscriptions'),
+  mqttSessions: mqttHolder('sessions'),
+  mqttFilters: mqttHolder('filters'),
+  mqttSubscriptions: mqttHolder('subscriptions'),
+  mqttShapes: mqttHolder('shapes'),
+  mqttRetained: mqttHolder('retained'),
+  mqttReceipts: mqttHolder('receipts'),
+  mqttMemoryPercent: mqttHolder('memoryBytes'),
+  amqpConnections: amqpHolder('connections'),
+  amqpLinks: amqpHolder('links'),
+  amqpSubscriptions: amqpHolder('subscriptions'),
+  amqpTemporaries: amqpHolder('temporaries'),
+  amqpMemoryPercent: amqpHolder('memoryBytes'),
+}
+
 export interface CountLimitsOptions {
   readonly view: MachineView
   readonly ledgers: { readonly counts: LedgerCounts }
@@ -139,6 +168,7 @@ interface Usage {
   readonly max: number
   /** `undefined` while there is room. */
   readonly warning: string | undefined
+  readonly findHolder: FindHolder | undefined
 }
 
 export class CountLimits {
@@ -168,7 +198,11 @@ export class CountLimits {
   }
 
   warnings(): string[] {
-    return this.#usages().flatMap(({ warning }) => warning ?? [])
+    return this.#usages().flatMap(({ warning, findHolder }) => {
+      if (warning === undefined) return []
+      const holder = findHolder?.(this.#options.view) ?? ''
+      return holder === '' ? warning : `${warning}; the largest holder is ${holder}`
+    })
   }
 
   metrics(): readonly Family[] {
@@ -191,6 +225,7 @@ export class CountLimits {
       ...view.counts,
       ...ledgers.counts,
       classicOffsetPercent: classicOffsetPercent(view),
+      mqttShapes: view.mqtt.shapes.mostOfOneLevel,
       mqttMemoryPercent: Math.floor((100 * view.mqtt.memoryBytes) / memory.mqttBytesMax),
       amqpMemoryPercent: Math.floor((100 * view.amqp.memoryBytes) / memory.mqttBytesMax),
     }
@@ -200,7 +235,7 @@ export class CountLimits {
       const warning = isNear
         ? `the broker group uses ${used} of at most ${max} ${noun}: ${remedy}`
         : undefined
-      return { resource, used, max, warning }
+      return { resource, used, max, warning, findHolder: HOLDERS[key as keyof Counts] }
     })
   }
 }

@@ -1,4 +1,5 @@
 /** Converts the requests of a batch into operations on the leader, and proposes it. */
+import { shareText } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
@@ -7,10 +8,13 @@ import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
-import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
+import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
+import { type Connection, type Link, ownerOf } from '../machine/amqp/amqp-rows.ts'
+import { memoryGrowthOf } from '../machine/amqp/amqp-state.ts'
 import {
   type Batch,
   type Operation,
+  type Refused,
   refusedAs,
   type Request,
   type Send,
@@ -34,10 +38,7 @@ import { Resends } from './resends.ts'
 const POSTPONED_TAKES_MAX = 3
 const NOTHING: Operation = { type: 'nothing' }
 const ENDED = refusedAs('ended', 'the connection has been ended')
-const NO_MEMORY = refusedAs(
-  'limit',
-  'AMQP connections, consumers and temporary destinations have used up their share of the memory',
-)
+const MEMORY_LIMIT = 'AMQP connections, consumers and temporary destinations have a part of the memory limit'
 
 export type AmqpLeaderOptions = HomeLeaderOptions &
   DestinationsOptions &
@@ -53,8 +54,7 @@ interface Conversion {
   readonly destinations: Destinations
   readonly sends: BatchSends
   readonly planner: GrantPlanner
-  /** Judged once, so the state can exceed its share by one batch of each member. */
-  readonly hasMemory: boolean
+  readonly batch: Batch<Request>
 }
 
 export class AmqpLeader {
@@ -65,6 +65,7 @@ export class AmqpLeader {
   readonly #groups = new KeyedLocks<number>()
   readonly #resends: Resends
   #memory = new PlannerMemory()
+  readonly #growth = new PendingGrowth()
 
   constructor(options: AmqpLeaderOptions) {
     this.#options = options
@@ -79,7 +80,7 @@ export class AmqpLeader {
   /** See `AmqpStore.submit`. A refusal of one request is recorded in its place, and does not affect the others. */
   async submit(batch: Batch<Request>, signal: Signal): Promise<Submitted> {
     const { index, reply } = await this.#members.run(new Set([batch.member]), () =>
-      this.#submit(batch, signal),
+      this.#submit(batch, signal).finally(() => this.#growth.release(batch)),
     )
     return {
       index,
@@ -136,12 +137,12 @@ export class AmqpLeader {
     sends: BatchSends,
     planner: GrantPlanner,
   ): Promise<Operation[]> {
-    const { view, memory } = this.#options
+    const { view } = this.#options
     const conversion = {
       destinations,
       sends,
       planner,
-      hasMemory: view.amqp.memoryBytes < (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX),
+      batch,
     }
     const operations: Operation[] = []
     let [bytes, endedRows] = [0, 0]
@@ -163,11 +164,34 @@ export class AmqpLeader {
     return operations
   }
 
+  #memoryRefusal(request: Request, { batch }: Conversion): Refused | undefined {
+    const growth = memoryGrowthOf(request)
+    if (growth === 0) return undefined
+    const { amqp } = this.#options.view
+    const connection = 'connection' in request ? amqp.connections.get(request.connection) : undefined
+    const owner =
+      request.type === 'open'
+        ? { user: request.user, clientId: '' }
+        : connection && ownerOf(connection.fields)
+    if (owner === undefined) return ENDED
+    // A client needs a lookup to delete a subscription.
+    const usesReserve = request.type === 'open' || request.type === 'lookup'
+    const bytesMax = this.#options.memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX
+    const capacity = bytesMax * (usesReserve ? 1 : 1 - CONNECT_RESERVE_SHARE)
+    const over = this.#growth.take(
+      batch,
+      { capacity, total: amqp.memoryBytes, growth },
+      owner,
+      amqp.holdings.memoryBytes,
+    )
+    return over && refusedAs('limit', shareText(MEMORY_LIMIT, over))
+  }
+
   /** `undefined` if the batch must end before the request. */
   #convert(request: Request, conversion: Conversion): Operation | Promise<Operation | undefined> {
     const { type } = request
-    if (!conversion.hasMemory && (type === 'open' || type === 'attach' || type === 'createTemporary'))
-      return NO_MEMORY
+    const refusal = this.#memoryRefusal(request, conversion)
+    if (refusal !== undefined) return refusal
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)
     if (type !== 'send' && type !== 'commit' && type !== 'attach' && type !== 'resolve') return request
     const connection = this.#options.view.amqp.connections.get(request.connection)

@@ -82,7 +82,9 @@ export class BatchSends {
     } catch (error) {
       return refusalOf(error, { LIMIT_REACHED: 'tooLarge' })
     }
-    return delayed.length === 0 ? messages : this.#admitDelayed(delayed).then(() => messages, refusalOf)
+    return delayed.length === 0
+      ? messages
+      : this.#admitDelayed(delayed, messages).then(() => messages, refusalOf)
   }
 
   #store(
@@ -121,12 +123,12 @@ export class BatchSends {
     return this.#exhaustion
   }
 
-  async #admitDelayed(messages: Uint8Array[]): Promise<void> {
+  async #admitDelayed(messages: Uint8Array[], transfers: readonly StoredTransfer[]): Promise<void> {
     const { delays, room } = this.#options
     await delays.admit({ messages })
     const timers = this.#timers + messages.length
     const bytes = messages.reduce((sum, { length }) => sum + length, this.#timerBytes)
-    room.require(timers, bytes)
+    for (const { topicId } of transfers) room.require(topicId, { timers, halves: 0, bytes })
     this.#timers = timers
     this.#timerBytes = bytes
   }

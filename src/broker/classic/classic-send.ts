@@ -38,7 +38,7 @@ export async function sendClassic(
   requireSuitable(topic, request.messageTypes)
   const queueId = queueIdOf(view, topic, request.queueId)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
-  const { reply } = await room.admit(request, () =>
+  const { reply } = await room.admit(topic.id, request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
   )
   const { messages, position = 0 } = expectReply(reply, 'sent')

@@ -85,7 +85,7 @@ export class MessageCopies {
         count: 1,
         bytes: message.stored.byteLength,
       }
-      await room.admit(size, () => propose(message))
+      await room.admit(this.#context.view.topic(topic)?.id ?? 0, size, () => propose(message))
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
 import { type LogPosition, millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { isRetryTopic } from '../machine/catalog/topics.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { MESSAGE_TYPE_DELAY, type RetryBackoff } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
@@ -81,7 +81,9 @@ async function store(context: ClassicContext, sent: SentBack, target: Target): P
   const propose = (): Promise<LogPosition> =>
     proposeRequeue(context, { type: 'requeue', groupId: group.id, source, target, topicId: 0, dueMs, stored })
   const timer = { messageTypes: DELAYED, count: 1, bytes: stored.byteLength }
-  return { target, token: positionToken(await (isDelayed ? context.room.admit(timer, propose) : propose())) }
+  const retryTopicId = context.view.topic(RETRY_PREFIX + group.name)?.id ?? 0
+  const position = await (isDelayed ? context.room.admit(retryTopicId, timer, propose) : propose())
+  return { target, token: positionToken(position) }
 }
 
 function retriesMax(group: GroupView, requested: number | undefined): number {

@@ -261,6 +261,23 @@ export class StateView implements MachineView {
     return this.state.transactions.topicCounts
   }
 
+  get transactionBytesByTopic(): ReadonlyMap<TopicId, number> {
+    return this.state.transactions.topicBytes
+  }
+
+  groupHoldings(groupId: GroupId): Pick<MachineCounts, 'litePositions' | 'liteSubscriptions' | 'parked'> {
+    const consumers = [...(this.state.groups.byId.get(groupId)?.consumers.values() ?? [])]
+    return {
+      litePositions: consumers.filter(({ queue }) => this.state.lite.byQueue.has(queue.queue)).length,
+      liteSubscriptions: this.state.lite.subscribedBy(groupId),
+      parked: consumers.reduce((sum, { parked }) => sum + parked, 0),
+    }
+  }
+
+  get timerBytesByTopic(): ReadonlyMap<TopicId, number> {
+    return this.state.timers.topicBytes
+  }
+
   get timersByTopic(): ReadonlyMap<TopicId, number> {
     return this.state.timers.topicCounts
   }

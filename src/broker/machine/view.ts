@@ -305,6 +305,7 @@ export interface MachineView {
   readonly timers: { readonly count: number; readonly bytes: number }
   /** The number of pending delayed messages by topic. It may include deleted topics. */
   readonly timersByTopic: ReadonlyMap<TopicId, number>
+  readonly timerBytesByTopic: ReadonlyMap<TopicId, number>
   /** See `Usage.storedBytes`. */
   storedBytes(topicId: TopicId): number
   topic(name: string): TopicView | undefined
@@ -432,6 +433,9 @@ export interface MachineView {
   readonly transactionCounts: { readonly open: number; readonly parked: number; readonly bytes: number }
   /** How many are open in each topic that has any. */
   readonly transactionsByTopic: ReadonlyMap<TopicId, number>
+  readonly transactionBytesByTopic: ReadonlyMap<TopicId, number>
+  /** What a consumer group holds of the limits that all groups share. */
+  groupHoldings(groupId: GroupId): Pick<MachineCounts, 'litePositions' | 'liteSubscriptions' | 'parked'>
   dedupeWindow(): DedupeWindow
   /** False if the message was certainly not stored within the deduplication window. */
   mayBeStored(key: MessageKey): boolean

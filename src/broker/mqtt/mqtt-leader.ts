@@ -1,17 +1,25 @@
 /** Converts and admits the operations of a batch on the leader, and proposes it. */
+import { NO_OWNER, type Owner } from '../../base/access/fair-share.ts'
 import { defaultQueueCount } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
-import { MQTT_DEFAULT_TOPIC } from '../../base/mqtt/names.ts'
+import { MQTT_DEFAULT_TOPIC, splitShare } from '../../base/mqtt/names.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable } from '../catalog/topic-rules.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
+import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/catalog/topics.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import { isMqttGroup } from '../machine/mqtt/election.ts'
+import {
+  filterBytes,
+  heldMessageBytes,
+  sessionBytes,
+  subscriptionBytes,
+} from '../machine/mqtt/memory-estimate.ts'
 import {
   type Batch,
   type Operation,
@@ -48,7 +56,7 @@ export interface HomeLeaderOptions {
 export interface MqttLeaderOptions extends HomeLeaderOptions {
   /** False while the disks take no new messages. */
   readonly hasSpace: () => boolean
-  readonly room: Pick<RetainedBudget, 'hasRoom'>
+  readonly room: Pick<RetainedBudget, 'demandOf'>
   /** Absent without memory limits. */
   readonly memory: MemoryAdmission | undefined
   readonly storeTime: () => number
@@ -61,14 +69,13 @@ interface Conversion {
   readonly idPrefix: string
   /** Why none of its publishes is taken. */
   readonly publishRefusal: Refusal | undefined
-  /** Judged once, so the state can exceed its share by one batch of each member. */
-  readonly hasMemory: boolean
-  /** What its wills and retained messages add to the data that retention keeps. */
-  heldBytes: number
 }
 
 export class MqttLeader {
   readonly #options: MqttLeaderOptions
+  readonly #memory = new PendingGrowth()
+  /** What wills and retained messages add to the data that retention keeps. */
+  readonly #heldBytes = new PendingGrowth()
 
   constructor(options: MqttLeaderOptions) {
     this.#options = options
@@ -76,22 +83,27 @@ export class MqttLeader {
 
   /** See `MqttStore.submit`. A refusal of one operation is recorded in its place, and does not affect the others. */
   async submit(batch: Batch<Publication>): Promise<Submitted> {
-    const { view, log, memory } = this.#options
+    const { log } = this.#options
     requireHomeLeader(this.#options)
     if (this.#lacksDefaultTopic(batch)) await this.#createDefaultTopic()
     const conversion = {
       idPrefix: batchIdPrefix(batch),
       publishRefusal: this.#publishRefusal(batch),
-      hasMemory: view.mqtt.memoryBytes < (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX),
-      heldBytes: 0,
     }
-    const operations = this.#firstPart(batch).map((operation, at) => this.#convert(operation, at, conversion))
-    const repeated = operations.filter((one) => one.type === 'repeat').map((one) => this.#originalOf(one))
-    const { index, reply } = await log.propose(encodeCommand({ ...batch, type: 'mqttBatch', operations }))
-    this.#options.repeats.report('mqtt', repeated)
-    return {
-      index,
-      results: reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'mqttResults').results,
+    try {
+      const operations = this.#firstPart(batch).map((operation, at) =>
+        this.#convert(operation, at, conversion),
+      )
+      const repeated = operations.filter((one) => one.type === 'repeat').map((one) => this.#originalOf(one))
+      const { index, reply } = await log.propose(encodeCommand({ ...batch, type: 'mqttBatch', operations }))
+      this.#options.repeats.report('mqtt', repeated)
+      return {
+        index,
+        results: reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'mqttResults').results,
+      }
+    } finally {
+      this.#memory.release(conversion)
+      this.#heldBytes.release(conversion)
     }
   }
 
@@ -141,7 +153,7 @@ export class MqttLeader {
     at: number,
     conversion: Conversion,
   ): Operation<StoredPublication> {
-    if (!conversion.hasMemory && this.#addsRow(operation)) return refusedAs('memoryLimit')
+    if (!this.#takeMemory(operation, conversion)) return refusedAs('memoryLimit')
     // A holder can outlive a restore of the home group to an older level.
     const needsLevel = operation.type === 'repeat' || operation.type === 'suspend'
     if (needsLevel && this.#options.view.level < RESOURCES_LEVEL) return refusedAs('malformed')
@@ -154,20 +166,56 @@ export class MqttLeader {
     return typeof message === 'string' ? refusedAs(message) : { ...operation, message }
   }
 
-  /** Whether it creates a session, a subscription, a will or a retained message, rather than replacing one. */
-  #addsRow(operation: Operation<Publication>): boolean {
-    const { byClientId, byConnection } = this.#options.view.mqtt
-    if (operation.type === 'subscribe')
-      return byConnection.get(operation.connection)?.subscriptions.has(operation.text) === false
-    if (operation.type === 'connect' && !byClientId.has(operation.clientId)) return true
-    return holdsMessage(operation) && this.#replacedBy(operation) === undefined
+  /** A client that has used its share can still connect, unless its will would become another retained message. */
+  #takeMemory(operation: Operation<Publication>, conversion: Conversion): boolean {
+    const growth = this.#memoryGrowth(operation)
+    if (growth === 0) return true
+    const { view, memory } = this.#options
+    const isConnect = operation.type === 'connect'
+    const capacity =
+      (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX) * (isConnect ? 1 : 1 - CONNECT_RESERVE_SHARE)
+    const owner =
+      isConnect && operation.will?.isRetained !== true
+        ? { user: operation.user, clientId: '' }
+        : this.#ownerOf(operation)
+    const demand = { capacity, total: view.mqtt.memoryBytes, growth }
+    return this.#memory.take(conversion, demand, owner, view.mqtt.holdings.memoryBytes) === undefined
+  }
+
+  /** The memory of the session, subscription, will or retained message that the operation creates rather than replaces. */
+  #memoryGrowth(operation: Operation<Publication>): number {
+    const { byClientId, byConnection, filterTree } = this.#options.view.mqtt
+    if (operation.type === 'subscribe') {
+      if (byConnection.get(operation.connection)?.subscriptions.has(operation.text) !== false) return 0
+      const { filter } = splitShare(operation.text)
+      return (
+        subscriptionBytes(operation.text) + (filterTree.get(filter) === undefined ? filterBytes(filter) : 0)
+      )
+    }
+    const session =
+      operation.type === 'connect' && !byClientId.has(operation.clientId)
+        ? sessionBytes(operation.clientId)
+        : 0
+    if (!holdsMessage(operation) || this.#replacedBy(operation) !== undefined) return session
+    return session + heldMessageBytes(publicationOf(operation)?.name ?? '', this.#ownerOf(operation))
+  }
+
+  #ownerOf(operation: Operation<Publication>): Owner {
+    if (operation.type === 'connect') return operation
+    const { byConnection } = this.#options.view.mqtt
+    return (
+      ('connection' in operation ? byConnection.get(operation.connection)?.fields : undefined) ?? NO_OWNER
+    )
   }
 
   /** The will of the session, or the retained message of the name. */
   #replacedBy(operation: Operation<Publication>): HeldMessage | undefined {
     const { byClientId, held, retained } = this.#options.view.mqtt
-    if (operation.type === 'connect') return held.get(byClientId.get(operation.clientId)?.fields.will ?? 0)
-    return operation.type === 'publish' ? retained.get(operation.message.name) : undefined
+    if (operation.type === 'publish') return retained.get(operation.message.name)
+    if (operation.type !== 'connect') return undefined
+    const will = held.get(byClientId.get(operation.clientId)?.fields.will ?? 0)
+    // A takeover publishes the old will, which may then stay as a retained message of another name.
+    return will?.fields.name === operation.will?.name ? will : undefined
   }
 
   #store(
@@ -185,10 +233,14 @@ export class MqttLeader {
     const message = storePublication(publication, { topic, messageId, nowMs: storeTime(), isWill })
     if (!holdsMessage(operation)) return message
     const growth = message.stored.length - (this.#replacedBy(operation)?.fields.size ?? 0)
-    if (growth <= 0) return message
-    if (!room.hasRoom(conversion.heldBytes + growth)) return 'retentionLimit'
-    conversion.heldBytes += growth
-    return message
+    const demand = room.demandOf(growth)
+    const over = this.#heldBytes.take(
+      conversion,
+      demand,
+      this.#ownerOf(operation),
+      view.mqtt.holdings.heldBytes,
+    )
+    return over === undefined ? message : 'retentionLimit'
   }
 
   #topicOf({ name }: Publication): string {

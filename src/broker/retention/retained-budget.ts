@@ -1,21 +1,27 @@
 /**
  * Admission of data that retention always keeps: pending delayed messages, open transactions, ledger entries, and the
  * wills and retained messages of MQTT. They can use half of the retention size, less what moved messages use of the
- * guaranteed move budget.
+ * guaranteed move budget. Their rows name no user, so each topic and ledger has a share (`fair-share.ts`).
  */
+import { type Demand, fitsShare } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { TIMERS_MAX } from '../../base/limits.ts'
+import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../base/limits.ts'
 import type { SendRequest } from '../leader-port.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.ts'
+import type { TopicId } from '../machine/primitives.ts'
 import type { MachineView } from '../machine/view.ts'
 
 type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 
+/** What a send or an append adds. */
+type Growth = Readonly<Record<'timers' | 'halves' | 'bytes', number>>
+
 export class RetainedBudget {
   readonly #view: MachineView
   readonly #bytesMax: () => number
-  /** The totals of the sends in progress. */
+  /** The totals of the sends in progress. They count towards every share. */
   #timers = 0
+  #halves = 0
   #bytes = 0
 
   /** `bytesMax`: half of the retention size. */
@@ -24,47 +30,73 @@ export class RetainedBudget {
     this.#bytesMax = bytesMax
   }
 
-  /** Runs a send. Throws LIMIT_REACHED for delayed and half messages if the budget is exhausted. */
-  admit<T>({ messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
-    const isDelayed = messageTypes.has(MESSAGE_TYPE_DELAY)
-    if (!isDelayed && !messageTypes.has(MESSAGE_TYPE_TRANSACTION)) return send()
-    return this.#run(isDelayed ? count : 0, bytes, send)
+  /** Runs a send. Throws LIMIT_REACHED for delayed and half messages beyond the share of the topic. */
+  admit<T>(topicId: TopicId, { messageTypes, count, bytes }: LiveSend, send: () => Promise<T>): Promise<T> {
+    const timers = messageTypes.has(MESSAGE_TYPE_DELAY) ? count : 0
+    const halves = messageTypes.has(MESSAGE_TYPE_TRANSACTION) ? count : 0
+    if (timers + halves === 0) return send()
+    const growth = { timers, halves, bytes }
+    this.require(topicId, growth)
+    return this.#run(growth, send)
   }
 
-  /** Runs an append to a ledger. Throws LIMIT_REACHED if the budget is exhausted. */
-  async admitEntries<T>(bytes: number, append: () => Promise<T>): Promise<T> {
-    return this.#run(0, bytes, append)
+  /** Runs an append to a ledger that holds `heldBytes`. Throws LIMIT_REACHED beyond the share of the ledger. */
+  async admitEntries<T>(heldBytes: number, bytes: number, append: () => Promise<T>): Promise<T> {
+    this.#requireBytes('ledger', heldBytes, bytes)
+    return this.#run({ timers: 0, halves: 0, bytes }, append)
   }
 
-  async #run<T>(timers: number, bytes: number, send: () => Promise<T>): Promise<T> {
-    this.require(timers, bytes)
-    this.#timers += timers
-    this.#bytes += bytes
-    try {
-      return await send()
-    } finally {
-      this.#timers -= timers
-      this.#bytes -= bytes
-    }
-  }
-
-  /** Whether this many more bytes fit the budget. */
-  hasRoom(bytes: number): boolean {
+  /** A request for this many more bytes of the budget. */
+  demandOf(growth: number): Required<Demand> {
     const { timers, movedBytes, transactionCounts, retainedByPart, mqtt } = this.#view
     const bytesMax = this.#bytesMax()
     // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
     const reservedBytes = Math.min(movedBytes, bytesMax / 4)
     const retained = timers.bytes + transactionCounts.bytes + reservedBytes + retainedByPart + mqtt.heldBytes
-    return retained + this.#bytes + bytes <= bytesMax
+    return { capacity: bytesMax, total: retained + this.#bytes, growth }
   }
 
-  /** Throws LIMIT_REACHED unless this many more timers and bytes fit. */
-  require(count: number, bytes: number): void {
-    if (this.#view.timers.count + this.#timers + count > TIMERS_MAX) {
-      throw new BrokerError('LIMIT_REACHED', `at most ${TIMERS_MAX} delayed messages can wait`)
+  /** Throws LIMIT_REACHED unless the growth fits the shares of the topic. */
+  require(topicId: TopicId, { timers, halves, bytes }: Growth): void {
+    const view = this.#view
+    const halfBytes = view.transactionBytesByTopic.get(topicId) ?? 0
+    if (timers > 0) {
+      const demand = { capacity: TIMERS_MAX, total: view.timers.count, growth: this.#timers + timers }
+      if (!fitsShare(demand, view.timersByTopic.get(topicId) ?? 0))
+        refuse(`at most ${TIMERS_MAX} delayed messages can wait`, 'topic')
     }
-    if (this.hasRoom(bytes)) return
-    const text = `delayed messages, open transactions, ledger entries and other retained data would take more than half of the retention size, ${this.#bytesMax()} bytes`
-    throw new BrokerError('LIMIT_REACHED', text)
+    if (halves > 0) {
+      const all = view.transactionCounts
+      const count = { capacity: OPEN_TRANSACTIONS_MAX, total: all.open, growth: this.#halves + halves }
+      const size = { capacity: OPEN_TRANSACTION_BYTES_MAX, total: all.bytes, growth: this.#bytes + bytes }
+      if (!fitsShare(count, view.transactionsByTopic.get(topicId) ?? 0) || !fitsShare(size, halfBytes))
+        refuse(`at most ${count.capacity} transactions with ${size.capacity} bytes can be open`, 'topic')
+    }
+    this.#requireBytes('topic', halfBytes + (view.timerBytesByTopic.get(topicId) ?? 0), bytes)
   }
+
+  #requireBytes(owner: 'topic' | 'ledger', heldBytes: number, bytes: number): void {
+    if (fitsShare(this.demandOf(bytes), heldBytes + this.#bytes)) return
+    const text = `delayed messages, open transactions, ledger entries and other retained data may not take more than half of the retention size, ${this.#bytesMax()} bytes`
+    refuse(text, owner)
+  }
+
+  async #run<T>(growth: Growth, send: () => Promise<T>): Promise<T> {
+    this.#count(growth, 1)
+    try {
+      return await send()
+    } finally {
+      this.#count(growth, -1)
+    }
+  }
+
+  #count({ timers, halves, bytes }: Growth, sign: number): void {
+    this.#timers += sign * timers
+    this.#halves += sign * halves
+    this.#bytes += sign * bytes
+  }
+}
+
+function refuse(limit: string, owner: 'topic' | 'ledger'): never {
+  throw new BrokerError('LIMIT_REACHED', `${limit}, and this ${owner} has no share left`)
 }

@@ -14,6 +14,8 @@ import type { Refusal, Result } from '../../broker/machine/mqtt/operations.ts'
 import type { Fault } from '../codec/packets.ts'
 
 const limit = (text: string): Fault => ({ reason: 'quotaExceeded', text })
+const shared = (text: string): Fault =>
+  limit(`${text}, and this client or its user has no share left; dledger-cli status names the largest holder`)
 
 export const FAULTS: Readonly<Record<Refusal, Fault>> = {
   ended: { reason: 'takenOver', text: 'the session was taken over or deleted' },
@@ -25,23 +27,23 @@ export const FAULTS: Readonly<Record<Refusal, Fault>> = {
     reason: 'packetIdNotFound',
     text: 'no PUBLISH with this packet identifier awaits its release',
   },
-  sessionLimit: limit(`there are at most ${MQTT_SESSIONS_MAX} sessions`),
-  subscriptionLimit: limit(
+  sessionLimit: shared(`there are at most ${MQTT_SESSIONS_MAX} sessions`),
+  subscriptionLimit: shared(
     `a session has at most ${MQTT_SESSION_SUBSCRIPTIONS_MAX} subscriptions, and all have at most ${MQTT_SUBSCRIPTIONS_MAX}`,
   ),
-  filterLimit: limit(`there are at most ${MQTT_FILTERS_MAX} distinct topic filters`),
-  shapeLimit: limit(`the filters with one first level have at most ${MQTT_SHAPES_MAX} patterns of wildcards`),
-  shareLimit: limit(
+  filterLimit: shared(`there are at most ${MQTT_FILTERS_MAX} distinct topic filters`),
+  shapeLimit: shared(
+    `the filters with one first level have at most ${MQTT_SHAPES_MAX} patterns of wildcards`,
+  ),
+  shareLimit: shared(
     `a filter has at most ${MQTT_FILTER_SHARES_MAX} shares, each of at most ${MQTT_SHARE_MEMBERS_MAX} sessions`,
   ),
-  retainedLimit: limit(`there are at most ${MQTT_RETAINED_MAX} retained messages`),
-  receiptLimit: limit(`at most ${MQTT_RECEIPTS_MAX} messages of QoS 2 can await their release`),
-  memoryLimit: limit(
-    'sessions, subscriptions and retained messages have used their share of the memory limit',
-  ),
+  retainedLimit: shared(`there are at most ${MQTT_RETAINED_MAX} retained messages`),
+  receiptLimit: shared(`at most ${MQTT_RECEIPTS_MAX} messages of QoS 2 can await their release`),
+  memoryLimit: shared('sessions, subscriptions and retained messages have a part of the memory limit'),
   memoryExhausted: limit('a member of the broker group is near its memory limit, try again later'),
-  retentionLimit: limit(
-    'wills, retained messages and other retained data would take more than half of the retention size',
+  retentionLimit: shared(
+    'wills, retained messages and other retained data take at most half of the retention size',
   ),
   diskFull: limit('the disks of the broker group are full'),
   topicClosed: { reason: 'invalidName', text: 'the topic that stores this name is closed for sending' },

@@ -3,6 +3,7 @@
  * process's own descriptors are measured, since their number grows with its data. A reserve covers those that it can
  * open between two measurements, and clients get the rest. A protocol with a limit of its own takes a share of that rest.
  */
+import { Holdings, overShare } from '../../base/access/fair-share.ts'
 import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Descriptors } from './file-descriptors.ts'
@@ -61,6 +62,7 @@ export class ConnectionLimit {
   readonly #overflow = new Set<LimitedSocket>()
   /** By host, how many of its next connections beyond the limit are closed immediately. */
   readonly #redirected = new Map<string | undefined, number>()
+  readonly #holdings = new Holdings()
   #ownDescriptors = 0
   #cancelTimer: () => void = () => undefined
   #isStopped = false
@@ -125,6 +127,19 @@ export class ConnectionLimit {
     if (oldest !== undefined && this.#overflow.size >= OVERFLOW_CONNECTIONS_MAX) drop(this.#overflow, oldest)
     keep(this.#overflow, socket)
     return 'overflow'
+  }
+
+  /** Charges an admitted, open connection to the user who has signed in on it. Returns the refusal beyond that user's share. */
+  assign(socket: LimitedSocket, user: string): string | undefined {
+    const owner = { user, clientId: '' }
+    const over = overShare({ capacity: this.max, total: this.count - 1 }, owner, this.#holdings)
+    if (over !== undefined) {
+      this.refused.add({ connectionsMax: this.max, user, largestHolder: this.#holdings.largest.user })
+      return `user "${user}" has used its share of this member's ${this.max} connections`
+    }
+    this.#holdings.add(owner, 1)
+    socket.once('close', () => this.#holdings.add(owner, -1))
+    return undefined
   }
 
   /** Frees the slot of a destroyed socket without waiting for its `close` event. */

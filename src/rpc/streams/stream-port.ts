@@ -44,6 +44,8 @@ export interface Admission {
   refusal(): PortRefusal | undefined
   /** Lifts the budgets of an unauthenticated connection. */
   authenticated(): void
+  /** Call it before `authenticated`. Returns the refusal if the user has used its share of the connections. */
+  assign(user: string): string | undefined
 }
 
 export interface PortRefusal {
@@ -151,6 +153,7 @@ export class StreamPort<Reader extends StreamReader> {
         const text = isExcluded ? `this port requires ${only}` : gate.admitRequest(false)
         return text === undefined ? undefined : { type: 'forbidden', text }
       },
+      assign: (user) => (user === '' || gate.socket.destroyed ? undefined : limit.assign(gate.socket, user)),
       authenticated: () => gate.authenticated(),
     }
   }

@@ -1,7 +1,7 @@
 /** The invariants of AMQP (`../invariants.ts`). */
 import { CLAIMS_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import type { MachineState } from '../state.ts'
-import type { Link, Subscription, Temporary } from './amqp-rows.ts'
+import { type Link, ownerOf, type Subscription, type Temporary } from './amqp-rows.ts'
 import type { AmqpState } from './amqp-state.ts'
 import { claimsOf, connectionOf } from './held-claims.ts'
 import { temporaryRoom } from './positions.ts'
@@ -17,6 +17,7 @@ export function amqpFaults(state: MachineState): string[] {
     if (!holds) faults.add(sentence)
   }
   checkIndexes(amqp, rule)
+  checkHoldings(amqp, rule)
   for (const connection of amqp.connections.values()) {
     const { holder, containerId, isSole } = connection.fields
     rule(amqp.holders.get(holder) === connection.holder, 'a connection has a holder')
@@ -121,4 +122,13 @@ function checkTemporary({ topics }: MachineState, { fields, queue }: Temporary, 
     (offset, at) => offset > (offsets[at - 1] ?? queue.minOffset - 1) && offset < cursor,
   )
   rule(isInOrder, 'the claims of a temporary are in its queue, in order')
+}
+
+function checkHoldings(amqp: AmqpState, rule: Rule): void {
+  for (const table of ['connections', 'links', 'subscriptions', 'temporaries'] as const) {
+    const owners = [...amqp[table].values()].map((row) =>
+      ownerOf(('connection' in row ? row.connection : row).fields),
+    )
+    rule(amqp.holdings[table].counts(owners), 'the holdings of AMQP follow from its rows')
+  }
 }

@@ -1,4 +1,5 @@
 /** The rows of AMQP, each with the layout of its table. Times named `At` are log time. */
+import type { Owner } from '../../../base/access/fair-share.ts'
 import { converted, FLAG, list, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -207,4 +208,9 @@ export class Link extends NumberedRow<LinkFields> {
     const { source, isLookup } = this.fields
     return !isLookup && (source.mode === 'queue' || source.mode === 'subscription')
   }
+}
+
+/** The owner of a connection with its links and temporaries, or of a subscription. */
+export function ownerOf({ user, containerId }: Pick<ConnectionFields, 'user' | 'containerId'>): Owner {
+  return { user, clientId: containerId }
 }

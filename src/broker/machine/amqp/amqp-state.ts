@@ -2,6 +2,7 @@
  * The rows of AMQP and their indexes. The `add` methods serve both `apply` and the loader, so they touch no row.
  * Rule: every map and set of rows is in the order of their ids, so `apply` may depend on that order.
  */
+import { Holdings } from '../../../base/access/fair-share.ts'
 import { isJmsGroup } from '../../../base/amqp/names.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
@@ -10,15 +11,17 @@ import { NumberedRow } from '../rows/numbered-row.ts'
 import type { RowTracker } from '../rows/rows.ts'
 import {
   type Connection,
+  type ConnectionFields,
   COUNTERS,
   Holder,
   HOLDERS,
   type Link,
+  ownerOf,
   type Subscription,
   type Temporary,
 } from './amqp-rows.ts'
 import { LostConnections } from './lost-connections.ts'
-import type { Result, Source } from './operations.ts'
+import type { Request, Result, Source } from './operations.ts'
 
 /** Estimates of the heap that a row takes. Only admission depends on them, so they are no part of the format. */
 const CONNECTION_BYTES = 1_200
@@ -29,6 +32,8 @@ const TEMPORARY_BYTES = 5_000
 const CHARACTER_BYTES = 2
 
 const NO_IDS: readonly number[] = []
+
+export type AmqpTable = 'connections' | 'links' | 'subscriptions' | 'temporaries'
 
 /** The parts of the catalog that are read here. */
 interface Topics {
@@ -55,6 +60,7 @@ export type AmqpView = Readonly<
     | 'byAddress'
     | 'byQueue'
     | 'memoryBytes'
+    | 'holdings'
     | 'hasState'
     | 'reserves'
   >
@@ -77,6 +83,14 @@ export class AmqpState {
   readonly byQueue = new Map<QueueNumber, Temporary>()
   /** The estimated memory of the rows on each member, without the claims. */
   memoryBytes = 0
+  /** What each user and client holds of the limits. */
+  readonly holdings: Readonly<Record<AmqpTable | 'memoryBytes', Holdings>> = {
+    connections: new Holdings(),
+    links: new Holdings(),
+    subscriptions: new Holdings(),
+    temporaries: new Holdings(),
+    memoryBytes: new Holdings(),
+  }
   #changed = new Set<number>()
   readonly #rows: RowTracker
   readonly #topics: Topics
@@ -135,14 +149,14 @@ export class AmqpState {
     this.connections.set(connection.id, connection)
     connection.holder.connections.add(connection)
     addTo(this.byContainerId, connection.fields.containerId, connection)
-    this.memoryBytes += bytesOfConnection(connection)
+    this.#count('connections', connection, 1, bytesOfConnection(connection.fields))
   }
 
   removeConnection(connection: Connection): void {
     this.connections.delete(connection.id)
     connection.holder.connections.delete(connection)
     removeFrom(this.byContainerId, connection.fields.containerId, connection)
-    this.memoryBytes -= bytesOfConnection(connection)
+    this.#count('connections', connection, -1, bytesOfConnection(connection.fields))
     this.#changed.add(connection.id)
     this.#rows.remove(connection)
   }
@@ -153,7 +167,7 @@ export class AmqpState {
     link.connection.links.add(link)
     addTo(this.byFeed, link.feed, link)
     this.#targetOf(link)?.links.add(link)
-    this.memoryBytes += LINK_BYTES + bytesOfSource(link.fields.source)
+    this.#count('links', link.connection, 1, LINK_BYTES + bytesOfSource(link.fields.source))
   }
 
   removeLink(link: Link): void {
@@ -161,7 +175,7 @@ export class AmqpState {
     link.connection.links.delete(link)
     removeFrom(this.byFeed, link.feed, link)
     this.#targetOf(link)?.links.delete(link)
-    this.memoryBytes -= LINK_BYTES + bytesOfSource(link.fields.source)
+    this.#count('links', link.connection, -1, LINK_BYTES + bytesOfSource(link.fields.source))
     this.#changed.add(link.id)
     this.#rows.remove(link)
   }
@@ -169,7 +183,12 @@ export class AmqpState {
   addSubscription(subscription: Subscription): void {
     this.subscriptions.set(subscription.id, subscription)
     this.byGroup.set(subscription.fields.groupId, subscription)
-    this.memoryBytes += SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source)
+    this.#count(
+      'subscriptions',
+      subscription,
+      1,
+      SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source),
+    )
   }
 
   /** Also removes its links. */
@@ -177,7 +196,12 @@ export class AmqpState {
     for (const link of subscription.links) this.removeLink(link)
     this.subscriptions.delete(subscription.id)
     this.byGroup.delete(subscription.fields.groupId)
-    this.memoryBytes -= SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source)
+    this.#count(
+      'subscriptions',
+      subscription,
+      -1,
+      SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source),
+    )
     this.#rows.remove(subscription)
   }
 
@@ -186,7 +210,7 @@ export class AmqpState {
     this.byAddress.set(temporary.fields.address, temporary)
     this.byQueue.set(temporary.fields.queue, temporary)
     temporary.connection.temporaries.add(temporary)
-    this.memoryBytes += TEMPORARY_BYTES
+    this.#count('temporaries', temporary.connection, 1, TEMPORARY_BYTES)
   }
 
   /** Also removes its links. */
@@ -196,7 +220,7 @@ export class AmqpState {
     this.byAddress.delete(temporary.fields.address)
     this.byQueue.delete(temporary.fields.queue)
     temporary.connection.temporaries.delete(temporary)
-    this.memoryBytes -= TEMPORARY_BYTES
+    this.#count('temporaries', temporary.connection, -1, TEMPORARY_BYTES)
     this.#rows.remove(temporary)
   }
 
@@ -215,6 +239,13 @@ export class AmqpState {
     this.#rows.touch(temporary)
   }
 
+  #count(table: AmqpTable, { fields }: Connection | Subscription, sign: number, bytes: number): void {
+    const owner = ownerOf(fields)
+    this.memoryBytes += sign * bytes
+    this.holdings[table].add(owner, sign)
+    this.holdings.memoryBytes.add(owner, sign * bytes)
+  }
+
   #targetOf({ fields }: Link): Temporary | Subscription | undefined {
     return this.temporaries.get(fields.temporary) ?? this.subscriptions.get(fields.subscription)
   }
@@ -226,7 +257,21 @@ export class AmqpState {
   }
 }
 
-function bytesOfConnection({ fields: { containerId, user, peerAddress } }: Connection): number {
+/** The memory that a request can add. The source of a lookup is not known yet. */
+export function memoryGrowthOf(request: Request): number {
+  if (request.type === 'open') return bytesOfConnection(request)
+  if (request.type === 'createTemporary') return TEMPORARY_BYTES
+  if (request.type === 'lookup') return LINK_BYTES
+  if (request.type !== 'attach') return 0
+  const bytes = bytesOfSource(request.source)
+  return LINK_BYTES + bytes + (request.source.subscription === undefined ? 0 : SUBSCRIPTION_BYTES + bytes)
+}
+
+function bytesOfConnection({
+  containerId,
+  user,
+  peerAddress,
+}: Pick<ConnectionFields, 'containerId' | 'user' | 'peerAddress'>): number {
   return CONNECTION_BYTES + CHARACTER_BYTES * (containerId.length + user.length + peerAddress.length)
 }
 

@@ -1,5 +1,5 @@
 /** Opens and ends connections. */
-import { AMQP_CONNECTIONS_MAX, NAME_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
+import { NAME_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { utf8 } from '../../../base/bytes.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
@@ -7,6 +7,7 @@ import { Connection, type Holder } from './amqp-rows.ts'
 import { endLink } from './links.ts'
 import { type Open, refusedAs, type Result } from './operations.ts'
 import { releaseAll } from './settle.ts'
+import { tableRefusal } from './table-limits.ts'
 import { endTemporary } from './temporaries.ts'
 
 /** A connection that has the container id does not keep it beyond its holder's lease. */
@@ -20,8 +21,8 @@ export function open(state: MachineState, holder: Holder, operation: Open): Resu
   const rivals = isSole || first?.fields.isSole === true ? [...same] : []
   if (rivals.some((rival) => rival.holder.fields.leaseDue > state.ledNow))
     return refusedAs('inUse', `client id ${containerId} is in use`)
-  if (amqp.connections.size - rivals.length >= AMQP_CONNECTIONS_MAX)
-    return refusedAs('limit', `a cluster has at most ${AMQP_CONNECTIONS_MAX} AMQP connections`)
+  const refusal = tableRefusal(state, 'connections', operation, rivals.length)
+  if (refusal !== undefined) return refusal
   for (const rival of rivals) endConnection(state, rival, true)
   const fields = { holder: holder.id, containerId, isSole, user, peerAddress, openedAt: state.now }
   const connection = new Connection(amqp.takeId(), fields, holder)

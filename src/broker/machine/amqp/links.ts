@@ -1,6 +1,5 @@
 /** Attaches and detaches the links on which clients receive. */
 import {
-  AMQP_LINKS_MAX,
   LINKS_PER_CONNECTION_MAX,
   NAME_BYTES_MAX,
   SELECTOR_BYTES_MAX,
@@ -21,6 +20,7 @@ import {
   type SubscriptionKey,
 } from './operations.ts'
 import { BEING_CHANGED, endSubscription, findSubscription, isDeletable, subscribe } from './subscriptions.ts'
+import { tableRefusal } from './table-limits.ts'
 import { NO_TEMPORARY, trimTemporary } from './temporaries.ts'
 
 type Target = Partial<Omit<LinkFields, 'connection' | 'source'>>
@@ -72,12 +72,10 @@ function sourceRefusal({ address, mode, subscription, selector }: Source): Refus
   return undefined
 }
 
-function limitRefusal({ amqp }: MachineState, { links }: Connection): Refused | undefined {
+function limitRefusal(state: MachineState, { links, fields }: Connection): Refused | undefined {
   if (links.size >= LINKS_PER_CONNECTION_MAX)
     return refusedAs('limit', `a connection has at most ${LINKS_PER_CONNECTION_MAX} links`)
-  if (amqp.links.size >= AMQP_LINKS_MAX)
-    return refusedAs('limit', `a cluster has at most ${AMQP_LINKS_MAX} AMQP consumers`)
-  return undefined
+  return tableRefusal(state, 'links', fields)
 }
 
 function temporaryTarget({ amqp }: MachineState, connection: Connection, source: Source): Target | Refused {

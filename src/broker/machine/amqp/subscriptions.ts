@@ -1,5 +1,4 @@
 /** Durable and shared subscriptions (Jakarta Messaging 3.1, section 8.3). */
-import { AMQP_SUBSCRIPTIONS_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { subscriptionGroupName } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { deleteGroup } from '../catalog/catalog-commands.ts'
@@ -8,6 +7,7 @@ import type { MachineState } from '../state.ts'
 import { type Connection, Subscription, SUBSCRIPTIONS } from './amqp-rows.ts'
 import { readingGroup } from './jms-groups.ts'
 import { type Refused, refusedAs, type Source, type SubscriptionKey } from './operations.ts'
+import { tableRefusal } from './table-limits.ts'
 
 export const BEING_CHANGED = refusedAs(
   'unavailable',
@@ -23,7 +23,8 @@ export function subscribe(
   topic: Topic,
 ): Subscription | Refused {
   const known = findSubscription(state, connection, key)
-  if (known === undefined) return limitRefusal(state) ?? create(state, connection, source, key, topic)
+  if (known === undefined)
+    return limitRefusal(state, connection) ?? create(state, connection, source, key, topic)
   if (!(known instanceof Subscription)) return known
   const { isShared, selector, noLocal } = known.fields.source
   if (isShared !== source.isShared)
@@ -75,12 +76,10 @@ export function readsItsTopic(
   return groups.byId.get(fields.groupId)?.topics.includes(fields.topicId) === true
 }
 
-function limitRefusal({ amqp, topics }: MachineState): Refused | undefined {
-  if (amqp.subscriptions.size >= AMQP_SUBSCRIPTIONS_MAX)
-    return refusedAs(
-      'limit',
-      `a cluster has at most ${AMQP_SUBSCRIPTIONS_MAX} durable and shared subscriptions`,
-    )
+function limitRefusal(state: MachineState, { fields }: Connection): Refused | undefined {
+  const { topics } = state
+  const refusal = tableRefusal(state, 'subscriptions', fields)
+  if (refusal !== undefined) return refusal
   // Each subscription can leave a dead letter topic behind.
   return topics.byId.size >= TOPICS_MAX ? refusedAs('limit', 'there are too many topics') : undefined
 }

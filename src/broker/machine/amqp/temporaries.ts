@@ -1,5 +1,5 @@
 /** Creates, trims and deletes temporary queues and topics. */
-import { AMQP_TEMPORARIES_MAX, TEMPORARIES_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
+import { TEMPORARIES_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { temporaryAddress } from '../../../base/amqp/names.ts'
 import { queueOffset } from '../../../base/brand.ts'
 import { pageOf } from '../queue/consume-queue.ts'
@@ -8,6 +8,7 @@ import { trimQueue } from '../retention/floor.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, Temporary, type TemporaryFields } from './amqp-rows.ts'
 import { DONE, refusedAs, type Result } from './operations.ts'
+import { tableRefusal } from './table-limits.ts'
 
 export const NO_TEMPORARY = refusedAs('notFound', 'the temporary destination does not exist')
 
@@ -22,8 +23,8 @@ export function createTemporary(
       'limit',
       `a connection has at most ${TEMPORARIES_PER_CONNECTION_MAX} temporary destinations`,
     )
-  if (amqp.temporaries.size >= AMQP_TEMPORARIES_MAX)
-    return refusedAs('limit', `a cluster has at most ${AMQP_TEMPORARIES_MAX} temporary destinations`)
+  const refusal = tableRefusal(state, 'temporaries', connection.fields)
+  if (refusal !== undefined) return refusal
   const id = amqp.takeId()
   const address = temporaryAddress(id, connection.holder.fields.incarnation)
   const queue = addLightQueue(state)

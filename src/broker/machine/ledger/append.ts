@@ -1,6 +1,8 @@
 /** Applies an append: atomically adds pointers to its entries in the log to the ledger. */
+import { fitsShare } from '../../../base/access/fair-share.ts'
 import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
 import { LEDGER_PAGES_MAX } from '../../../base/limits.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import type { Ledger } from './ledger.ts'
@@ -55,8 +57,16 @@ function refusalOf(state: LedgerState, ledger: Ledger, place: AppendPlace): Ledg
   if (!dropOldest && ledger.bytes + place.bytes > bytesMax) {
     return ledgerRefused('LIMIT_REACHED', `ledger "${ledger.name}" is full: it holds ${bytesMax} bytes`)
   }
-  if (state.accounting.count + ledger.pagesFor(place.count, place.bytes) > LEDGER_PAGES_MAX) {
+  const growth = ledger.pagesFor(place.count, place.bytes)
+  if (state.accounting.count + growth > LEDGER_PAGES_MAX) {
     return ledgerRefused('LIMIT_REACHED', 'the ledgers of this group hold as many entries as they may')
+  }
+  const demand = { capacity: LEDGER_PAGES_MAX, total: state.accounting.count, growth }
+  if (state.level >= RESOURCES_LEVEL && !fitsShare(demand, ledger.pageCount)) {
+    return ledgerRefused(
+      'LIMIT_REACHED',
+      `ledger "${ledger.name}" has used its share of the ${LEDGER_PAGES_MAX} pages of all ledgers`,
+    )
   }
   return undefined
 }

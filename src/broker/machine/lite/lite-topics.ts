@@ -172,6 +172,13 @@ export class LiteTopics {
     this.byQueue.delete(lite.queue)
   }
 
+  /** A group's part of `subscribed`. Visits its clients. */
+  subscribedBy(groupId: GroupId): number {
+    let count = 0
+    for (const { queues } of this.subscriptions.get(groupId)?.values() ?? []) count += queues.size
+    return count
+  }
+
   subscription(groupId: GroupId, client: string): LiteSubscription | undefined {
     return this.subscriptions.get(groupId)?.get(client)
   }

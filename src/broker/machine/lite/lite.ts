@@ -1,4 +1,5 @@
 /** Applies the commands for lite topics. The leader resolved names to queues; `apply` checks that these still exist. */
+import { fitsShare } from '../../../base/access/fair-share.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import {
   LITE_LEASE_MS,
@@ -9,6 +10,7 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { QueueNumber } from '../primitives.ts'
 import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Refused, Reply } from '../commands.ts'
@@ -50,7 +52,10 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
   }
   const mine = state.lite.of(topicId).size + missing.size
   const all = state.lite.byQueue.size + missing.size
-  if (mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
+  const demand = { capacity: LITE_TOPICS_MAX, total: state.lite.byQueue.size, growth: missing.size }
+  const isOverShare =
+    state.level >= RESOURCES_LEVEL && missing.size > 0 && !fitsShare(demand, state.lite.of(topicId).size)
+  if (isOverShare || mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
     return refused('LITE_TOPIC_QUOTA', `topic ${topic.name} has too many lite topics`)
   }
   for (const name of missing.values()) {
@@ -166,7 +171,16 @@ function quotaFault(
   if (subscribed > LITE_SUBSCRIBED_MAX || lite.positions + newPositions > LITE_POSITIONS_MAX) {
     return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
   }
-  return undefined
+  if (state.level < RESOURCES_LEVEL) return undefined
+  const pairs = { capacity: LITE_SUBSCRIBED_MAX, total: lite.subscribed, growth: queues.size - before }
+  const positions = { capacity: LITE_POSITIONS_MAX, total: lite.positions, growth: newPositions }
+  // The clients of the group are visited only near the limit.
+  const hasPairs = fitsShare(pairs, pairs.total) || fitsShare(pairs, lite.subscribedBy(group.id))
+  if (hasPairs && (newPositions === 0 || fitsShare(positions, group.consumers.size))) return undefined
+  return refused(
+    'LITE_SUBSCRIPTION_QUOTA',
+    `consumer group ${group.name} has used its share of the subscriptions of lite topics`,
+  )
 }
 
 /** Creates the group's position in a lite topic, or resets the existing one if the client gave a `start`. */

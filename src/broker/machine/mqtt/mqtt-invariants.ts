@@ -15,6 +15,7 @@ export function mqttFaults({ amqp, mqtt, topics, rising }: MachineState): string
   }
   checkTotals(mqtt, rule)
   checkSessions(mqtt, rule)
+  checkHoldings(mqtt, rule)
   for (const message of mqtt.held.values()) {
     const { position, isWill, name } = message.fields
     rule(position >= rising, 'the rising floor does not pass a held message')
@@ -66,6 +67,18 @@ function checkTotals(mqtt: MqttState, rule: Rule): void {
   const connected = sum(sessions, ({ fields }) => Number(fields.connection !== 0))
   const ofHolders = sum([...mqtt.holders.values()], (holder) => holder.sessions.size)
   rule(connected === mqtt.byConnection.size && connected === ofHolders, 'only open connections are listed')
+}
+
+function checkHoldings({ holdings, sessions, subscriptions, filters, held }: MqttState, rule: Rule): void {
+  const clients = Array.from(sessions.values(), ({ fields }) => fields)
+  const owners = [
+    [holdings.sessions, clients],
+    [holdings.receipts, clients.flatMap((fields) => Array.from(fields.receipts, () => fields))],
+    [holdings.subscriptions, Array.from(subscriptions.values(), ({ session }) => session.fields)],
+    [holdings.filters, [...filters.values()].flatMap(({ charged }) => charged?.session.fields ?? [])],
+    [holdings.retained, [...held.values()].flatMap(({ fields }) => (fields.isWill ? [] : fields))],
+  ] as const
+  for (const [table, all] of owners) rule(table.counts(all), 'the holdings of MQTT follow from its rows')
 }
 
 function checkSessions(mqtt: MqttState, rule: Rule): void {

@@ -1,4 +1,5 @@
 /** The rows of MQTT, each with the layout of its table. Times named `At` are log time. */
+import type { Owner } from '../../../base/access/fair-share.ts'
 import {
   choice,
   converted,
@@ -180,6 +181,8 @@ export class Filter extends NumberedRow<FilterFields> {
   /** Those that are not shared. */
   readonly subscriptions = new Set<Subscription>()
   readonly shares: Share[] = []
+  /** The subscription whose session holds the filter: the oldest that is not shared, or else that of the oldest share. */
+  charged: Subscription | undefined = undefined
 
   constructor(id: number, fields: FilterFields, queue: Queue) {
     super(FILTERS, id, fields)
@@ -293,8 +296,8 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
   }
 }
 
-/** A message in the log, and what is needed to publish it. */
-export interface HeldFields {
+/** A message in the log, and what is needed to publish it. Its owner is its publisher, from `RESOURCES_LEVEL` on. */
+export interface HeldFields extends Owner {
   readonly isWill: boolean
   readonly name: string
   /** A will is also retained when it is published. */
@@ -312,23 +315,30 @@ export interface HeldFields {
   readonly isEmpty: boolean
 }
 
+const HELD_FIELDS = {
+  isWill: FLAG,
+  name: TEXT,
+  isRetained: FLAG,
+  expiryMs: optional(NUMBER),
+  topicId: NUMBER,
+  queueHash: NUMBER,
+  publishedAt: NUMBER,
+  position: NUMBER,
+  size: NUMBER,
+  tagHash: NUMBER,
+  messageType: NUMBER,
+  orderHash: NUMBER,
+  isEmpty: FLAG,
+}
+const NO_TEXT: Layout<string> = { write: () => undefined, read: () => '' }
+
 export const HELD: NumberedTable<HeldFields> = {
   number: TABLE_MQTT_HELD,
-  layout: struct<HeldFields>({
-    isWill: FLAG,
-    name: TEXT,
-    isRetained: FLAG,
-    expiryMs: optional(NUMBER),
-    topicId: NUMBER,
-    queueHash: NUMBER,
-    publishedAt: NUMBER,
-    position: NUMBER,
-    size: NUMBER,
-    tagHash: NUMBER,
-    messageType: NUMBER,
-    orderHash: NUMBER,
-    isEmpty: FLAG,
-  }),
+  layout: struct<HeldFields>({ ...HELD_FIELDS, user: NO_TEXT, clientId: NO_TEXT }),
+  second: {
+    layout: struct<HeldFields>({ ...HELD_FIELDS, user: TEXT, clientId: TEXT }),
+    isNeeded: ({ user, clientId }) => user !== '' || clientId !== '',
+  },
 }
 
 /** A will or a retained message. Rule: the rising floor never passes it. */

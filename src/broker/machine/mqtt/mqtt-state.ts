@@ -1,13 +1,19 @@
 /** The rows of MQTT and their indexes. The `add` methods serve both `apply` and the loader, so they touch no row. */
-import { firstLevelOf, shapeOf } from '../../../base/mqtt/names.ts'
-import { MQTT_SHAPES_MAX } from '../../../base/mqtt/mqtt-limits.ts'
+import { Holdings } from '../../../base/access/fair-share.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { QueueNumber } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { NumberedRow } from '../rows/numbered-row.ts'
 import type { RowTracker } from '../rows/rows.ts'
 import { LevelTree } from './level-tree.ts'
-import { estimateMemoryBytes } from './memory-estimate.ts'
+import {
+  estimateMemoryBytes,
+  filterBytes,
+  heldMessageBytes,
+  RECEIPT_BYTES,
+  sessionBytes,
+  subscriptionBytes,
+} from './memory-estimate.ts'
 import {
   CLUSTER,
   COUNTERS,
@@ -20,6 +26,7 @@ import {
   type Subscription,
 } from './mqtt-rows.ts'
 import type { Result } from './operations.ts'
+import { Shapes } from './shapes.ts'
 
 /** What the shell reads. It must not change the rows. */
 export type MqttView = Readonly<
@@ -41,6 +48,8 @@ export type MqttView = Readonly<
     | 'heldBytes'
     | 'receipts'
     | 'memoryBytes'
+    | 'shapes'
+    | 'holdings'
   >
 >
 
@@ -65,10 +74,19 @@ export class MqttState {
   /** The totals of all sessions. */
   receipts = 0
   deliveries = 0
-  /** The characters of client ids, filters, shared subscriptions and held names. */
+  /** The characters of client ids, filters, shared subscriptions and the names and owners of held messages. */
   textLength = 0
-  /** The number of filters of each wildcard shape, by first level. */
-  readonly #shapes = new Map<string, Map<string, number>>()
+  readonly shapes = new Shapes()
+  /** What each user and client holds of the limits. */
+  readonly holdings = {
+    sessions: new Holdings(),
+    subscriptions: new Holdings(),
+    filters: new Holdings(),
+    retained: new Holdings(),
+    receipts: new Holdings(),
+    heldBytes: new Holdings(),
+    memoryBytes: new Holdings(),
+  } as const
   /** The feeds that grew, and the connections that were evicted or ended, since `takeChanged`. */
   #changed = new Set<number>()
   readonly #rows: RowTracker
@@ -137,17 +155,30 @@ export class MqttState {
     this.#rows.touch(session)
   }
 
-  hasRoomForShape(text: string): boolean {
-    const shape = shapeOf(text)
-    const shapes = this.#shapes.get(firstLevelOf(text))
-    return shape === undefined || shapes === undefined || shapes.has(shape) || shapes.size < MQTT_SHAPES_MAX
+  /** A session from before access control gets a user, who takes over its holdings. */
+  setUser(session: Session, user: string): void {
+    const count = (sign: number): void => {
+      this.#countSession(session, sign)
+      for (const subscription of session.subscriptions.values()) {
+        this.#countSubscription(subscription, sign)
+        if (subscription.filter.charged === subscription) this.#countFilter(subscription.filter, sign)
+      }
+    }
+    count(-1)
+    session.fields.user = user
+    count(1)
+  }
+
+  countReceipts({ fields }: Session, change: number): void {
+    this.receipts += change
+    this.holdings.receipts.add(fields, change)
+    this.holdings.memoryBytes.add(fields, change * RECEIPT_BYTES)
   }
 
   addFilter(filter: Filter): void {
     this.filters.set(filter.id, filter)
     this.filterTree.add(filter.fields.text, filter)
     this.byQueue.set(filter.fields.queue, filter)
-    this.#countShape(filter.fields.text, 1)
     this.textLength += filter.fields.text.length
   }
 
@@ -155,7 +186,6 @@ export class MqttState {
     this.filters.delete(filter.id)
     this.filterTree.delete(filter.fields.text)
     this.byQueue.delete(filter.fields.queue)
-    this.#countShape(filter.fields.text, -1)
     this.textLength -= filter.fields.text.length
     this.#rows.remove(filter)
   }
@@ -170,6 +200,8 @@ export class MqttState {
       share.members.push(subscription)
       this.textLength += subscription.text.length
     }
+    this.#countSubscription(subscription, 1)
+    this.#chargeFilter(filter)
   }
 
   removeSubscription(subscription: Subscription): void {
@@ -181,6 +213,8 @@ export class MqttState {
       share.members.splice(share.members.indexOf(subscription), 1)
       this.textLength -= subscription.text.length
     }
+    this.#countSubscription(subscription, -1)
+    this.#chargeFilter(filter)
     this.#rows.remove(subscription)
   }
 
@@ -191,38 +225,59 @@ export class MqttState {
   }
 
   addHeld(message: HeldMessage): void {
-    const { isWill, name, size } = message.fields
+    const { isWill, name } = message.fields
     this.held.set(message.id, message)
     if (!isWill) this.retained.add(name, message)
-    this.heldBytes += size
-    this.textLength += name.length
+    this.#countHeld(message, 1)
   }
 
   removeHeld(message: HeldMessage): void {
-    const { isWill, name, size } = message.fields
+    const { isWill, name } = message.fields
     this.held.delete(message.id)
     if (!isWill) this.retained.delete(name)
-    this.heldBytes -= size
-    this.textLength -= name.length
+    this.#countHeld(message, -1)
     this.#rows.remove(message)
   }
 
-  #countSession({ fields }: Session, sign: number): void {
-    this.receipts += sign * fields.receipts.size
+  #countSession(session: Session, sign: number): void {
+    const { fields } = session
+    this.countReceipts(session, sign * fields.receipts.size)
     this.deliveries += sign * fields.deliveries.size
     this.textLength += sign * fields.clientId.length
+    this.holdings.sessions.add(fields, sign)
+    this.holdings.memoryBytes.add(fields, sign * sessionBytes(fields.clientId))
   }
 
-  #countShape(text: string, change: number): void {
-    const shape = shapeOf(text)
-    if (shape === undefined) return
-    const first = firstLevelOf(text)
-    const shapes = this.#shapes.get(first) ?? new Map<string, number>()
-    const count = (shapes.get(shape) ?? 0) + change
-    if (count > 0) shapes.set(shape, count)
-    else shapes.delete(shape)
-    if (shapes.size > 0) this.#shapes.set(first, shapes)
-    else this.#shapes.delete(first)
+  #countSubscription({ session: { fields }, text }: Subscription, sign: number): void {
+    this.holdings.subscriptions.add(fields, sign)
+    this.holdings.memoryBytes.add(fields, sign * subscriptionBytes(text))
+  }
+
+  /** Call it when the subscriptions of the filter have changed. See `Filter.charged`. */
+  #chargeFilter(filter: Filter): void {
+    const [oldest = filter.shares.find(({ members }) => members.length > 0)?.members[0]] =
+      filter.subscriptions
+    if (oldest === filter.charged) return
+    this.#countFilter(filter, -1)
+    filter.charged = oldest
+    this.#countFilter(filter, 1)
+  }
+
+  #countFilter({ charged, fields: { text } }: Filter, sign: number): void {
+    if (charged === undefined) return
+    const owner = charged.session.fields
+    this.shapes.count(text, owner, sign)
+    this.holdings.filters.add(owner, sign)
+    this.holdings.memoryBytes.add(owner, sign * filterBytes(text))
+  }
+
+  #countHeld({ fields }: HeldMessage, sign: number): void {
+    const { isWill, name, size, user, clientId } = fields
+    this.heldBytes += sign * size
+    this.textLength += sign * (name.length + user.length + clientId.length)
+    if (!isWill) this.holdings.retained.add(fields, sign)
+    this.holdings.heldBytes.add(fields, sign * size)
+    this.holdings.memoryBytes.add(fields, sign * heldMessageBytes(name, fields))
   }
 }
 

@@ -1,8 +1,10 @@
 /** Publishing: a message is stored once, and its topic, the matching filters and the retained messages point to it. */
+import { overShare, type Owner } from '../../../base/access/fair-share.ts'
 import { MQTT_RECEIPTS_MAX, MQTT_RETAINED_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../../base/mqtt/names.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
+import { chargedOwner } from '../lease/owners.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import { orderHashOf, readStoredHeader } from '../queue/stored-message.ts'
 import { NumberedRow } from '../rows/numbered-row.ts'
@@ -30,23 +32,23 @@ export function publish(
   const { receipt } = operation
   const { receipts } = session.fields
   if (receipts.has(receipt)) return DONE
-  const message = describe(state, operation.message, origin)
+  const message = describe(state, operation.message, origin, session.fields)
   if (message === undefined || receipt > PACKET_ID_MAX) return refusedAs('malformed')
   if (closureOf(state, false) !== undefined) return refusedAs('groupClosed')
-  if (receipt !== 0 && mqtt.receipts >= MQTT_RECEIPTS_MAX) return refusedAs('receiptLimit')
+  if (receipt !== 0 && exceedsReceiptLimit(state, message)) return refusedAs('receiptLimit')
   if (exceedsRetainedLimit(state, message)) return refusedAs('retainedLimit')
   distribute(state, message)
   if (receipt === 0) return DONE
   const header = state.level >= RESOURCES_LEVEL ? readStoredHeader(operation.message.stored) : undefined
   receipts.set(receipt, header && { identityA: header.identityA, identityB: header.identityB })
-  mqtt.receipts++
+  mqtt.countReceipts(session, 1)
   state.rows.touch(session)
   return DONE
 }
 
 export function release(state: MachineState, session: Session, { receipt }: Release): Result {
   if (!session.fields.receipts.delete(receipt)) return refusedAs('noReceipt')
-  state.mqtt.receipts--
+  state.mqtt.countReceipts(session, -1)
   state.rows.touch(session)
   return DONE
 }
@@ -56,11 +58,13 @@ export function describe(
   state: MachineState,
   publication: StoredPublication,
   origin: number,
+  publisher: Owner,
 ): HeldFields | undefined {
   const { name, stored } = publication
   const header = readStoredHeader(stored)
   if (header === undefined || header.headerBytes + header.rawLength !== stored.byteLength) return undefined
   if (nameFault(name) !== undefined) return undefined
+  const { user, clientId } = chargedOwner(state, publisher)
   return {
     isWill: false,
     name,
@@ -75,6 +79,8 @@ export function describe(
     messageType: header.messageType,
     orderHash: header.messageType === MESSAGE_TYPE_FIFO ? orderHashOf(Number(header.hash >> 32n)) : 0,
     isEmpty: header.bodyLength === 0,
+    user,
+    clientId,
   }
 }
 
@@ -130,7 +136,17 @@ export function hold(state: MachineState, fields: HeldFields): number {
 }
 
 /** A will is checked at its CONNECT and never dropped later, so wills can exceed the limit by one for each session. */
-export function exceedsRetainedLimit({ mqtt: { retained } }: MachineState, message: HeldFields): boolean {
+export function exceedsRetainedLimit(
+  { mqtt: { retained, holdings } }: MachineState,
+  message: HeldFields,
+): boolean {
   const { isRetained, isEmpty, name } = message
-  return isRetained && !isEmpty && retained.size >= MQTT_RETAINED_MAX && retained.get(name) === undefined
+  if (!isRetained || isEmpty || retained.get(name) !== undefined) return false
+  return (
+    overShare({ capacity: MQTT_RETAINED_MAX, total: retained.size }, message, holdings.retained) !== undefined
+  )
+}
+
+function exceedsReceiptLimit({ mqtt: { receipts, holdings } }: MachineState, owner: Owner): boolean {
+  return overShare({ capacity: MQTT_RECEIPTS_MAX, total: receipts }, owner, holdings.receipts) !== undefined
 }

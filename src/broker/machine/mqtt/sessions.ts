@@ -1,5 +1,7 @@
 /** The life of sessions and their connections (MQTT 5.0, sections 3.1.2.4, 3.1.2.5 and 3.1.4). */
+import { overShare } from '../../../base/access/fair-share.ts'
 import { MQTT_SESSIONS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
+import { chargedOwner } from '../lease/owners.ts'
 import type { MachineState } from '../state.ts'
 import { type Eviction, type Holder, Session, SESSIONS } from './mqtt-rows.ts'
 import {
@@ -23,11 +25,13 @@ export function connect(
 ): Result {
   const { mqtt } = state
   const { clientId, user } = operation
-  const will = operation.will && describe(state, operation.will, origin)
+  const will = operation.will && describe(state, operation.will, origin, operation)
   if (operation.will !== undefined && will === undefined) return refusedAs('malformed')
   if (will !== undefined && exceedsRetainedLimit(state, will)) return refusedAs('retainedLimit')
   const known = mqtt.byClientId.get(clientId)
-  if (known === undefined && mqtt.sessions.size >= MQTT_SESSIONS_MAX) return refusedAs('sessionLimit')
+  const demand = { capacity: MQTT_SESSIONS_MAX, total: mqtt.sessions.size }
+  if (known === undefined && overShare(demand, chargedOwner(state, operation), mqtt.holdings.sessions))
+    return refusedAs('sessionLimit')
   if (known !== undefined) expireSession(state, known)
   if (known?.gone === false) {
     const { fields } = known
@@ -44,7 +48,7 @@ export function connect(
   const session = isResumed ? known : createSession(state, clientId)
   const { fields } = session
   discardWill(state, session)
-  if (user !== '') fields.user = user
+  if (user !== '' && user !== fields.user) mqtt.setUser(session, user)
   fields.address = operation.address
   fields.version = operation.version
   fields.connection = mqtt.takeId()

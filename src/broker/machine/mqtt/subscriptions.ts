@@ -1,5 +1,12 @@
 /** Subscriptions, the filters and shares that exist for them, and their progress. */
 import {
+  holdingsAmong,
+  type HoldingsView,
+  NO_OWNER,
+  overShare,
+  type Owner,
+} from '../../../base/access/fair-share.ts'
+import {
   MQTT_FILTER_SHARES_MAX,
   MQTT_FILTERS_MAX,
   MQTT_IN_FLIGHT_MAX,
@@ -9,6 +16,7 @@ import {
   MQTT_SUBSCRIPTIONS_MAX,
 } from '../../../base/mqtt/mqtt-limits.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
+import { chargedOwner } from '../lease/owners.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
@@ -143,23 +151,36 @@ export function beforeTrim(
   rows.touch(mqtt.counters)
 }
 
-function creationRefusal({ mqtt }: MachineState, session: Session, text: string): Refusal | undefined {
+function creationRefusal(state: MachineState, session: Session, text: string): Refusal | undefined {
+  const { mqtt } = state
+  const owner = chargedOwner(state, session.fields)
+  const exceeds = (capacity: number, total: number, holdings: HoldingsView): boolean =>
+    overShare({ capacity, total }, owner, holdings) !== undefined
   if (filterFault(text) !== undefined) return 'malformed'
   if (session.subscriptions.size >= MQTT_SESSION_SUBSCRIPTIONS_MAX) return 'subscriptionLimit'
-  if (mqtt.subscriptions.size >= MQTT_SUBSCRIPTIONS_MAX) return 'subscriptionLimit'
+  if (exceeds(MQTT_SUBSCRIPTIONS_MAX, mqtt.subscriptions.size, mqtt.holdings.subscriptions))
+    return 'subscriptionLimit'
   const wanted = splitShare(text)
   const filter = mqtt.filterTree.get(wanted.filter)
   if (filter === undefined) {
-    if (mqtt.filters.size >= MQTT_FILTERS_MAX) return 'filterLimit'
-    return mqtt.hasRoomForShape(wanted.filter) ? undefined : 'shapeLimit'
+    if (exceeds(MQTT_FILTERS_MAX, mqtt.filters.size, mqtt.holdings.filters)) return 'filterLimit'
+    return mqtt.shapes.hasRoom(wanted.filter, owner) ? undefined : 'shapeLimit'
   }
   if (wanted.share === '') return undefined
   const share = shareOf(filter, wanted.share)
   const isFull =
     share === undefined
-      ? filter.shares.length >= MQTT_FILTER_SHARES_MAX
-      : share.members.length >= MQTT_SHARE_MEMBERS_MAX
+      ? exceeds(MQTT_FILTER_SHARES_MAX, filter.shares.length, holdingsAmong(filter.shares, ownerOfShare))
+      : exceeds(MQTT_SHARE_MEMBERS_MAX, share.members.length, holdingsAmong(share.members, ownerOf))
   return isFull ? 'shareLimit' : undefined
+}
+
+function ownerOf({ session }: Subscription): Owner {
+  return session.fields
+}
+
+function ownerOfShare({ members: [oldest] }: Share): Owner {
+  return oldest === undefined ? NO_OWNER : ownerOf(oldest)
 }
 
 function createSubscription(

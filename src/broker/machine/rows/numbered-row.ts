@@ -2,13 +2,15 @@
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { decoded, type Layout } from '../../../base/encoding/layout.ts'
 import { Row } from './rows.ts'
-import { ROW_VERSION, startKey } from './tables.ts'
+import { NUMBERED_SECOND_VERSION, ROW_VERSION, startKey } from './tables.ts'
 
 const SIZE_HINT = 128
 
 export interface NumberedTable<Fields> {
   readonly number: number
   readonly layout: Layout<Fields>
+  /** Version 2, for the rows that version 1 cannot represent. */
+  readonly second?: { readonly layout: Layout<Fields>; isNeeded(fields: Fields): boolean }
 }
 
 export class NumberedRow<Fields> extends Row {
@@ -33,17 +35,21 @@ export class NumberedRow<Fields> extends Row {
   }
 
   override writeValue(into: Writer): void {
-    this.#table.layout.write(into.uint8(ROW_VERSION), this.fields)
+    const { layout, second } = this.#table
+    if (second?.isNeeded(this.fields) === true)
+      second.layout.write(into.uint8(NUMBERED_SECOND_VERSION), this.fields)
+    else layout.write(into.uint8(ROW_VERSION), this.fields)
   }
 }
 
 /** The id and the fields of a stored row. Throws `BytesError`. */
 export function readNumbered<Fields>(
-  { layout }: NumberedTable<Fields>,
+  table: NumberedTable<Fields>,
   { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
 ): [id: number, fields: Fields] {
   const reader = new Reader(key, 2)
   const id = reader.uint64()
   reader.end()
+  const { layout } = value[0] === NUMBERED_SECOND_VERSION ? (table.second ?? table) : table
   return [id, decoded(layout, value, 1)]
 }

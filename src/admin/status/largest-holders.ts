@@ -1,0 +1,29 @@
+/** Finds the largest holder of each limit that has shares. A search visits every owner, so it runs only near the limit. */
+import { largestOf, ownerText } from '../../base/access/fair-share.ts'
+import type { TopicId } from '../../broker/machine/primitives.ts'
+import type { MachineView } from '../../broker/machine/view.ts'
+
+/** Returns the empty string if no holder has a name. */
+export type FindHolder = (view: MachineView) => string
+
+export function mqttHolder(table: keyof MachineView['mqtt']['holdings'] | 'shapes'): FindHolder {
+  return ({ mqtt }) => ownerText((table === 'shapes' ? mqtt.shapes : mqtt.holdings[table]).largest)
+}
+
+export function amqpHolder(table: keyof MachineView['amqp']['holdings']): FindHolder {
+  return ({ amqp }) => ownerText(amqp.holdings[table].largest)
+}
+
+export function topicHolder(amountOf: (view: MachineView, id: TopicId) => number | undefined): FindHolder {
+  return (view) => {
+    const topic = largestOf(view.topics(), ({ id }) => amountOf(view, id) ?? 0)
+    return topic === undefined ? '' : `topic "${topic.name}"`
+  }
+}
+
+export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']>): FindHolder {
+  return (view) => {
+    const group = largestOf(view.groups(), ({ id }) => view.groupHoldings(id)[table])
+    return group === undefined ? '' : `consumer group "${group.name}"`
+  }
+}
