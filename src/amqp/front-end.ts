@@ -11,7 +11,7 @@ export function amqpFrontEnd(core: Core): FrontEnd {
   serveStore(links.calls, broker.amqp)
   let service: ClientService | undefined
   return {
-    grpc: amqpService(core.calls, homeGroup, async () => {
+    grpc: amqpService(core, homeGroup, async () => {
       const { AmqpAdmin } = await import('./admin/amqp-admin.ts')
       return new AmqpAdmin(broker, config.group)
     }),

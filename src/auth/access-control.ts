@@ -10,7 +10,7 @@ import type { ForwardedCaller } from '../rpc/service.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText, lists } from './permission.ts'
-import { Principal } from './principal.ts'
+import { Principal, type Realm } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
 import { isProofOf, secretProof } from './secret-proof.ts'
 import { CLOCK_SKEW_MS_MAX } from './signed-time.ts'
@@ -31,12 +31,10 @@ export interface AccessSettings {
   readonly recoveryUser?: LocalUser | undefined
 }
 
-export interface AccessControlOptions {
+export interface AccessControlOptions extends Realm {
   readonly directory: UserDirectory
   /** Whether this member knows a leader and has applied what the group had committed a moment ago. */
   readonly isCurrent: () => boolean
-  /** The name that `Cluster:` entries are matched against. */
-  readonly cluster: string
   readonly clock: Clock
   readonly audit: AuditLog
   readonly settings: AccessSettings
@@ -147,7 +145,7 @@ export class AccessControl {
       return new AccessRefusal('unauthenticated', STALE_SIGNATURE, proven.name)
     }
     if (known?.isOf(proven) && known.used(provenSecret) && known.host === host) return known
-    return new Principal(proven, provenSecret, host, this.#options.cluster)
+    return new Principal(proven, provenSecret, host, this.#options)
   }
 
   /**
@@ -159,13 +157,13 @@ export class AccessControl {
     if (name === MEMBER.name) {
       if (this.#mode === 'enforce' && proof !== 'enforce')
         return new AccessRefusal('denied', NOT_ENFORCING, name)
-      return new Principal(MEMBER, MEMBER.secret, address, this.#options.cluster)
+      return new Principal(MEMBER, MEMBER.secret, address, this.#options)
     }
     for (const user of [this.#user(name), this.#recovery(name)]) {
       if (user === undefined) continue
       for (const secret of validSecrets(user, this.clock.wall())) {
         if (secret !== undefined && isProofOf(user, secret, proof)) {
-          return new Principal(user, secret, address, this.#options.cluster)
+          return new Principal(user, secret, address, this.#options)
         }
       }
     }
@@ -180,7 +178,7 @@ export class AccessControl {
       return this.#refusal(
         new AccessRefusal('unauthenticated', `user "${name}" is missing or disabled`, name),
       )
-    return known?.isOf(user) ? known : new Principal(user, user.secret, host, this.#options.cluster)
+    return known?.isOf(user) ? known : new Principal(user, user.secret, host, this.#options)
   }
 
   /** The users whose secrets `authenticate` may try, for credentials that need time to prepare for a secret. */
@@ -206,9 +204,7 @@ export class AccessControl {
         (one) => one !== undefined && principal.used(one),
       )
       if (user === undefined || secret === undefined) continue
-      return principal.isOf(user)
-        ? principal
-        : new Principal(user, secret, principal.host, this.#options.cluster)
+      return principal.isOf(user) ? principal : new Principal(user, secret, principal.host, this.#options)
     }
     return new AccessRefusal('unauthenticated', REVOKED, principal.name)
   }

@@ -1,5 +1,5 @@
 /** What a caller must be allowed to do: actions on resources, independent of any protocol. Pure. */
-import type { Action } from '../base/access/access.ts'
+import type { Action, Origin } from '../base/access/access.ts'
 
 /** Something that a call acts on. */
 export type Resource = NamedResource | MqttResource
@@ -30,6 +30,8 @@ export interface Permission {
   readonly resource: Resource
   /** The server found the resource, from a token or an id. A refusal names it only to a caller who may list it. */
   readonly isLookedUp?: true
+  /** Of a group that the request may create, so that it cannot be looked up. */
+  readonly origin?: Origin
 }
 
 /** A permission on the cluster that this member belongs to. */

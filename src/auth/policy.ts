@@ -1,47 +1,119 @@
 /** The decision: whether policy entries grant a permission. Any matching deny wins, and no match denies. Pure. */
-import type { Action, PolicyEntry, ResourceSelector } from '../base/access/access.ts'
+import type { Action, FindOrigin, Origin, PolicyEntry, ResourceSelector } from '../base/access/access.ts'
 import { includesAll } from '../base/access/access-text.ts'
+import { isJmsGroup } from '../base/amqp/names.ts'
 import { coversFilter, overlapsFilter, topicOfFilter } from './mqtt-policy.ts'
 import type { Permission, Resource } from './permission.ts'
 
 const DEAD_LETTER_PREFIX = '%DLQ%'
 const RETRY_PREFIX = '%RETRY%'
+/** A group can read the dead letters of another. No pattern reaches a name that derives in more steps than this. */
+const DERIVATIONS_MAX = 3
 
-/** `entries` are those that apply to the caller's source address. `cluster` is the name of this member's cluster. */
-export function grants(entries: readonly PolicyEntry[], cluster: string, permission: Permission): boolean {
-  const { actions, resource } = permission
-  const group = owningGroup(resource)
-  for (const action of actions) {
-    if (allows(entries, cluster, action, resource, group)) return true
+/** What the decision on a derived name needs besides the entries. */
+export interface Derivations {
+  readonly user: string
+  readonly findOrigin: FindOrigin
+}
+
+interface Policy {
+  readonly entries: readonly PolicyEntry[]
+  readonly cluster: string
+  readonly derivations: Derivations | undefined
+}
+
+type Verdict = 'allowed' | 'denied' | 'unmatched'
+
+/**
+ * `entries` are those that apply to the caller's source address. `cluster` is the name of this member's cluster. Without
+ * `derivations`, only names decide.
+ */
+export function grants(
+  entries: readonly PolicyEntry[],
+  cluster: string,
+  permission: Permission,
+  derivations?: Derivations,
+): boolean {
+  const policy = { entries, cluster, derivations }
+  for (const action of permission.actions) {
+    if (decide(policy, action, permission, 0) === 'allowed') return true
   }
   return false
 }
 
-function allows(
-  entries: readonly PolicyEntry[],
-  cluster: string,
+/** Whether the decision on the resource can depend on an `Origin`. */
+export function isDerived(resource: Resource): boolean {
+  return owningGroup(resource) !== undefined || (resource.type === 'Group' && isJmsGroup(resource.name ?? ''))
+}
+
+/** `depth` counts the derivations that have led to the resource. */
+function decide(
+  policy: Policy,
   action: Action,
-  resource: Resource,
-  group: Resource | undefined,
-): boolean {
+  asked: Pick<Permission, 'resource' | 'origin'>,
+  depth: number,
+): Verdict {
+  const { entries, cluster } = policy
+  const { resource } = asked
+  const group = owningGroup(resource)
+  const origin = asked.origin ?? originOf(policy, resource, group)
+  // An entry names the resource itself, names derived topics, or is any other pattern.
+  let isNamed = false
+  let isAmongDerived = false
   let isAllowed = false
   for (const { resource: selector, actions, decision } of entries) {
     // `All` does not grant Backup, but it denies it.
     if (!actions.includes(action) && !(decision === 'Deny' && includesAll(actions))) continue
     if (resource.isSome === true) {
       if (decision === 'Allow') isAllowed ||= overlaps(selector, cluster, resource)
-      else if (covers(selector, cluster, resource)) return false
+      else if (covers(selector, cluster, resource)) return 'denied'
     } else if (decision === 'Deny') {
-      if (overlaps(selector, cluster, resource)) return false
-      if (group !== undefined && covers(selector, cluster, group)) return false
-    } else if (group === undefined) {
-      isAllowed ||= covers(selector, cluster, resource)
+      if (overlaps(selector, cluster, resource)) return 'denied'
+      if (group !== undefined && covers(selector, cluster, group)) return 'denied'
+    } else if (selector.type === 'Namespace' && origin?.isJms === true) {
+      isAllowed ||= origin.topics.every((name) => covers(selector, cluster, { type: 'Topic', name }))
     } else {
       // `Topic:*` must not open the dead letters of a topic that is denied, so a topic entry has to name them.
-      isAllowed ||= covers(selector, cluster, namesDerivedTopics(selector) ? resource : group)
+      if (!covers(selector, cluster, namesDerivedTopics(selector) ? resource : (group ?? resource))) continue
+      isAllowed = true
+      isNamed ||= selector.pattern === 'Literal' && selector.type !== 'Namespace'
+      isAmongDerived ||= selector.type === 'Any' || selector.type === 'Topic'
     }
   }
-  return isAllowed
+  if (origin === undefined || isNamed) return isAllowed ? 'allowed' : 'unmatched'
+  if (
+    depth === DERIVATIONS_MAX ||
+    origin.topics.some((name) => decideTopic(policy, action, name, depth) === 'denied')
+  )
+    return 'denied'
+  const isListing = action === 'List' || (action === 'Get' && group === undefined)
+  const isReached =
+    !origin.isJms || isAmongDerived || isListing || (isAllowed && mayUseOrigin(policy, action, origin, depth))
+  return isAllowed && isReached ? 'allowed' : 'unmatched'
+}
+
+/** Only the owner of a subscription sends to or consumes what derives from it. Every action needs access to its topics. */
+function mayUseOrigin(policy: Policy, action: Action, { topics, owner }: Origin, depth: number): boolean {
+  if ((action === 'Pub' || action === 'Sub') && owner !== '' && owner !== policy.derivations?.user)
+    return false
+  return topics.every((name) =>
+    [action, 'Sub' as const].some((one) => decideTopic(policy, one, name, depth) === 'allowed'),
+  )
+}
+
+function decideTopic(policy: Policy, action: Action, name: string | undefined, depth: number): Verdict {
+  return decide(policy, action, { resource: { type: 'Topic', name } }, depth + 1)
+}
+
+/** Dead letters, retries and the groups of JMS have an origin. `group` is the `owningGroup` of the resource. */
+function originOf(
+  { derivations }: Policy,
+  { type, name = '' }: Resource,
+  group: Resource | undefined,
+): Origin | undefined {
+  if (group?.name !== undefined) return derivations?.findOrigin(group.name)
+  const origin = type === 'Group' && isJmsGroup(name) ? derivations?.findOrigin(name) : undefined
+  return origin?.isJms === true ? origin : undefined
 }
 
 /** The group of a `%DLQ%group` or `%RETRY%group+topic` topic. */

@@ -1,9 +1,17 @@
 /** An authenticated caller: one version of a user, seen from one source address. */
-import type { PolicyEntry, User } from '../base/access/access.ts'
+import type { FindOrigin, PolicyEntry, User } from '../base/access/access.ts'
 import type { Permission } from './permission.ts'
-import { grants } from './policy.ts'
+import { type Derivations, grants } from './policy.ts'
 import { secretProof } from './secret-proof.ts'
 import { entriesFor } from './source-address.ts'
+
+/** What the decisions of all principals of a member depend on. */
+export interface Realm {
+  /** The name that `Cluster:` entries are matched against. */
+  readonly cluster: string
+  /** Absent where there are no consumer groups. */
+  readonly findOrigin?: FindOrigin | undefined
+}
 
 /** Immutable. `AccessControl.refresh` returns the principal that replaces it after a change. */
 export class Principal {
@@ -14,16 +22,18 @@ export class Principal {
   readonly #user: User
   readonly #secret: string
   readonly #cluster: string
+  readonly #derivations: Derivations | undefined
   readonly #entries: readonly PolicyEntry[]
 
   /** `secret` is the one that the caller proved to know. */
-  constructor(user: User, secret: string, host: string, cluster: string) {
+  constructor(user: User, secret: string, host: string, { cluster, findOrigin }: Realm) {
     this.name = user.name
     this.isSuper = user.type === 'Super'
     this.host = host
     this.#user = user
     this.#secret = secret
     this.#cluster = cluster
+    this.#derivations = findOrigin && { user: user.name, findOrigin }
     this.#entries = entriesFor(user.entries, host)
   }
 
@@ -34,7 +44,7 @@ export class Principal {
 
   /** A super user has every permission. */
   may(permission: Permission): boolean {
-    return this.isSuper || grants(this.#entries, this.#cluster, permission)
+    return this.isSuper || grants(this.#entries, this.#cluster, permission, this.#derivations)
   }
 
   /** Whether the caller authenticated with `secret`. */

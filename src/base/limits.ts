@@ -20,6 +20,7 @@ export const NAME_BYTES_MAX = 255
 export const TOPIC_NAME_LENGTH_MAX = 127
 export const GROUP_NAME_LENGTH_MAX = 120
 export const MESSAGE_ID_BYTES_MAX = 256
+export const MESSAGE_GROUP_BYTES_MAX = 63
 export const CLIENT_ID_BYTES_MAX = 512
 
 // Requests

@@ -24,7 +24,7 @@ import { AmqpLeader } from './amqp/amqp-leader.ts'
 import { amqpMaintenanceJob } from './amqp/amqp-maintenance.ts'
 import { amqpReads } from './amqp/amqp-reads.ts'
 import type { AmqpStore } from './amqp/amqp-store.ts'
-import type { MayCreate } from './amqp/destinations.ts'
+import type { May } from './amqp/destinations.ts'
 import { RecentResets } from './classic/recent-resets.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
@@ -156,7 +156,7 @@ export class Broker {
   /** Its `submit` works only on the leader. */
   readonly amqp: AmqpStore
   /** Set by the member's wiring once access control exists. It is asked only about clients that have a user. */
-  amqpMayCreate: MayCreate = () => false
+  amqpMay: May = () => false
   readonly leases: Leases
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
@@ -480,7 +480,8 @@ export class Broker {
       space: groupSpace,
       room: this.room,
       memory: options.memory,
-      mayCreate: (client, topic) => this.amqpMayCreate(client, topic),
+      may: (client, action, topic) => this.amqpMay(client, action, topic),
+      retentionBytes: () => settings.retention.bytes ?? this.diskGuard.totalBytes,
       storeTime: () => this.storeTime(),
       now,
     })

@@ -4,11 +4,11 @@ import { dirname } from 'node:path'
 import { AccessControl, type AccessSettings, type LocalUser } from '../auth/access-control.ts'
 import { AuditLog } from '../auth/audit-log.ts'
 import { Freshness, type ReadBarrier } from '../auth/freshness.ts'
-import { onTopic } from '../auth/permission.ts'
+import { onSome, onTopic } from '../auth/permission.ts'
 import { Principal } from '../auth/principal.ts'
 import { REFUSAL_REASONS } from '../auth/refusal.ts'
 import { hostOf } from '../auth/source-address.ts'
-import type { UserDirectory } from '../base/access/access.ts'
+import type { Action, FindOrigin, UserDirectory } from '../base/access/access.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { AuthConfig, BrokerConfig } from '../config/config.ts'
@@ -72,6 +72,7 @@ export interface MemberAccessOptions {
   /** `listen.client` must be the address that the client port is bound to. */
   readonly config: BrokerConfig
   readonly directory: UserDirectory
+  readonly findOrigin?: FindOrigin
   readonly barrier: ReadBarrier
   readonly clock: Clock
   readonly logger: Logger
@@ -92,6 +93,7 @@ export class MemberAccess {
       directory,
       isCurrent: () => this.#freshness.isCurrent,
       cluster: config.cluster,
+      findOrigin: options.findOrigin,
       clock,
       audit: setup.audit,
       settings: this.#settings(),
@@ -110,10 +112,13 @@ export class MemberAccess {
     this.control.audit.flush()
   }
 
-  /** Whether a client that any member has authenticated may create a topic. */
-  mayCreateTopic(user: string, peerAddress: string, topic: string): boolean {
+  /** Whether a client that any member has authenticated has a permission on a topic, or without one on any topic. */
+  mayUseTopic(user: string, peerAddress: string, action: Action, topic: string | undefined): boolean {
     const principal = this.control.principalOf(user, hostOf(peerAddress))
-    return principal instanceof Principal && principal.may(onTopic(topic, 'Create'))
+    return (
+      principal instanceof Principal &&
+      principal.may(topic === undefined ? onSome('Topic', action) : onTopic(topic, action))
+    )
   }
 
   /** The security notes that `status` shows. */

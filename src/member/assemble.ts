@@ -13,6 +13,7 @@ import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { groupOrigin } from '../broker/access/group-origin.ts'
 import { Broker, type BrokerEvents } from '../broker/broker.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { sentCount } from '../broker/machine/index.ts'
@@ -221,12 +222,13 @@ export async function assemble(
     setup: setup.access,
     config,
     directory: machine.users,
+    findOrigin: (group) => groupOrigin(machine, group),
     barrier,
     clock,
     logger: logger.child({ part: 'access' }),
   })
-  broker.amqpMayCreate = ({ user, peerAddress }, topic) =>
-    memberAccess.mayCreateTopic(user, peerAddress, topic)
+  broker.amqpMay = ({ user, peerAddress }, action, topic) =>
+    memberAccess.mayUseTopic(user, peerAddress, action, topic)
 
   const groups = new MemberBrokerGroups({
     config,

@@ -62,8 +62,10 @@ function toSend(address: string): Permission[] {
 /** The store lets only its own connection read a temporary. */
 function toReceive({ address, subscription }: Source, containerId: string): Permission[] {
   const needs = isTemporaryAddress(address) ? [] : [onTopic(topicOfAddress(address), 'Sub')]
-  if (subscription !== undefined) needs.push(onGroup(subscriptionGroupName(subscription, containerId), 'Sub'))
-  return needs
+  if (subscription === undefined || isTemporaryAddress(address)) return needs
+  // The store refuses the subscription of another user.
+  const origin = { isJms: true, topics: [topicOfAddress(address)], owner: '' }
+  return [...needs, { ...onGroup(subscriptionGroupName(subscription, containerId), 'Sub'), origin }]
 }
 
 function faultOf(fault: AccessFault | undefined): Fault | undefined {

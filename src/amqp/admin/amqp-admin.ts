@@ -20,6 +20,7 @@ import type {
   AmqpQueue,
   AmqpSubscription,
 } from '../../rpc/generated/amqp-types.ts'
+import { backlogPlace, keyOf } from './listings.ts'
 
 export class AmqpAdmin extends HomeAdmin<AmqpCalls> {
   constructor(broker: Broker, ownGroup: string) {
@@ -88,10 +89,7 @@ function connectionOperations(
 function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperations {
   return {
     async ListQueues(request) {
-      const placeOf = ({ address, backlog }: AmqpQueue): Place | undefined =>
-        address.includes(request.contains)
-          ? { weight: request.largestBacklogFirst ? backlog : 0, key: address }
-          : undefined
+      const placeOf = (row: AmqpQueue): Place | undefined => backlogPlace(row, request)
       const { rows, total, next } = await selectPage(
         await describeQueues(machine, scheduler),
         placeOf,
@@ -102,10 +100,7 @@ function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperatio
     },
 
     async ListSubscriptions(request) {
-      const placeOf = ({ id, name, containerId, address, backlog }: AmqpSubscription): Place | undefined =>
-        [name, containerId, address].some((text) => text.includes(request.contains))
-          ? { weight: request.largestBacklogFirst ? backlog : 0, key: keyOf(name, id) }
-          : undefined
+      const placeOf = (row: AmqpSubscription): Place | undefined => backlogPlace(row, request)
       const { rows, total, next } = await selectPage(
         describeSubscriptions(machine, [...machine.amqp.subscriptions.values()]),
         placeOf,
@@ -122,11 +117,6 @@ function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperatio
       return {}
     },
   }
-}
-
-/** Names are not unique, but the keys of a list must be. */
-function keyOf(name: string, id: number): string {
-  return `${name}\0${id}`
 }
 
 function describeConnection(view: MachineView, connection: Connection): AmqpConnection {

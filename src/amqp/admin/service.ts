@@ -1,21 +1,35 @@
 /** `dledger.v1.Amqp` on the client port. Each request goes unchanged to the leader of the home group. */
+import type { AccessControl } from '../../auth/access-control.ts'
+import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onCluster } from '../../auth/permission.ts'
+import { AccessRefusal } from '../../auth/refusal.ts'
 import { type AccessRules, typedRules } from '../../auth/rule.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { GrpcServices } from '../../core/front-end.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeService } from '../../core/holder/home-service.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
-import type { AmqpCalls, AmqpIdRequest } from '../../rpc/generated/amqp-types.ts'
+import type {
+  AmqpCalls,
+  AmqpIdRequest,
+  AmqpQueueList,
+  AmqpSubscriptionList,
+  ListAmqpBacklogsRequest,
+} from '../../rpc/generated/amqp-types.ts'
+import { callsOf } from '../../rpc/protos.ts'
+import type { Method } from '../../rpc/service.ts'
+import { failureOf } from '../../rpc/status.ts'
 import type { AmqpAdmin } from './amqp-admin.ts'
+import { seesAddress, visibleBacklogs } from './listings.ts'
 
 const SERVICE = 'dledger.v1.Amqp'
 
 export function amqpService(
-  calls: Calls,
+  { calls, access }: { readonly calls: Calls; readonly access: AccessControl },
   locator: Pick<GroupLocator, 'at'>,
   open: () => Promise<AmqpAdmin>,
 ): GrpcServices {
-  return homeService<AmqpCalls>({
+  const service = homeService<AmqpCalls>({
     calls,
     locator,
     open,
@@ -26,6 +40,31 @@ export function amqpService(
     changing: ['Disconnect', 'DeleteSubscription'],
     rules: amqpRules(),
   })
+  return { ...service, methods: service.methods.map((method) => withVisibleBacklogs(method, access)) }
+}
+
+function withVisibleBacklogs(method: Method, access: AccessControl): Method {
+  const { ListQueues, ListSubscriptions } = callsOf(SERVICE)
+  const call = [ListQueues, ListSubscriptions].find((one) => one?.path === method.path)
+  if (call === undefined || method.type !== 'unary') return method
+  const handle: typeof method.handle = async (context, bytes) => {
+    if (access.mode !== 'enforce') return method.handle(context, bytes)
+    const caller = authenticateCall(access, context)
+    if (caller instanceof AccessRefusal) throw failureOf(new BrokerError('FORBIDDEN', caller.message))
+    if (caller.isSuper) return method.handle(context, bytes)
+    const list = async (request: ListAmqpBacklogsRequest): Promise<AmqpQueueList | AmqpSubscriptionList> => {
+      const response = await method.handle(context, Buffer.from(call.request.encode(request)))
+      return call.response.decode(response) as AmqpQueueList | AmqpSubscriptionList
+    }
+    try {
+      return call.response.encode(
+        await visibleBacklogs(caller, call.request.decode(bytes) as ListAmqpBacklogsRequest, list),
+      )
+    } catch (error) {
+      throw error instanceof BrokerError ? failureOf(error) : error
+    }
+  }
+  return { ...method, handle }
 }
 
 /** As for other clients, these need the cluster. docs/reference/permissions.md has the same table. */
@@ -38,7 +77,13 @@ export function amqpRules(): AccessRules {
   return typedRules<AmqpCalls>(SERVICE, {
     GetSummary: reading,
     ListConnections: reading,
-    GetConnection: reading,
+    GetConnection: {
+      ...reading,
+      filter: (detail, caller) => ({
+        ...detail,
+        links: detail.links.filter(({ address }) => seesAddress(caller, address)),
+      }),
+    },
     ListQueues: reading,
     ListSubscriptions: reading,
     Disconnect: changing('AmqpConnection'),

@@ -58,6 +58,19 @@ export interface User {
   readonly updatedAtMs: number
 }
 
+/** Where the messages of a consumer group come from, and so those of its dead letters and retries. */
+export interface Origin {
+  /** The broker chose the name of the group, so a pattern of names cannot tell it from the groups of other users. */
+  readonly isJms: boolean
+  /** `undefined` stands for a topic that is no longer known, which could be any. */
+  readonly topics: readonly (string | undefined)[]
+  /** The user of a JMS subscription; otherwise empty. */
+  readonly owner: string
+}
+
+/** `undefined` if this member knows nothing of the group. */
+export type FindOrigin = (group: string) => Origin | undefined
+
 /** The users in one member's applied state. */
 export interface UserDirectory {
   user(name: string): User | undefined

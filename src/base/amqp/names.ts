@@ -41,6 +41,11 @@ export function queueGroupName(topic: string): string {
   return shortened(QUEUE_GROUP_PREFIX + topic, GROUP_NAME_LENGTH_MAX)
 }
 
+/** The inverse of `queueGroupName`, unless that has shortened the name. `undefined` for any other group. */
+export function topicOfQueueGroup(group: string): string | undefined {
+  return group.startsWith(QUEUE_GROUP_PREFIX) ? group.slice(QUEUE_GROUP_PREFIX.length) : undefined
+}
+
 /** The consumer group of a named subscription. A global one does not depend on the container id. */
 export function subscriptionGroupName(
   key: { readonly name: string; readonly isGlobal: boolean; readonly isDurable: boolean },

@@ -12,6 +12,7 @@ import {
   LEDGER_NAME_LENGTH_MAX,
   LIST_ITEMS_MAX,
   LITE_TOPIC_NAME_BYTES_MAX,
+  MESSAGE_GROUP_BYTES_MAX,
   NAME_BYTES_MAX,
   TOPIC_NAME_LENGTH_MAX,
 } from '../limits.ts'
@@ -99,6 +100,14 @@ export function checkGroup(name: string | undefined = ''): string {
 /** Throws ILLEGAL_LITE_TOPIC. */
 export function checkLiteTopic(name: string): string {
   return checkName(LITE_TOPIC_NAME, name)
+}
+
+/** Why a message group is refused. Control characters would separate properties in the classic format. */
+export function messageGroupFault(group: string): string | undefined {
+  if (group.trim() === '') return 'message group cannot be blank'
+  if (!fitsUtf8(group, MESSAGE_GROUP_BYTES_MAX))
+    return `a message group has at most ${MESSAGE_GROUP_BYTES_MAX} bytes`
+  return /\p{Cc}/u.test(group) ? 'message group cannot contain a control character' : undefined
 }
 
 /** Throws BAD_REQUEST. */

@@ -32,7 +32,9 @@ import { Destinations, type DestinationsOptions } from './destinations.ts'
 import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-planner.ts'
 import { KeyedLocks } from './keyed-locks.ts'
 import { refusalOf } from './refusals.ts'
+import { textRefusal } from './request-texts.ts'
 import { Resends } from './resends.ts'
+import { TemporaryAllowance, type TemporaryAllowanceOptions } from './temporary-allowance.ts'
 
 /** After this many postponements a link's take waits for its turn, so that its consumer cannot starve. */
 const POSTPONED_TAKES_MAX = 3
@@ -43,6 +45,7 @@ const MEMORY_LIMIT = 'AMQP connections, consumers and temporary destinations hav
 export type AmqpLeaderOptions = HomeLeaderOptions &
   DestinationsOptions &
   BatchSendsOptions &
+  TemporaryAllowanceOptions &
   GrantPlannerOptions & {
     readonly log: Pick<ReplicatedLog, 'commitIndex' | 'waitApplied'>
     readonly deduplicator: Pick<Deduplicator, 'proposeMixed' | 'hasFormerKeys'>
@@ -65,11 +68,13 @@ export class AmqpLeader {
   readonly #groups = new KeyedLocks<number>()
   readonly #resends: Resends
   #memory = new PlannerMemory()
+  readonly #allowance: TemporaryAllowance
   readonly #growth = new PendingGrowth()
 
   constructor(options: AmqpLeaderOptions) {
     this.#options = options
     this.#resends = new Resends(options)
+    this.#allowance = new TemporaryAllowance(options)
   }
 
   /** Other leaders will change what this one remembers. */
@@ -102,7 +107,7 @@ export class AmqpLeader {
     const { groups, postponed } = this.#scheduleTakes(batch, taking)
     return this.#groups.run(groups, async () => {
       const planner = new GrantPlanner(this.#options, this.#memory, taking, postponed)
-      const sends = new BatchSends(this.#options, destinations, batch)
+      const sends = new BatchSends(this.#options, destinations, this.#allowance, batch)
       return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, sends, planner), sends)
     })
   }
@@ -190,7 +195,7 @@ export class AmqpLeader {
   /** `undefined` if the batch must end before the request. */
   #convert(request: Request, conversion: Conversion): Operation | Promise<Operation | undefined> {
     const { type } = request
-    const refusal = this.#memoryRefusal(request, conversion)
+    const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
     if (refusal !== undefined) return refusal
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)
     if (type !== 'send' && type !== 'commit' && type !== 'attach' && type !== 'resolve') return request

@@ -23,6 +23,7 @@ import type { MessageRecall } from '../timer/recall.ts'
 import type { Destinations } from './destinations.ts'
 import { refusalOf } from './refusals.ts'
 import type { IdentityParts } from './resends.ts'
+import type { TemporaryAllowance } from './temporary-allowance.ts'
 
 export interface BatchSendsOptions {
   readonly view: Pick<MachineView, 'level'>
@@ -40,6 +41,7 @@ export class BatchSends {
   readonly identities = new Map<Uint8Array, IdentityParts>()
   readonly #options: BatchSendsOptions
   readonly #destinations: Destinations
+  readonly #allowance: TemporaryAllowance
   readonly #idPrefix: string
   #count = 0
   /** What the admitted messages add to the data that retention keeps. */
@@ -48,9 +50,15 @@ export class BatchSends {
   #hasCheckedResources = false
   #exhaustion: Refused | undefined
 
-  constructor(options: BatchSendsOptions, destinations: Destinations, batch: Batch<unknown>) {
+  constructor(
+    options: BatchSendsOptions,
+    destinations: Destinations,
+    allowance: TemporaryAllowance,
+    batch: Batch<unknown>,
+  ) {
     this.#options = options
     this.#destinations = destinations
+    this.#allowance = allowance
     this.#idPrefix = batchIdPrefix(batch)
   }
 
@@ -75,6 +83,8 @@ export class BatchSends {
             'tooLarge',
             `the stored messages of a transaction have at most ${BATCH_BYTES_MAX} bytes`,
           )
+        const excess = temporary && this.#allowance.charge(connection, temporary, stored.length)
+        if (excess !== undefined) return excess
         if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
         messages.push({ topicId: topic?.id ?? 0, temporary: temporary?.id ?? 0, queueId, stored })

@@ -1,4 +1,5 @@
 /** Finds, checks and creates the topics of AMQP addresses on the leader. */
+import type { Action } from '../../base/access/access.ts'
 import { NAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import {
   isTemporaryAddress,
@@ -16,20 +17,25 @@ import { deliveryRefusal, requireWritable } from '../catalog/topic-rules.ts'
 import { parseSelector } from '../filter/jms/selector.ts'
 import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/amqp-rows.ts'
 import type { Request, Source } from '../machine/amqp/operations.ts'
+import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../machine/index.ts'
 import type { MachineView, TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
-/** Whether the user of a connection has the permission Create on a topic. */
-export type MayCreate = (client: Pick<ConnectionFields, 'user' | 'peerAddress'>, topic: string) => boolean
+/** Whether the user of a connection has a permission on a topic, or without one on any topic. */
+export type May = (
+  client: Pick<ConnectionFields, 'user' | 'peerAddress'>,
+  action: Action,
+  topic?: string,
+) => boolean
 
 export interface DestinationsOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'propose'>
   readonly names: Pick<NameResolver, 'peers'>
   readonly settings: Pick<GroupSettings, 'createsAmqpTopics'>
-  readonly mayCreate: MayCreate
+  readonly may: May
 }
 
 export type Target =
@@ -76,6 +82,8 @@ export class Destinations {
       throw new BrokerError('TOPIC_NOT_FOUND', 'the temporary destination does not exist')
     }
     const topic = this.#topic(address, connection)
+    checkTopic(topic.name)
+    this.#requireDerived(connection, 'Pub', topic)
     requireWritable(topic)
     return { topic }
   }
@@ -85,6 +93,7 @@ export class Destinations {
     parseSelector(selector)
     if (isTemporaryAddress(address)) return
     const topic = this.#topic(address, connection)
+    this.#requireDerived(connection, 'Sub', topic)
     const failure = this.#failures.get(topic.name)
     if (failure !== undefined) throw failure
     const others = this.#elsewhere.get(topic.name) ?? []
@@ -99,6 +108,16 @@ export class Destinations {
     const isClaiming = mode === 'queue' || mode === 'subscription'
     const refusal = deliveryRefusal(isClaiming ? this.#options.view.group(name) : undefined, topic)
     if (refusal !== undefined) throw refusal
+  }
+
+  /** The member that has authorized the client may be in another broker group, which knows no origin of the topic. */
+  #requireDerived({ fields }: Connection, action: Action, { name }: TopicView): void {
+    const isDerived = name.startsWith(DEAD_LETTER_PREFIX) || isRetryTopic(name)
+    if (isDerived && fields.user !== '' && !this.#options.may(fields, action, name))
+      throw new BrokerError(
+        'FORBIDDEN',
+        `user "${fields.user}" lacks the permission ${action} on Topic:${name}`,
+      )
   }
 
   #topic(address: string, connection: Connection): TopicView {
@@ -143,14 +162,14 @@ export class Destinations {
 
   /** The refusal is committed, so it needs no read barrier. */
   #creationRefusal(name: string, { fields }: Connection): BrokerError | undefined {
-    const { view, settings, mayCreate } = this.#options
+    const { view, settings, may } = this.#options
     const others = this.#elsewhere.get(name) ?? []
     if (others.length > 0)
       return missing(
         `topic ${name} is in broker group ${others.join(', ')}, and AMQP clients use only the home group`,
       )
     const isEnabled = settings.createsAmqpTopics
-    const isConfined = fields.user !== '' && !mayCreate(fields, name)
+    const isConfined = fields.user !== '' && !may(fields, 'Create', name)
     return autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(view), isLookUp: true })
   }
 }

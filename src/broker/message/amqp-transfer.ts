@@ -9,6 +9,7 @@ import { WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_ID_BYTES_MAX, MESSAGE_PROPERTIES_COUNT_MAX, NAME_BYTES_MAX } from '../../base/limits.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
+import { messageGroupFault } from '../../base/text/request-rules.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
 import { tagHash } from '../filter/tag-filter.ts'
 import {
@@ -76,6 +77,8 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   const sections = readSections(bytes)
   const { header, head, bodyPrefix, body, footer, properties } = sections
   const { groupId = '', subject = '', messageId, createdAtMs = 0 } = properties
+  const groupFault = groupId === '' ? undefined : messageGroupFault(groupId)
+  if (groupFault !== undefined) throw new BrokerError('BAD_REQUEST', groupFault)
   const dueMs = dueMsOf(sections, context)
   const messageType = typeOf(dueMs !== undefined, groupId !== '', topic)
   const priority = header.priority ?? DEFAULT_PRIORITY

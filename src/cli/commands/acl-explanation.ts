@@ -2,7 +2,7 @@
 import { entryText } from '../../admin/access/access-admin.ts'
 import { parseEntry } from '../../admin/access/access-changes.ts'
 import type { Permission } from '../../auth/permission.ts'
-import { grants } from '../../auth/policy.ts'
+import { grants, isDerived } from '../../auth/policy.ts'
 import { entriesFor } from '../../auth/source-address.ts'
 import type { PolicyEntry } from '../../base/access/access.ts'
 import type { AclEntry, UserDetail } from '../../rpc/generated/access-types.ts'
@@ -10,6 +10,9 @@ import { UsageError } from '../exit-codes.ts'
 
 /** Beside this entry, only a deny can refuse. */
 const ALLOW_ALL = parseEntry({ resource: '*', actions: ['All'], sourceIps: [], decision: 'Allow' })
+/** Only a member knows the origin of a name. */
+const DERIVED =
+  '; unless the entry names it exactly, the topics and the owner of its consumer group also decide'
 
 export interface Explanation {
   readonly allowed: boolean
@@ -40,7 +43,7 @@ export function explainDecision(
   if (grants(applying, cluster, permission)) {
     return {
       allowed: true,
-      reason: 'an entry allows it and none denies it',
+      reason: `an entry allows it and none denies it${isDerived(permission.resource) ? DERIVED : ''}`,
       entries: applying.map(entryText),
     }
   }

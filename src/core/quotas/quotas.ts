@@ -21,8 +21,8 @@ import {
 import { RefusalPacer } from './refusal-pacer.ts'
 
 const NONE: readonly Quota[] = []
-/** A retry topic belongs to the namespace of its consumer group. */
-const NAMESPACE = /^(?:%RETRY%)?([^%]+)%/
+/** A retry or dead letter topic belongs to the namespace of its consumer group or JMS queue. */
+const NAMESPACE = /^(?:%RETRY%|%DLQ%(?:JMS_QUEUE_)?)?([^%]+)%/
 
 export interface QuotasOptions {
   readonly view: Pick<MachineView, 'settings' | 'settingsVersion'>

@@ -6,6 +6,7 @@
  */
 import {
   MESSAGE_BODY_BYTES_MAX,
+  MESSAGE_GROUP_BYTES_MAX,
   MESSAGE_ID_BYTES_MAX,
   MESSAGE_OVERHEAD_BYTES_MAX,
   MESSAGE_PROPERTIES_BYTES_MAX,
@@ -20,10 +21,9 @@ import { hasControl, hasPipe, isBlank } from './text-rules.ts'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
 import { WireReader } from '../../base/encoding/wire.ts'
 import { utf8Text } from '../../base/bytes.ts'
-import { checkLiteTopic } from '../../base/text/request-rules.ts'
+import { checkLiteTopic, messageGroupFault } from '../../base/text/request-rules.ts'
 
 const RECOVERY_MS_MAX = 3600_000
-const MESSAGE_GROUP_BYTES_MAX = 63
 /** At most 15 digits (about 30,000 years), so that adding it to a timestamp gives a safe integer. */
 const TIME_TO_LIVE = /^[1-9]\d{0,14}$/
 
@@ -186,11 +186,9 @@ function checkTyped(message: MessageScan, nowMs: number, delayMsMax: number): vo
 }
 
 function checkMessageGroup(bytes: Uint8Array, start: number, end: number): void {
-  if (isBlank(bytes, start, end)) refuse(Code.ILLEGAL_MESSAGE_GROUP, 'message group cannot be blank')
-  if (end - start > MESSAGE_GROUP_BYTES_MAX) {
-    refuse(Code.ILLEGAL_MESSAGE_GROUP, `a message group has at most ${MESSAGE_GROUP_BYTES_MAX} bytes`)
-  }
-  if (hasControl(bytes, start, end)) {
-    refuse(Code.ILLEGAL_MESSAGE_GROUP, 'message group cannot contain a control character')
-  }
+  // A valid group is not decoded.
+  if (end - start <= MESSAGE_GROUP_BYTES_MAX && !isBlank(bytes, start, end) && !hasControl(bytes, start, end))
+    return
+  const fault = messageGroupFault(utf8Text(bytes.subarray(start, end)))
+  if (fault !== undefined) refuse(Code.ILLEGAL_MESSAGE_GROUP, fault)
 }

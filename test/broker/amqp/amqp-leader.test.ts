@@ -32,7 +32,7 @@ function delayedBy({ sim }: AmqpWorld, ms: number, body = 'later'): object {
 test('a missing topic is created as MIXED with one queue, if the setting and the user allow it', async () => {
   const world = await AmqpWorld.start()
   const { broker } = world.sim
-  broker.amqpMayCreate = ({ user }, topic) => topic.startsWith(user)
+  broker.amqpMay = ({ user }, _, topic = '') => topic.startsWith(user)
   const [connection, confined] = [await world.open(), await world.open({ user: 'ann' })]
   expect(
     await world.outcomes(

@@ -18,6 +18,8 @@ export function amqpFaults(state: MachineState): string[] {
   }
   checkIndexes(amqp, rule)
   checkHoldings(amqp, rule)
+  for (const id of amqp.deadLetterOrigins.keys())
+    rule(state.topics.byId.has(id), 'the origin of dead letters has a topic')
   for (const connection of amqp.connections.values()) {
     const { holder, containerId, isSole } = connection.fields
     rule(amqp.holders.get(holder) === connection.holder, 'a connection has a holder')

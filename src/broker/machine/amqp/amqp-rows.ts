@@ -11,6 +11,7 @@ import {
   TABLE_AMQP_LINK,
   TABLE_AMQP_SUBSCRIPTION,
   TABLE_AMQP_TEMPORARY,
+  TABLE_DEAD_LETTER_ORIGIN,
 } from '../rows/tables.ts'
 import { RESULTS, SOURCE, TEMPORARY_KIND } from './amqp-codec.ts'
 import type { Result, Source } from './operations.ts'
@@ -106,6 +107,17 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
     for (const { fields } of this.links) if (!fields.isLookup) return true
     return false
   }
+}
+
+/** The ended subscriptions whose dead letters a topic holds. The id of the row is that of the topic. */
+export interface DeadLetterOriginFields {
+  user: string
+  topics: readonly string[]
+}
+
+export const DEAD_LETTER_ORIGINS: NumberedTable<DeadLetterOriginFields> = {
+  number: TABLE_DEAD_LETTER_ORIGIN,
+  layout: struct<DeadLetterOriginFields>({ user: TEXT, topics: list(TEXT) }),
 }
 
 /** An unconsumed message before the cursor of a temporary queue. */

@@ -13,6 +13,7 @@ import {
   type Connection,
   type ConnectionFields,
   COUNTERS,
+  type DeadLetterOriginFields,
   Holder,
   HOLDERS,
   type Link,
@@ -56,6 +57,7 @@ export type AmqpView = Readonly<
     | 'byFeed'
     | 'subscriptions'
     | 'byGroup'
+    | 'deadLetterOrigins'
     | 'temporaries'
     | 'byAddress'
     | 'byQueue'
@@ -78,6 +80,8 @@ export class AmqpState {
   readonly byFeed = new Map<number, Set<Link>>()
   readonly subscriptions = new Map<number, Subscription>()
   readonly byGroup = new Map<GroupId, Subscription>()
+  /** By the id of the dead letter topic, in no defined order. */
+  readonly deadLetterOrigins = new Map<TopicId, NumberedRow<DeadLetterOriginFields>>()
   readonly temporaries = new Map<number, Temporary>()
   readonly byAddress = new Map<string, Temporary>()
   readonly byQueue = new Map<QueueNumber, Temporary>()
@@ -203,6 +207,13 @@ export class AmqpState {
       SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source),
     )
     this.#rows.remove(subscription)
+  }
+
+  /** Call it when a topic is deleted. */
+  removeDeadLetterOrigin(topicId: TopicId): void {
+    const origin = this.deadLetterOrigins.get(topicId)
+    this.deadLetterOrigins.delete(topicId)
+    if (origin !== undefined) this.#rows.remove(origin)
   }
 
   addTemporary(temporary: Temporary): void {

@@ -1,10 +1,12 @@
 /** Loads the rows of AMQP. */
 import type { RowSink } from '../rows/load-rows.ts'
 import { checked, NumberedLoader, type TableReader } from '../rows/numbered-loader.ts'
+import { NumberedRow } from '../rows/numbered-row.ts'
 import {
   Connection,
   CONNECTIONS,
   COUNTERS,
+  DEAD_LETTER_ORIGINS,
   Holder,
   HOLDERS,
   Link,
@@ -16,9 +18,16 @@ import {
 } from './amqp-rows.ts'
 import { LOST } from './lost-connections.ts'
 
-export const AMQP_TABLES = [COUNTERS, HOLDERS, CONNECTIONS, SUBSCRIPTIONS, TEMPORARIES, LINKS, LOST].map(
-  ({ number }) => number,
-)
+export const AMQP_TABLES = [
+  COUNTERS,
+  HOLDERS,
+  CONNECTIONS,
+  SUBSCRIPTIONS,
+  TEMPORARIES,
+  LINKS,
+  LOST,
+  DEAD_LETTER_ORIGINS,
+].map(({ number }) => number)
 
 /** The tables in the order of their references. Queues must be loaded. */
 export function amqpReaders(sink: RowSink): TableReader[] {
@@ -48,6 +57,11 @@ export function amqpReaders(sink: RowSink): TableReader[] {
       const subscription = new Subscription(SUBSCRIPTIONS, id, fields)
       amqp.addSubscription(subscription)
       return subscription
+    }),
+    loader.reader(DEAD_LETTER_ORIGINS, (id, fields) => {
+      const origin = new NumberedRow(DEAD_LETTER_ORIGINS, id, fields)
+      amqp.deadLetterOrigins.set(id, origin)
+      return origin
     }),
     loader.reader(
       TEMPORARIES,

@@ -5,6 +5,7 @@ import { deleteGroup } from '../catalog/catalog-commands.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, Subscription, SUBSCRIPTIONS } from './amqp-rows.ts'
+import { keepOrigin, originRefusal } from './dead-letter-origins.ts'
 import { readingGroup } from './jms-groups.ts'
 import { type Refused, refusedAs, type Source, type SubscriptionKey } from './operations.ts'
 import { tableRefusal } from './table-limits.ts'
@@ -24,7 +25,11 @@ export function subscribe(
 ): Subscription | Refused {
   const known = findSubscription(state, connection, key)
   if (known === undefined)
-    return limitRefusal(state, connection) ?? create(state, connection, source, key, topic)
+    return (
+      limitRefusal(state, connection) ??
+      originRefusal(state, connection, key) ??
+      create(state, connection, source, key, topic)
+    )
   if (!(known instanceof Subscription)) return known
   const { isShared, selector, noLocal } = known.fields.source
   if (isShared !== source.isShared)
@@ -65,6 +70,7 @@ export function isDeletable({ bulk, groups }: MachineState, { fields }: Subscrip
 /** Deletes it with its links and its group. The dead letters stay. Rule: it `isDeletable`. */
 export function endSubscription(state: MachineState, subscription: Subscription): void {
   state.amqp.removeSubscription(subscription)
+  keepOrigin(state, subscription)
   const group = state.groups.byId.get(subscription.fields.groupId)
   if (group !== undefined) deleteGroup(state, { type: 'deleteGroup', name: group.name })
 }

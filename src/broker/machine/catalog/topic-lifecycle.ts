@@ -57,6 +57,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   endForwardsOf(state, topic)
   removePlacement(state.rows, topic)
   if (topic.mappingRow !== undefined) state.rows.remove(topic.mappingRow)
+  state.amqp.removeDeadLetterOrigin(topic.id)
   state.settings.unsetAll('topic', topic.name)
   state.topics.remove(topic)
   state.rows.remove(topic)

@@ -41,6 +41,7 @@
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
  *   116 lost connection   u64 id                               see `lost-connections.ts`
+ *   126 dead letter origin u64 topic id                        see `dead-letter-origins.ts`
  *
  * Every value starts with a u8 version.
  */
@@ -105,6 +106,7 @@ export const TABLE_AMQP_SUBSCRIPTION = 113
 export const TABLE_AMQP_TEMPORARY = 114
 export const TABLE_AMQP_LINK = 115
 export const TABLE_AMQP_LOST = 116
+export const TABLE_DEAD_LETTER_ORIGIN = 126
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

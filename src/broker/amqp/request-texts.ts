@@ -1,0 +1,22 @@
+/** Checks the names in a request before they enter the log, which keeps even an operation that `apply` refuses. */
+import { NAME_BYTES_MAX, SELECTOR_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
+import { checkText } from '../../base/text/request-rules.ts'
+import type { Refused, Request } from '../machine/amqp/operations.ts'
+import { refusalOf } from './refusals.ts'
+
+/** `Destinations` checks the addresses of sends, which the log does not store. */
+export function textRefusal(request: Request): Refused | undefined {
+  try {
+    if (request.type === 'open') checkText('a container id', request.containerId, NAME_BYTES_MAX)
+    if (request.type === 'lookup') checkText('a subscription name', request.subscription.name, NAME_BYTES_MAX)
+    if (request.type === 'attach') {
+      const { address, subscription, selector } = request.source
+      checkText('an address', address, NAME_BYTES_MAX)
+      checkText('a subscription name', subscription?.name ?? '', NAME_BYTES_MAX)
+      checkText('a selector', selector, SELECTOR_BYTES_MAX)
+    }
+    return undefined
+  } catch (error) {
+    return refusalOf(error)
+  }
+}

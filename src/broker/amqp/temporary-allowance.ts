@@ -1,0 +1,75 @@
+/**
+ * Bounds the bytes that users write to the log through temporaries, which need no permission. These bytes stay until
+ * retention deletes them, and shorten the retention of every topic.
+ *
+ * A user with Pub on a topic can write to the log anyway, and so can ask for replies: its quotas are its bound. All other
+ * sends share a small part of the retention size in each retention period. Only the leader counts, so a new one starts anew.
+ */
+import { Holdings, overShare } from '../../base/access/fair-share.ts'
+import type { Connection, Temporary } from '../machine/amqp/amqp-rows.ts'
+import { type Refused, refusedAs } from '../machine/amqp/operations.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
+import type { May } from './destinations.ts'
+
+export const TEMPORARY_ALLOWANCE_SHARE = 0.01
+const HOUR_MS = 3_600_000
+
+export interface TemporaryAllowanceOptions {
+  readonly view: Pick<MachineView, 'floors' | 'now'>
+  readonly settings: Pick<GroupSettings, 'value'>
+  readonly retentionBytes: () => number
+  readonly may: May
+}
+
+interface Period {
+  readonly startMs: number
+  readonly startFloor: number
+  readonly holdings: Holdings
+  bytes: number
+}
+
+export class TemporaryAllowance {
+  readonly #options: TemporaryAllowanceOptions
+  #period: Period | undefined
+
+  constructor(options: TemporaryAllowanceOptions) {
+    this.#options = options
+  }
+
+  /** Charges a message to the user who sends it, or returns the refusal. */
+  charge(
+    { fields: sender }: Connection,
+    { connection: { fields: reader } }: Temporary,
+    bytes: number,
+  ): Refused | undefined {
+    const { may, retentionBytes } = this.#options
+    if (sender.user === '' || may(sender, 'Pub') || (may(sender, 'Sub') && may(reader, 'Pub')))
+      return undefined
+    const period = this.#currentPeriod()
+    const capacity = Math.floor(retentionBytes() * TEMPORARY_ALLOWANCE_SHARE)
+    const owner = { user: sender.user, clientId: '' }
+    if (overShare({ capacity, total: period.bytes, growth: bytes }, owner, period.holdings) !== undefined) {
+      const text = `users without Pub on any topic share ${capacity} bytes in each retention period for sends to temporary destinations, and this message exceeds the share of user "${sender.user}"`
+      return refusedAs('limit', text)
+    }
+    period.bytes += bytes
+    period.holdings.add(owner, bytes)
+    return undefined
+  }
+
+  /** A period ends when its first bytes have expired, by age or by size. So the log holds the bytes of two at most. */
+  #currentPeriod(): Period {
+    const { view, settings, retentionBytes } = this.#options
+    const period = this.#period
+    const floor = view.floors.position
+    if (
+      period !== undefined &&
+      view.now - period.startMs < settings.value('retention.hours') * HOUR_MS &&
+      floor - period.startFloor < retentionBytes()
+    )
+      return period
+    this.#period = { startMs: view.now, startFloor: floor, holdings: new Holdings(), bytes: 0 }
+    return this.#period
+  }
+}
