@@ -57,8 +57,8 @@ export class Connection implements HeldConnection {
     }
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, exhausted)
-    this.#buffers = new Reservation(shared.memory.waiting(exhausted))
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, exhausted)
+    this.#buffers = new Reservation(shared.memory, shared.clock, exhausted)
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#writer = new FrameWriter(this.#output, shared.work, this.#fail)
     this.#requests = new Requests(shared, {
@@ -126,6 +126,7 @@ export class Connection implements HeldConnection {
 
   get #mayRead(): boolean {
     if (this.#cause !== undefined || this.#state === 'opening' || this.#handshake.isBusy) return false
+    if (this.#buffers.isWaiting) return false
     if (this.#requests.isFull || this.#handshake.permissions?.isSuspended === true) return false
     return !this.#output.isCongested || this.#isInputEnded
   }
@@ -138,7 +139,8 @@ export class Connection implements HeldConnection {
   }
 
   readonly #read: Task = () => {
-    const { clock, work } = this.#shared
+    const { clock, work, retries } = this.#shared
+    this.#buffers.retry()
     const endMono = clock.mono() + READ_SLICE_MS
     let needsInput = false
     try {
@@ -148,13 +150,12 @@ export class Connection implements HeldConnection {
     }
     if (needsInput && this.#isInputEnded) this.#finish('lost', true)
     if (this.#isOver) return
-    if (needsInput && !this.#memory.awaitInput(this.#frames.heldBytes)) {
-      if (this.#requests.isEmpty) return this.#abort(NO_MEMORY)
-      this.#requests.holdBack()
-    }
-    const isPaused = !needsInput || !this.#mayRead
+    const next = needsInput ? this.#memory.awaitInput(this.#frames) : 'pause'
+    if (next === 'close') return this.#abort(NO_MEMORY)
+    const isPaused = next === 'pause' || !this.#mayRead
     if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
-    if (isPaused && this.#mayRead) work.add(this.#read)
+    if (this.#buffers.isWaiting || (needsInput && isPaused)) retries.add(this.#read)
+    else if (isPaused && this.#mayRead) work.add(this.#read)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
     if (isPaused) this.#transport.pause()

@@ -138,7 +138,7 @@ export abstract class InboundLink extends Link {
   #keep(inbound: Inbound, payload: Uint8Array): void {
     const bytes = PART_BYTES + payload.length
     if (inbound.fault === undefined && payload.length > 0) {
-      if (this.host.buffers.reserve(bytes)) {
+      if (this.host.buffers.reserveInput(bytes)) {
         this.#reservedBytes += bytes
         this.#parts.push(new Uint8Array(payload))
       } else {

@@ -62,7 +62,7 @@ export class Requests {
     if (memory.acquire(bytes)) return
     // The request is in memory already, so refusing it would free nothing that pausing does not.
     memory.overdraw(bytes)
-    this.holdBack()
+    this.#isShortOfMemory = true
   }
 
   after(done: () => void): void {
@@ -76,11 +76,6 @@ export class Requests {
       this.#exclusiveCount--
       done(result)
     })
-  }
-
-  /** Makes it full until it is empty. Rule: it is not empty. */
-  holdBack(): void {
-    this.#isShortOfMemory = true
   }
 
   /** Later requests are dropped, and their `done` is not called. The earlier ones still reach the log. */

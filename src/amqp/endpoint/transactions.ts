@@ -99,7 +99,7 @@ export class Transaction {
       return this.#tooLarge(`a transaction sends at most ${TRANSACTION_BYTES_MAX} bytes`)
     // The bytes are a view of a larger input buffer.
     const message = { address, bytes: Buffer.from(bytes) }
-    if (!this.#host.buffers.reserve(bytesOfMessage(message))) return NO_MEMORY
+    if (!this.#host.buffers.reserveInput(bytesOfMessage(message))) return NO_MEMORY
     this.#reservedBytes += bytesOfMessage(message)
     this.#messageBytes += bytes.length
     this.#messages.push(message)

@@ -23,6 +23,16 @@ export class FrameBuffer {
     return this.bytes.length
   }
 
+  /** How much of the next frame has arrived. */
+  get arrivedBytes(): number {
+    return this.end - this.start
+  }
+
+  /** The size that the next frame claims, as far as its head has arrived. */
+  get frameBytes(): number {
+    return this.neededBytes
+  }
+
   /** The caller must not reuse the chunk. */
   push(chunk: Uint8Array): void {
     const buffered = this.end - this.start

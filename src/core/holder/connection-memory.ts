@@ -1,9 +1,14 @@
 /** What one connection has charged to the member's memory budget, except for its requests. */
-import { type ByteBudget, ClientBytes } from '../../rpc/limits/byte-budget.ts'
+import type { FrameBuffer } from '../../base/memory/frame-buffer.ts'
+import type { Clock } from '../../base/ports.ts'
+import { type ByteBudget, ClientBytes, PROGRESS_BYTES } from '../../rpc/limits/byte-budget.ts'
+import { InputWait } from '../../rpc/limits/input-wait.ts'
 import type { ClientMemory, WaitingBytes } from './ports.ts'
 
 /** This much of what a connection keeps is part of its fixed cost, so that a client with a few aliases is never evicted. */
 const KEPT_FREE_BYTES = 4 * 1024
+/** A packet of which more has arrived is charged in full, so that packets in progress never wait for each other. */
+const RESERVE_FROM_BYTES = 64 * 1024
 
 export class ConnectionMemory {
   /** What the client has not read. */
@@ -12,12 +17,16 @@ export class ConnectionMemory {
   readonly #exhausted: () => void
   readonly #partial: WaitingBytes
   readonly #kept: WaitingBytes
+  readonly #wait: InputWait
+  /** How many times `PROGRESS_BYTES` of the current packet have arrived. */
+  #arrivedSteps = 0
   #keptBytes = 0
   #parkedBytes = 0
   #isClosed = false
 
   /** `exhausted` must close the connection. */
-  constructor(memory: ClientMemory, exhausted: () => void) {
+  constructor(memory: ClientMemory, clock: Clock, exhausted: () => void) {
+    this.#wait = new InputWait(clock)
     this.#memory = memory
     this.#exhausted = exhausted
     this.output = memory.waiting(exhausted)
@@ -25,10 +34,21 @@ export class ConnectionMemory {
     this.#kept = memory.waiting(exhausted)
   }
 
-  /** The input is the start of a packet, and waits for the client. False if it does not fit. */
-  awaitInput(bytes: number): boolean {
+  /**
+   * The input is the start of a packet, and waits for the client. If it does not fit, the connection pauses and asks
+   * again, while the budget evicts the stalled clients that hold the memory.
+   */
+  awaitInput({ heldBytes, arrivedBytes, frameBytes }: FrameBuffer): 'read' | 'pause' | 'close' {
     this.#park(0)
-    return this.#partial.resize(bytes)
+    if (
+      !this.#partial.resize(arrivedBytes > RESERVE_FROM_BYTES ? Math.max(heldBytes, frameBytes) : heldBytes)
+    )
+      return this.#wait.extend(heldBytes) ? 'pause' : 'close'
+    this.#wait.end()
+    const steps = Math.floor(arrivedBytes / PROGRESS_BYTES)
+    if (steps > this.#arrivedSteps) this.#partial.progressed()
+    this.#arrivedSteps = steps
+    return 'read'
   }
 
   /** The input waits for the server, which reads no more meanwhile. The client is not evicted for it. */
@@ -47,7 +67,9 @@ export class ConnectionMemory {
   keep(change: number): void {
     if (this.#isClosed) return
     this.#keptBytes += change
-    if (this.#kept.resize(Math.max(0, this.#keptBytes - KEPT_FREE_BYTES))) return this.#kept.progressed()
+    const bytes = Math.max(0, this.#keptBytes - KEPT_FREE_BYTES)
+    if (this.#kept.resize(bytes)) return this.#kept.progressed()
+    if (!this.#isClosed && this.#memory.isMinor(bytes)) return this.#kept.overdraw(bytes - this.#kept.bytes)
     this.close()
     this.#exhausted()
   }
@@ -72,6 +94,7 @@ export function clientMemoryOf(budget: ByteBudget): ClientMemory {
     acquire: (bytes) => budget.acquire(bytes),
     overdraw: (bytes) => budget.overdraw(bytes),
     release: (bytes) => budget.release(bytes),
+    isMinor: (bytes) => budget.isMinor(bytes),
     waiting: (evict) => new ClientBytes(budget, { evict }),
   }
 }

@@ -13,6 +13,8 @@ export interface ClientMemory {
   acquire(bytes: number): boolean
   overdraw(bytes: number): void
   release(bytes: number): void
+  /** Whether a client that holds this much is not the cause of a shortage. */
+  isMinor(bytes: number): boolean
   /** For bytes that wait for a client. `evict` is called if the client has stalled and the memory is needed. */
   waiting(evict: () => void): WaitingBytes
 }

@@ -80,7 +80,7 @@ export class Connection implements HeldConnection {
   constructor(transport: Transport, shared: Shared) {
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, () => this.#abort(NO_MEMORY))
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, () => this.#abort(NO_MEMORY))
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#requests = new Requests(shared, {
       answered: () => this.#answered(),
@@ -167,12 +167,10 @@ export class Connection implements HeldConnection {
       this.end(faultOfError(error))
     }
     if (this.#mayRead && this.#isInputEnded) this.#finish('lost', ABRUPT)
-    if (this.#mayRead && !this.#memory.awaitInput(this.#frames.heldBytes)) {
-      if (this.#requests.isEmpty) this.#abort(NO_MEMORY)
-      else this.#requests.holdBack()
-    }
+    const next = this.#mayRead ? this.#memory.awaitInput(this.#frames) : 'pause'
+    if (next === 'close') this.#abort(NO_MEMORY)
     if (this.#isOver) return
-    const isPaused = !this.#mayRead
+    const isPaused = next === 'pause'
     if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused

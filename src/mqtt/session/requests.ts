@@ -63,18 +63,13 @@ export class Requests {
     if (memory.acquire(bytes)) return
     // The packet is in memory already, so refusing it would free nothing that pausing does not.
     memory.overdraw(bytes)
-    this.holdBack()
+    this.#isShortOfMemory = true
   }
 
   /** Calls `done` after the results of all earlier requests. */
   after(done: () => void): void {
     if (this.isEmpty) done()
     else this.submit(undefined, done)
-  }
-
-  /** Makes it full until it is empty. Rule: it is not empty. */
-  holdBack(): void {
-    this.#isShortOfMemory = true
   }
 
   #settle(bytes: number, result: Result, done: (result: Result) => void): void {

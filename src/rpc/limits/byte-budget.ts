@@ -2,8 +2,9 @@
  * The single limit on the bytes that a process holds for client calls, inbound and outbound (docs/decisions/overload.md).
  *
  * Bytes that the server is processing are released as it progresses. Bytes that wait for a client (`ClientBytes`) may
- * never be released, so when memory is needed, calls that have waited for STALLED_MS are evicted, oldest first. A
- * charge that still does not fit is refused; a read from the log waits instead (`replyMemory`).
+ * never be released, so when memory is needed, calls that have waited for STALLED_MS are evicted, oldest first,
+ * unless they hold little (`isMinor`). A charge that still does not fit is refused; a read from the log waits instead
+ * (`replyMemory`).
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -27,6 +28,8 @@ const COPIES_SHARE = 1 / 8
 export const PROGRESS_BYTES = 256 * 1024
 /** A call whose bytes have waited this long for its client can be evicted. */
 export const STALLED_MS = 1_000
+/** However few calls wait for their clients, one that has this share of the used memory can be evicted. */
+const MINOR_SHARE_MAX = 1 / 16
 /** A read that has waited this long for memory is refused. */
 export const READ_WAIT_MS_MAX = 5_000
 /** While reads wait, the budget looks for stalled calls at this interval. */
@@ -62,6 +65,8 @@ export class ByteBudget {
   #reads: WaitingRead[] = []
   #timer: { readonly ms: number; readonly cancel: () => void } | undefined
   #usedBytes = 0
+  /** The length of the list at `#ring`. */
+  #holderCount = 0
 
   constructor(limitBytes: number, clock: Clock, logger: Logger) {
     this.limitBytes = limitBytes
@@ -77,6 +82,14 @@ export class ByteBudget {
 
   get waitingReads(): number {
     return this.#reads.length
+  }
+
+  /** Whether a call that holds `bytes` is not the cause of a shortage. All such calls together hold under half of the used memory. */
+  isMinor(bytes: number): boolean {
+    return (
+      bytes <
+      Math.min(this.#usedBytes, this.limitBytes) * Math.min(MINOR_SHARE_MAX, 1 / (2 * this.#holderCount))
+    )
   }
 
   /** Charges `bytes`, or returns false and counts a refusal. `holder` has the bytes that the call already holds. */
@@ -128,6 +141,7 @@ export class ByteBudget {
   /** Called by `ClientBytes` when its wait for the client starts or restarts. */
   track(holder: ClientBytes): void {
     this.untrack(holder)
+    this.#holderCount++
     holder.sinceMono = this.#clock.mono()
     holder.next = this.#ring
     holder.previous = this.#ring.previous
@@ -137,6 +151,7 @@ export class ByteBudget {
 
   /** Called by `ClientBytes` when it becomes empty. */
   untrack(holder: ClientBytes): void {
+    if (holder.next !== holder) this.#holderCount--
     holder.previous.next = holder.next
     holder.next.previous = holder.previous
     holder.next = holder
@@ -156,6 +171,10 @@ export class ByteBudget {
       const first = this.#ring.next
       const oldest = first === spared ? first.next : first
       if (oldest === this.#ring || this.#clock.mono() - oldest.sinceMono < STALLED_MS) return false
+      if (this.isMinor(oldest.bytes)) {
+        this.track(oldest)
+        continue
+      }
       this.evicted.add({ bytes: oldest.bytes, limitBytes: this.limitBytes })
       oldest.evict()
     }

@@ -5,12 +5,14 @@ import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { Clock } from '../../base/ports.ts'
 import { isLoopback } from '../bind-address.ts'
 import { type ByteBudget, ClientBytes, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
+import { InputWait } from '../limits/input-wait.ts'
 import { destroyAfter } from '../transport/acceptor.ts'
 import { type Carrier, LINGER_MS_MAX, type StreamPeer, type StreamReader } from './client-stream.ts'
 
 const UPGRADE_HEADER_BYTES_MAX = 16 * 1024
 /** Bounds the fragments of a message and the reads that it takes, each of which costs memory beyond its bytes. */
 const MESSAGE_PIECES_MAX = 8_192
+const MEMORY_RETRY_MS = 200
 const NORMAL_CLOSURE = 1000
 const UNSUPPORTED_DATA = 1003
 
@@ -120,6 +122,10 @@ class WebSocketStream implements Carrier {
   /** A large message that has not arrived completely. */
   readonly #incomplete: ClientBytes
   #incompleteBytes = 0
+  readonly #wait: InputWait
+  #cancelRetry: (() => void) | undefined
+  /** By the reader. A wait for memory also pauses the socket. */
+  #isPaused = false
   /** The latest ping that has no pong yet. */
   #ping: Buffer | undefined
   #isEnded = false
@@ -129,6 +135,7 @@ class WebSocketStream implements Carrier {
     this.#webSocket = webSocket
     this.#socket = socket
     this.#clock = options.clock
+    this.#wait = new InputWait(options.clock)
     this.#incomplete = new ClientBytes(options.budget, { evict: () => socket.destroy() })
   }
 
@@ -160,11 +167,13 @@ class WebSocketStream implements Carrier {
   }
 
   pause(): void {
+    this.#isPaused = true
     if (!this.#isEnded) this.#webSocket.pause()
   }
 
   resume(): void {
-    this.#webSocket.resume()
+    this.#isPaused = false
+    if (!this.#wait.isWaiting) this.#webSocket.resume()
   }
 
   end(): void {
@@ -189,6 +198,18 @@ class WebSocketStream implements Carrier {
   #hold(bytes: number): void {
     this.#incompleteBytes = bytes
     const charge = bytes > SMALL_CALL_BYTES_MAX ? bytes : 0
-    if (charge !== this.#incomplete.bytes && !this.#incomplete.resize(charge)) this.#socket.destroy()
+    this.#cancelRetry?.()
+    this.#cancelRetry = undefined
+    if (charge !== this.#incomplete.bytes && !this.#incomplete.resize(charge)) return this.#waitForMemory()
+    if (!this.#wait.isWaiting) return
+    this.#wait.end()
+    if (!this.#isPaused) this.#webSocket.resume()
+  }
+
+  #waitForMemory(): void {
+    if (!this.#wait.extend(this.#incompleteBytes)) return void this.#socket.destroy()
+    this.#webSocket.pause()
+    this.#incomplete.progressed()
+    this.#cancelRetry = this.#clock.timer(MEMORY_RETRY_MS, () => this.#hold(this.#incompleteBytes))
   }
 }
