@@ -94,3 +94,20 @@ test('the alert rule and the manual agree with the table', () => {
   for (const [, resource] of resources)
     expect(textOf('docs/reference/metrics.md')).toContain(`\`${resource}\``)
 })
+
+test('a warning names the largest holder', () => {
+  const scene = new MqttScene()
+  const limits = new CountLimits({
+    view: scene.machine,
+    ledgers,
+    memory,
+    clock: new ManualClock(),
+    logger: new QuietLogger(),
+  })
+  scene.connect('service', { user: 'backend' })
+  const greedy = scene.connect('17', { user: 'fleet' })
+  for (let count = 0; count < 16; count++) scene.subscribe(greedy, `a/${count}`)
+  expect(limits.warnings()).toEqual([
+    expect.stringMatching(/memory for MQTT.*the largest holder is client "17" of user "fleet"$/),
+  ])
+})

@@ -3,8 +3,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { amqpFamilies } from '../../../src/admin/metrics/home-families.ts'
 import { AmqpAdmin } from '../../../src/amqp/admin/amqp-admin.ts'
 import { holderMetrics } from '../../../src/amqp/admin/holder-metrics.ts'
+import { visibleBacklogs } from '../../../src/amqp/admin/listings.ts'
+import type { Permission } from '../../../src/auth/permission.ts'
+import { grants } from '../../../src/auth/policy.ts'
 import type { Family } from '../../../src/observe/prometheus.ts'
-import type { AmqpCalls } from '../../../src/rpc/generated/amqp-types.ts'
+import type { AmqpCalls, AmqpQueueList } from '../../../src/rpc/generated/amqp-types.ts'
+import { entryOf } from '../../auth/support/world.ts'
 import { SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 
 const PAGE = { contains: '', limit: 0, cursor: '' }
@@ -92,4 +96,25 @@ test('deleting a subscription ends its link, and an id of another kind is refuse
   await call('DeleteSubscription', { id })
   expect(await link.ended()).toBe('amqp:resource-deleted')
   await expect(call('DeleteSubscription', { id })).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
+})
+
+test('the rows, the total and the cursor of a list reveal only what the caller may list', async () => {
+  const session = await amqp.session()
+  for (const address of ['payroll', 'shop.a', 'shop.b', 'tax']) await session.receiver(address)
+  const caller = {
+    may: (permission: Permission): boolean => grants([entryOf('List Topic:shop*')], 'main', permission),
+  }
+  const list = async (changes: Partial<typeof BACKLOGS>): Promise<Partial<AmqpQueueList>> =>
+    visibleBacklogs(
+      caller,
+      { ...BACKLOGS, ...changes },
+      async (request) => (await call('ListQueues', { ...request, limit: 2 })) as AmqpQueueList,
+    )
+  const first = await list({ limit: 1 })
+  expect(first).toMatchObject({ queues: [{ address: 'shop.a' }], total: 2 })
+  expect(await list({ limit: 1, cursor: first.next ?? '' })).toMatchObject({
+    queues: [{ address: 'shop.b' }],
+    next: '',
+  })
+  expect(await list({ contains: 'pay' })).toEqual({ queues: [], total: 0, next: '' })
 })

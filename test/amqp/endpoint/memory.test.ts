@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
-import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
+import { ByteBudget, ClientBytes } from '../../../src/rpc/limits/byte-budget.ts'
 import { ACCEPTED, verdictOf, within } from '../../support/amqp-client.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import { numbered, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
@@ -95,4 +95,14 @@ test('a connection whose state does not fit is closed', async () => {
   const { budget, session } = await budgeted(128 * KIB)
   for (let count = 0; count < 100; count++) session.link({ role: 'sender', target: { type: 'target' } })
   expect([await session.client.ended(), budget.usedBytes]).toEqual(['amqp:resource-limit-exceeded', 0])
+})
+
+test('a sender waits for the eviction of the client that holds the memory, and can attach meanwhile', async () => {
+  const { budget, session } = await budgeted(2_048 * KIB)
+  const sender = await session.sender('q')
+  const stalled = new ClientBytes(budget, { evict: () => undefined })
+  stalled.overdraw(2_048 * KIB)
+  for (let count = 0; count < 4; count++) await session.receiver('other')
+  expect(stalled.bytes).toBe(2_048 * KIB)
+  expect([verdictOf(await sender.send('x'.repeat(300 * KIB))), stalled.bytes]).toEqual(['accepted', 0])
 })

@@ -15,7 +15,16 @@ import {
 } from '../../../src/broker/machine/index.ts'
 import { SMALL_RETENTION, SEGMENT_BYTES } from '../../support/derived-data.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
-import { AmqpWorld, attachOf, sendOf, settleOf, SIGNAL, takeOf, transferOf } from '../support/amqp-world.ts'
+import {
+  AmqpWorld,
+  attachOf,
+  resultAs,
+  sendOf,
+  settleOf,
+  SIGNAL,
+  takeOf,
+  transferOf,
+} from '../support/amqp-world.ts'
 
 const WITH_ID = { body: 'once', message_id: 'ID:1' }
 const resolveOf = (connection: number, address: string): Request => ({ type: 'resolve', connection, address })
@@ -278,4 +287,73 @@ test('a take finds a message that is committed but not yet applied on the leader
   early.mockRestore()
   const [result] = await world.sim.finish(taking)
   expect((await world.taken(result)).bodies).toEqual(['committed'])
+})
+
+test('a user that creates all the temporaries it can leaves memory for another', async () => {
+  const world = await AmqpWorld.start({ memory: { admit: (): null => null, mqttBytesMax: 200_000 } })
+  const create = (connection: number): Request => ({ type: 'createTemporary', connection, kind: 'queue' })
+  for (const holder of ['client ".*" of user', 'and user']) {
+    const greedy = await world.open({ user: 'nobody' })
+    const outcomes = await world.outcomes(...Array.from({ length: 50 }, () => create(greedy)))
+    expect(outcomes.at(-1)).toMatch(new RegExp(`${holder} "nobody" has used its share`))
+  }
+  expect(await world.outcomes(create(await world.open({ user: 'app' })))).toEqual(['created'])
+})
+
+test('sends to temporaries are bounded in each retention period, except the replies to a user who may send', async () => {
+  const world = await AmqpWorld.start({
+    retention: { hours: 0.001, bytes: 1_000_000, awayBytes: 0 },
+    segmentBytes: 1 << 17,
+  })
+  world.sim.broker.amqpMay = ({ user }, action) => user === action
+  const [nobody, requester, responder] = [
+    await world.open({ user: 'nobody' }),
+    await world.open({ user: 'Pub' }),
+    await world.open({ user: 'Sub' }),
+  ]
+  const accepted = async (sender: number, connection: number): Promise<number> => {
+    const { address } = resultAs(
+      (await world.submit({ type: 'createTemporary', connection, kind: 'topic' }))[0],
+      'created',
+    )
+    const outcomes = await world.outcomes(
+      ...Array.from({ length: 5 }, () => sendOf(sender, 'x'.repeat(4_000), address)),
+    )
+    return outcomes.filter((outcome) => outcome === 'done').length
+  }
+  expect(await accepted(nobody, nobody)).toBe(2)
+  expect([await accepted(nobody, requester), await accepted(responder, responder)]).toEqual([0, 0])
+  expect([await accepted(responder, requester), await accepted(requester, responder)]).toEqual([5, 5])
+  await world.sim.run(4_000, 100)
+  expect(await accepted(nobody, nobody)).toBe(2)
+})
+
+test('names and message groups that break the shared rules do not reach the log', async () => {
+  const world = await AmqpWorld.start()
+  const { connection } = await world.attach()
+  const long = 'n'.repeat(30_000)
+  const subscription = { name: long, isGlobal: false, isDurable: true }
+  const requests: Request[] = [
+    { type: 'open', containerId: long, isSole: false, user: '', peerAddress: 'h:1' },
+    { type: 'lookup', connection, subscription },
+    attachOf(connection, { mode: 'subscription', subscription }),
+    attachOf(connection, { address: `$temporary/${long}` }),
+    ...['g'.repeat(64), ' ', 'a\u0002TAGS\u0001b'].map((group) =>
+      sendOf(connection, { body: 'x', group_id: group }),
+    ),
+  ]
+  const propose = vi.spyOn(world.sim.broker.log, 'propose')
+  expect(await world.outcomes(...requests)).toEqual(requests.map(() => like(/^invalid/)))
+  expect(Buffer.concat(propose.mock.calls.flatMap(([{ chunks }]) => chunks)).length).toBeLessThan(1_000)
+})
+
+test('the leader authorizes dead letters again, because a member of another broker group knows no origin', async () => {
+  const world = await AmqpWorld.start()
+  const address = '%DLQ%JMS_QUEUE_q'
+  await world.attach({ address })
+  const connection = await world.open({ user: 'shop' })
+  expect(await world.outcomes(attachOf(connection, { address }), sendOf(connection, 'x', address))).toEqual([
+    like(/lacks the permission Sub/),
+    like(/lacks the permission Pub/),
+  ])
 })

@@ -126,3 +126,17 @@ test('a will enters the queue that its name has when it is published', async () 
   const counts = machine.topic('state')?.queues.map((queue) => machine.queue(queue)?.nextOffset)
   expect(counts?.filter((count) => count !== 0)).toEqual([2])
 })
+
+test('a device that retains all it can in one batch leaves memory for others, and can connect again', async () => {
+  const world = await MqttWorld.start({ memory: { admit: (): null => null, mqttBytesMax: 200_000 } })
+  const greedy = await world.connect('17', { user: 'fleet', sessionExpiryMs: 0 })
+  const names = Array.from({ length: 100 }, (_, at) => `cars/17/${at}${'/a'.repeat(9)}`)
+  expect(await world.submit(...names.map((name) => publishOf(greedy, name, 'x', RETAINED)))).toContain(
+    'memoryLimit',
+  )
+  for (const name of names.slice(-20)) await world.submit(publishOf(greedy, name, 'x', RETAINED))
+  await world.close(greedy)
+  await world.subscribe(await world.connect('service', { user: 'backend' }), 'lamps/hall')
+  const again = await world.connect('17', { user: 'fleet' })
+  expect(await world.submit(publishOf(again, 'cars/17/more', 'x', RETAINED))).toEqual(['memoryLimit'])
+})

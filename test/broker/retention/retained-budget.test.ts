@@ -43,3 +43,14 @@ test('open transactions and delayed messages share half of the retention size, a
   await sim.finish(sim.broker.operations.endTransaction({ topic: 't', id, resolution: 'rollback' }))
   await sim.finish(sim.broker.operations.send(later('fits again'.padEnd(100, 'x'))))
 })
+
+test('a topic that delays all it can leaves room for another', async () => {
+  const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, retention: RETENTION })
+  for (const topic of ['greedy', 'other']) await sim.finish(sim.admin.createTopic(topic, DELAY, 1))
+  const to =
+    (topic: string) =>
+    (body: string): SendRequest =>
+      delayed(topic, body.repeat(10), sim.broker.now() + 3_600_000)
+  expect((await sendAll(sim, to('greedy'))).refusal).toMatchObject({ code: 'LIMIT_REACHED' })
+  expect((await sendAll(sim, to('other'))).stored.length).toBeGreaterThan(3)
+})

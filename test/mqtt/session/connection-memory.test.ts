@@ -87,23 +87,47 @@ test('a small budget allows only as many reads at once as their largest results 
   expect([await client.receive(40), readingMax]).toEqual([names, 3])
 })
 
-test('a partial packet is charged by what has arrived, and is evicted once it has stalled', async () => {
+test('a partial packet is charged in full once much has arrived, and is evicted once it has stalled', async () => {
   const { mqtt, budget, at } = await budgeted(512 * KIB)
-  const [stalled, early, late] = [
+  const [stalled, healthy] = [await mqtt.connect({ at }), await mqtt.connect({ at })]
+  const packet = large(400 * KIB)
+  stalled.sendBytes(packet.subarray(0, 60 * KIB))
+  await mqtt.run(10)
+  expect(budget.usedBytes).toBe(60 * KIB)
+  stalled.sendBytes(packet.subarray(60 * KIB, 300 * KIB))
+  await mqtt.run(10)
+  expect(budget.usedBytes).toBe(packet.length)
+  for (const part of [packet.subarray(0, 100 * KIB), packet.subarray(100 * KIB)]) healthy.sendBytes(part)
+  expect(await healthy.next('puback')).toMatchObject({ reasonCode: 0 })
+  expect([await stalled.ended(), budget.usedBytes]).toEqual([0x89, 0])
+})
+
+test('beside a subscriber that does not read, a publisher waits and an idle client stays', async () => {
+  const { mqtt, publisher, budget, at } = await budgeted(512 * KIB)
+  const [idle, stalled, healthy] = [
     await mqtt.connect({ at }),
     await mqtt.connect({ at }),
     await mqtt.connect({ at }),
   ]
-  const packet = large(400 * KIB)
-  stalled.sendBytes(packet.subarray(0, 300 * KIB))
-  await mqtt.run(10)
-  expect(budget.usedBytes).toBe(300 * KIB)
-  early.sendBytes(packet.subarray(0, 300 * KIB))
-  expect(await early.ended()).toBe(0x89)
-  await mqtt.run(1_100, 100)
-  for (const part of [packet.subarray(0, 300 * KIB), packet.subarray(300 * KIB)]) late.sendBytes(part)
-  expect(await late.next('puback')).toMatchObject({ reasonCode: 0 })
-  expect([await stalled.ended(), budget.usedBytes]).toEqual([0x89, 0])
+  idle.send(
+    ...[1, 2, 3].map((topicAlias) => idle.publishPacket('n'.repeat(KIB), '', { properties: { topicAlias } })),
+  )
+  await stalled.subscribe('feed')
+  stalled.stall()
+  await publisher.publish('feed', Buffer.alloc(400 * KIB))
+  await mqtt.until('the memory is taken', () => budget.usedBytes > 400 * KIB)
+  const packet = large(300 * KIB)
+  for (const part of [packet.subarray(0, 200 * KIB), packet.subarray(200 * KIB)]) healthy.sendBytes(part)
+  expect(await healthy.next('puback')).toMatchObject({ reasonCode: 0 })
+  expect([idle.isEnded, stalled.isEnded]).toEqual([false, true])
+})
+
+test('a wait for memory is bounded', async () => {
+  const { mqtt, budget, at } = await budgeted(256 * KIB)
+  const client = await mqtt.connect({ at })
+  client.sendBytes(large(400 * KIB).subarray(0, 300 * KIB))
+  await mqtt.run(7_000, 100)
+  expect([client.isEnded, budget.usedBytes]).toEqual([true, 0])
 })
 
 test('while nothing commits, publishers are paused at the limit and none is disconnected', async () => {

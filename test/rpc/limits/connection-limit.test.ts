@@ -127,3 +127,22 @@ test('a share has its own count and limit, and is the first to shrink when descr
   expect(share.count).toBe(share.max)
   expect(share.count).toBeLessThan(1_000)
 })
+
+test('one user leaves connections for the others, and regains those that close', async () => {
+  const { limit, sockets, connect } = await world(10_000)
+  const mqtt = limit.share('mqtt', 34)
+  const signIn = (user: string): string | undefined => {
+    connect(1, mqtt)
+    const socket = sockets.at(-1) ?? expect.fail()
+    const refusal = mqtt.assign(socket, user)
+    if (refusal !== undefined) socket.destroy()
+    return refusal
+  }
+  for (let count = 0; count < 32; count++) expect(signIn('a')).toBeUndefined()
+  expect([signIn('a'), signIn('b')]).toEqual([
+    expect.stringContaining('user "a" has used its share'),
+    undefined,
+  ])
+  for (const socket of sockets.slice(0, 2)) socket.destroy()
+  expect(signIn('a')).toBeUndefined()
+})

@@ -1,6 +1,7 @@
 /** The limits that `apply` enforces. The largest are reached by padding the counts. */
 import { beforeEach, expect, test } from 'vitest'
 import * as limits from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Operation, StoredPublication } from '../../../../src/broker/machine/mqtt/operations.ts'
 import { connectOf, MqttScene, progressOf, publication, subscribeOf } from '../support/mqtt-scene.ts'
 
@@ -118,4 +119,51 @@ test('a session records no more deliveries than a connection has in flight', () 
   const max = limits.MQTT_IN_FLIGHT_MAX
   expect([report(0, max), report(max, max), report(0, max + 1)]).toEqual(['done', 'done', 'malformed'])
   scene.check()
+})
+
+const shapedFilter = (at: number): string =>
+  `cars/${(at + 1).toString(2).replaceAll('1', '+/').replaceAll('0', 'x/')}end`
+
+test.each([
+  ['shapeLimit', 228, shapedFilter],
+  ['shareLimit', 57, (at: number): string => `$share/${at}/a`],
+])('one client stops before %s, which leaves room for its user and for others', (refusal, share, textOf) => {
+  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  const greedy = scene.connect('17', { user: 'fleet' })
+  expect(refusalAfter(share, (at) => subscribeOf(greedy, textOf(at)))).toBe(refusal)
+  scene.restart()
+  expect(scene.outcome(subscribeOf(greedy, textOf(share)))).toBe(refusal)
+  const second = scene.connect('18', { user: 'fleet' })
+  const results = scene.batch(Array.from({ length: 40 }, (_, at) => subscribeOf(second, textOf(300 + at))))
+  expect([results[0]?.type, results.at(-1)?.type]).toEqual(['subscribed', 'refused'])
+  scene.subscribe(scene.connect('service', { user: 'backend' }), textOf(400))
+  scene.check()
+})
+
+test('holdings from before the shares are kept, and follow a session to its user and a filter to its next subscriber', () => {
+  scene.batch(Array.from({ length: 250 }, (_, at) => subscribeOf(connection, shapedFilter(at))))
+  scene.retain(connection, 'old', 'x')
+  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  connection = scene.connect('c', { user: 'fleet', force: true })
+  scene.retain(connection, 'new', 'x')
+  expect([0, 250].map((at) => scene.outcome(subscribeOf(connection, shapedFilter(at))))).toEqual([
+    'subscribed',
+    'shapeLimit',
+  ])
+  scene.subscribe(scene.connect('d', { user: 'other' }), shapedFilter(0))
+  scene.close(connection, false, 0)
+  scene.check()
+  const held = (): number[][] =>
+    Object.values(scene.mqtt.holdings).map((table) =>
+      ['', 'fleet', 'other'].map((user) => table.ofUser({ user, clientId: '' })),
+    )
+  const before = held()
+  expect(before.slice(0, 4)).toEqual([
+    [0, 0, 1],
+    [0, 0, 1],
+    [0, 0, 1],
+    [1, 1, 0],
+  ])
+  scene.restart()
+  expect(held()).toEqual(before)
 })
