@@ -315,6 +315,17 @@ describe('WebSocket', () => {
     }
   })
 
+  test('a large message waits while the budget is exhausted', async () => {
+    const { greet, budget, clock } = await open()
+    const { send, reader } = await greet('ws')
+    budget.overdraw(budget.limitBytes)
+    send('x'.repeat(MIB / 2))
+    await until(() => budget.refused.isRecent)
+    budget.release(budget.limitBytes)
+    clock.advance(200)
+    await until(() => reader.text.length > MIB / 2)
+  })
+
   test('without access control, a page from another host is refused unless it is listed', async () => {
     const { webSocket } = await open()
     for (const origin of ['https://other.test', 'null'])
