@@ -319,7 +319,14 @@ export async function assemble(
     connections: new ConnectionMonitor(broker.log, clock),
     founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
     events,
-    countLimits: new CountLimits({ view: machine, ledgers, memory: memoryLimit.group, clock, logger }),
+    countLimits: new CountLimits({
+      view: machine,
+      room: broker.room,
+      ledgers,
+      memory: memoryLimit.group,
+      clock,
+      logger,
+    }),
     forecaster: new DiskForecaster({ broker, retention: () => broker.settings.retention, clock, logger }),
     scrub: openScrub(
       { log: config.log, retention: broker.settings.retention },

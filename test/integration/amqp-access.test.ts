@@ -101,7 +101,7 @@ test('a user keeps to its topics, creates them only with Create, and is disconne
   await createUser('app', 'Topic:orders*', 'Pub,Sub')
   const app = await connect({ username: 'app' })
   expect(await refusalOf(app.open_sender('orders'))).toMatch(/not-found|unauthorized-access/)
-  await run('acl set app Topic:orders* --actions Pub,Sub,Create')
+  await run('acl set app Topic:orders* --actions Pub,Sub,Create,List')
   const sender = app.open_sender('orders')
   expect(await send(sender, { body: 'first' })).toBe('accepted')
   const [{ message }] = await once(app.open_receiver('orders'), 'message')
@@ -112,6 +112,13 @@ test('a user keeps to its topics, creates them only with Create, and is disconne
   expect(await refusalOf(app.open_receiver('other'))).toBe(DENIED)
   expect(await refusalOf(app.open_receiver({ name: 'audit', source: durable }))).toBe(DENIED)
   expect(await send(app.open_sender({ target: {} }), { to: 'other', body: 'relayed' })).toBe(DENIED)
+
+  const root = await connect({ username: ROOT.accessKey, password: ROOT.secretKey })
+  await once(root.open_receiver('hidden'), 'receiver_open')
+  await run('acl set app Cluster:* --actions List')
+  const profile = file('app.yaml', JSON.stringify({ accessKey: 'app', secretKey: SECRET }))
+  const { text } = await cli('amqp', 'queue', 'list', '--profile', profile, '-e', group.endpoints.join(','))
+  expect([text.includes('orders'), text.includes('hidden')], text).toEqual([true, false])
 
   const closed = once(app, 'connection_error')
   await run('acl set app Topic:orders* --actions Pub')

@@ -148,8 +148,8 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('auth/policy.ts', null, [
     [
       'opens dead letters to Topic:*',
-      'namesDerivedTopics(selector) ? resource : group',
-      "selector.type === 'Topic' ? resource : group",
+      'namesDerivedTopics(selector) ? resource',
+      "selector.type === 'Topic' ? resource",
     ],
   ]),
   ...mutantsOf('auth/mqtt-policy.ts', null, [

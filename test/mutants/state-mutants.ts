@@ -40,6 +40,6 @@ export const STATE_MUTANTS: readonly Mutant[] = [
     ],
   ]),
   ...mutantsOf('broker/mqtt/mqtt-leader.ts', null, [
-    ['admits MQTT sessions beyond their memory', '!conversion.hasMemory && ', 'false && '],
+    ['admits MQTT sessions beyond their memory', '!this.#takeMemory(operation, conversion)', 'false'],
   ]),
 ]

@@ -7,8 +7,16 @@ import * as mqtt from '../../base/mqtt/mqtt-limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'
 import type { MachineCounts, MachineView } from '../../broker/machine/view.ts'
+import type { RetainedBudget } from '../../broker/retention/retained-budget.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import { amqpHolder, type FindHolder, groupHolder, mqttHolder, topicHolder } from './largest-holders.ts'
+import {
+  amqpHolder,
+  type FindHolder,
+  groupHolder,
+  mqttHolder,
+  retainedHolder,
+  topicHolder,
+} from './largest-holders.ts'
 
 const LOG_CHECK_MS = 10_000
 const FEWER_SESSIONS = 'delete unused MQTT sessions, or shorten their expiry'
@@ -17,7 +25,12 @@ const NEW_GROUP = 'these numbers are never reused: add a broker group and drain 
 type LedgerCounts = Readonly<Record<'ledgers' | 'ledgerPages' | 'ledgerIds', number>>
 type Counts = MachineCounts &
   LedgerCounts &
-  Readonly<Record<'classicOffsetPercent' | 'mqttShapes' | 'mqttMemoryPercent' | 'amqpMemoryPercent', number>>
+  Readonly<
+    Record<
+      'classicOffsetPercent' | 'retainedPercent' | 'mqttShapes' | 'mqttMemoryPercent' | 'amqpMemoryPercent',
+      number
+    >
+  >
 
 /** The metric label, the noun for people, the limit and the remedy. */
 type CountLimit = readonly [resource: string, noun: string, max: number, remedy: string]
@@ -43,6 +56,12 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
     'parked FIFO messages',
     limits.PARKED_MAX,
     'find the message groups that are blocked',
+  ],
+  retainedPercent: [
+    'retained_data_percent',
+    'percent of the disk quota for delayed, half and retained messages and ledgers',
+    100,
+    'delete some of them, or raise retention.bytes',
   ],
   forwards: ['forwards', 'forwards', limits.FORWARDS_MAX, 'stop unused forwards'],
   liteTopics: ['lite_topics', 'lite topics', limits.LITE_TOPICS_MAX, 'shorten their retention or expiration'],
@@ -136,6 +155,7 @@ const HOLDERS: Readonly<Partial<Record<keyof Counts, FindHolder>>> = {
   timers: topicHolder((view, id) => view.timersByTopic.get(id)),
   transactions: topicHolder((view, id) => view.transactionsByTopic.get(id)),
   transactionBytes: topicHolder((view, id) => view.transactionBytesByTopic.get(id)),
+  retainedPercent: retainedHolder,
   parked: groupHolder('parked'),
   liteTopics: topicHolder((view, id) => [...view.liteTopics(id)].length),
   litePositions: groupHolder('litePositions'),
@@ -158,6 +178,8 @@ export interface CountLimitsOptions {
   readonly view: MachineView
   readonly ledgers: { readonly counts: LedgerCounts }
   readonly memory: { readonly mqttBytesMax: number }
+  /** Absent without a disk. */
+  readonly room?: Pick<RetainedBudget, 'demandOf'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -221,10 +243,12 @@ export class CountLimits {
 
   #usages(): Usage[] {
     const { view, ledgers, memory } = this.#options
+    const { total = 0, capacity = 0 } = this.#options.room?.demandOf(0) ?? {}
     const counts: Counts = {
       ...view.counts,
       ...ledgers.counts,
       classicOffsetPercent: classicOffsetPercent(view),
+      retainedPercent: capacity > 0 ? Math.floor((100 * total) / capacity) : 0,
       mqttShapes: view.mqtt.shapes.mostOfOneLevel,
       mqttMemoryPercent: Math.floor((100 * view.mqtt.memoryBytes) / memory.mqttBytesMax),
       amqpMemoryPercent: Math.floor((100 * view.amqp.memoryBytes) / memory.mqttBytesMax),

@@ -27,3 +27,18 @@ export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']
     return group === undefined ? '' : `consumer group "${group.name}"`
   }
 }
+
+/** Of the data that retention always keeps. */
+export function retainedHolder(view: MachineView): string {
+  const bytesOf = (id: TopicId): number =>
+    (view.timerBytesByTopic.get(id) ?? 0) + (view.transactionBytesByTopic.get(id) ?? 0)
+  const topic = largestOf(view.topics(), ({ id }) => bytesOf(id))
+  const { heldBytes } = view.mqtt.holdings
+  const publisher = heldBytes.largest
+  const holders = [
+    [`topic "${topic?.name}"`, bytesOf(topic?.id ?? 0)],
+    [`MQTT ${ownerText(publisher)}`.trim(), heldBytes.ofUser(publisher)],
+    ['the ledgers (dledger-cli ledger list)', view.retainedByPart],
+  ] as const
+  return largestOf(holders, ([, bytes]) => bytes)?.[0] ?? ''
+}

@@ -4,6 +4,7 @@ import { onEvery, onTopic } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { isTemporaryAddress, topicOfAddress } from '../../base/amqp/names.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import type {
   AmqpQueue,
   AmqpQueueList,
@@ -44,6 +45,7 @@ export function seesAddress(caller: Caller, address: string): boolean {
 
 /** Pages the visible rows of the leader's whole list. The total and the cursor of a filtered page would reveal hidden names. */
 export async function visibleBacklogs(
+  scheduler: Scheduler,
   caller: Caller,
   request: ListAmqpBacklogsRequest,
   list: (request: ListAmqpBacklogsRequest) => Promise<Backlogs>,
@@ -60,6 +62,11 @@ export async function visibleBacklogs(
     for (const row of 'queues' in page ? page.queues : page.subscriptions)
       if (seesAddress(caller, row.address)) visible.push(row)
   } while (page.next !== '')
-  const { rows, total, next } = await selectPage(visible, (row) => backlogPlace(row, request), request)
+  const { rows, total, next } = await selectPage(
+    visible,
+    (row) => backlogPlace(row, request),
+    request,
+    scheduler,
+  )
   return { ['queues' in page ? 'queues' : 'subscriptions']: rows, total, next }
 }

@@ -1,14 +1,13 @@
 /** `dledger.v1.Amqp` on the client port. Each request goes unchanged to the leader of the home group. */
-import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onCluster } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { type AccessRules, typedRules } from '../../auth/rule.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { Core } from '../../core/core.ts'
 import type { GrpcServices } from '../../core/front-end.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeService } from '../../core/holder/home-service.ts'
-import type { Calls } from '../../routing/calls/calls.ts'
 import type {
   AmqpCalls,
   AmqpIdRequest,
@@ -25,12 +24,12 @@ import { seesAddress, visibleBacklogs } from './listings.ts'
 const SERVICE = 'dledger.v1.Amqp'
 
 export function amqpService(
-  { calls, access }: { readonly calls: Calls; readonly access: AccessControl },
+  core: Pick<Core, 'calls' | 'access' | 'broker'>,
   locator: Pick<GroupLocator, 'at'>,
   open: () => Promise<AmqpAdmin>,
 ): GrpcServices {
   const service = homeService<AmqpCalls>({
-    calls,
+    calls: core.calls,
     locator,
     open,
     service: SERVICE,
@@ -40,10 +39,10 @@ export function amqpService(
     changing: ['Disconnect', 'DeleteSubscription'],
     rules: amqpRules(),
   })
-  return { ...service, methods: service.methods.map((method) => withVisibleBacklogs(method, access)) }
+  return { ...service, methods: service.methods.map((method) => withVisibleBacklogs(method, core)) }
 }
 
-function withVisibleBacklogs(method: Method, access: AccessControl): Method {
+function withVisibleBacklogs(method: Method, { access, broker }: Pick<Core, 'access' | 'broker'>): Method {
   const { ListQueues, ListSubscriptions } = callsOf(SERVICE)
   const call = [ListQueues, ListSubscriptions].find((one) => one?.path === method.path)
   if (call === undefined || method.type !== 'unary') return method
@@ -58,7 +57,12 @@ function withVisibleBacklogs(method: Method, access: AccessControl): Method {
     }
     try {
       return call.response.encode(
-        await visibleBacklogs(caller, call.request.decode(bytes) as ListAmqpBacklogsRequest, list),
+        await visibleBacklogs(
+          broker.scheduler,
+          caller,
+          call.request.decode(bytes) as ListAmqpBacklogsRequest,
+          list,
+        ),
       )
     } catch (error) {
       throw error instanceof BrokerError ? failureOf(error) : error

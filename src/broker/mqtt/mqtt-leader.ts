@@ -2,7 +2,7 @@
 import { NO_OWNER, type Owner } from '../../base/access/fair-share.ts'
 import { defaultQueueCount } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
+import { MQTT_IN_FLIGHT_MAX, MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { MQTT_DEFAULT_TOPIC, splitShare } from '../../base/mqtt/names.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable } from '../catalog/topic-rules.ts'
@@ -17,6 +17,7 @@ import { isMqttGroup } from '../machine/mqtt/election.ts'
 import {
   filterBytes,
   heldMessageBytes,
+  RECEIPT_BYTES,
   sessionBytes,
   subscriptionBytes,
 } from '../machine/mqtt/memory-estimate.ts'
@@ -168,7 +169,7 @@ export class MqttLeader {
 
   /** A client that has used its share can still connect, unless its will would become another retained message. */
   #takeMemory(operation: Operation<Publication>, conversion: Conversion): boolean {
-    const growth = this.#memoryGrowth(operation)
+    const growth = this.#memoryGrowth(operation) + this.#receiptGrowth(operation)
     if (growth === 0) return true
     const { view, memory } = this.#options
     const isConnect = operation.type === 'connect'
@@ -198,6 +199,15 @@ export class MqttLeader {
         : 0
     if (!holdsMessage(operation) || this.#replacedBy(operation) !== undefined) return session
     return session + heldMessageBytes(publicationOf(operation)?.name ?? '', this.#ownerOf(operation))
+  }
+
+  /** Only receipts that a client hoards count, so that a shortage of memory does not stop ordinary publishes of QoS 2. */
+  #receiptGrowth(operation: Operation<Publication>): number {
+    if (operation.type !== 'publish' || operation.receipt === 0) return 0
+    const receipts = this.#options.view.mqtt.byConnection.get(operation.connection)?.fields.receipts
+    return receipts !== undefined && receipts.size >= MQTT_IN_FLIGHT_MAX && !receipts.has(operation.receipt)
+      ? RECEIPT_BYTES
+      : 0
   }
 
   #ownerOf(operation: Operation<Publication>): Owner {

@@ -106,6 +106,7 @@ test('the rows, the total and the cursor of a list reveal only what the caller m
   }
   const list = async (changes: Partial<typeof BACKLOGS>): Promise<Partial<AmqpQueueList>> =>
     visibleBacklogs(
+      amqp.sim.broker.scheduler,
       caller,
       { ...BACKLOGS, ...changes },
       async (request) => (await call('ListQueues', { ...request, limit: 2 })) as AmqpQueueList,

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
 import { ByteBudget, ClientBytes } from '../../../src/rpc/limits/byte-budget.ts'
+import { INPUT_WAIT_MS_MAX } from '../../../src/rpc/limits/input-wait.ts'
 import { ACCEPTED, verdictOf, within } from '../../support/amqp-client.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import { numbered, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
@@ -105,4 +106,16 @@ test('a sender waits for the eviction of the client that holds the memory, and c
   for (let count = 0; count < 4; count++) await session.receiver('other')
   expect(stalled.bytes).toBe(2_048 * KIB)
   expect([verdictOf(await sender.send('x'.repeat(300 * KIB))), stalled.bytes]).toEqual(['accepted', 0])
+})
+
+test('a message that has waited for memory in vain is rejected, and its connection stays', async () => {
+  const { amqp, budget, session } = await budgeted(2_048 * KIB)
+  const sender = await session.sender('q')
+  await sender.send('first')
+  budget.overdraw(2_048 * KIB)
+  sender.transfer('x'.repeat(300 * KIB))
+  await amqp.run(INPUT_WAIT_MS_MAX + 1_000, 200)
+  budget.release(2_048 * KIB)
+  expect(verdictOf(await session.outcomeOf(1))).toBe('amqp:resource-limit-exceeded')
+  expect(verdictOf(await sender.send('small'))).toBe('accepted')
 })

@@ -180,7 +180,7 @@ test.each<[string, string, number, (scene: Awaited<ReturnType<typeof scarce>>) =
     },
   ],
   ['memory in the broker group', 'memory of a member', 1, ({ exhausted }) => (exhausted.memory = true)],
-  ['memory for clients', 'clients.memoryBytes', 200_000, ({ budget }) => budget.overdraw(0.75 * MIB)],
+  ['memory for clients', 'clients.memoryBytes', 450_000, ({ budget }) => budget.overdraw(0.5 * MIB)],
 ])(
   'rollbacks for lack of %s use no attempts, so the input does not become dead letters',
   async (_, reason, bytes, exhaust) => {

@@ -230,7 +230,7 @@ test('a delayed message wakes the link when it is due, and such messages are lim
   expect(await world.woken(() => world.sim.run(1_100, 100))).toEqual([consumer.link])
   expect((await world.take(consumer)).bodies).toEqual(['later'])
   const large = sendOf(consumer.connection, delayedBy(world, 60_000, '.'.repeat(SEGMENT_BYTES / 4 - 1_000)))
-  for (let count = 0; count < 7; count++) expect(await world.outcomes(large)).toEqual(['done'])
+  for (let count = 0; count < 6; count++) expect(await world.outcomes(large)).toEqual(['done'])
   expect(await world.outcomes(large, large)).toEqual(['done', like(/^limit: .*retention size/)])
 })
 

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../../src/base/limits.ts'
+import { messageGroupFault } from '../../../src/base/text/request-rules.ts'
 import { retryMessage } from '../../../src/broker/classic/retry-message.ts'
 import { expiresAtOf, isExpired } from '../../../src/broker/consume/time-to-live.ts'
 import { parseSelector } from '../../../src/broker/filter/jms/selector.ts'
@@ -91,7 +92,7 @@ const anyMessage = fc.record(
     to: text,
     subject: text,
     reply_to: text,
-    group_id: text,
+    group_id: text.filter((group) => group === '' || messageGroupFault(group) === undefined),
     group_sequence: fc.nat(),
     creation_time: fc.date({ noInvalidDate: true }),
     absolute_expiry_time: fc.date({ noInvalidDate: true }),

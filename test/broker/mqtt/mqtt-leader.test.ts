@@ -87,9 +87,12 @@ test('wills and retained messages take at most half of the retention size, and c
   await world.connect('willing', { will })
   const connection = await world.connect('c')
   const retain = (name: string): ReturnType<typeof publishOf> => publishOf(connection, name, body, RETAINED)
-  for (const name of 'abcdef') expect(await world.submit(retain(name))).toEqual(['done'])
+  for (const name of 'abcde') expect(await world.submit(retain(name))).toEqual(['done'])
   expect(await world.submit(retain('g'), retain('h'))).toEqual(['done', 'retentionLimit'])
-  expect(await world.submit(connectOf('new', { will }))).toEqual(['retentionLimit'])
+  expect(await world.submit(connectOf('new', { will }), connectOf('late', { will }))).toEqual([
+    'connected',
+    'retentionLimit',
+  ])
   expect(await world.submit(retain('a'), connectOf('willing', { will, force: true }))).toEqual([
     'done',
     'connected',

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import { delayed, half, SimBroker } from '../../support/sim-broker.ts'
@@ -35,13 +36,13 @@ test('open transactions and delayed messages share half of the retention size, a
   const live = (): number => sim.broker.machine.timers.bytes + sim.broker.machine.transactionCounts.bytes
   expect(halves.stored.length).toBeGreaterThan(50)
   expect(live()).toBeLessThanOrEqual(SEGMENT_BYTES)
-  expect(live()).toBeGreaterThan(SEGMENT_BYTES - 500)
+  expect(live()).toBeGreaterThan((SEGMENT_BYTES * 16) / 17)
   expect((await sendAll(sim, later)).stored).toEqual([])
 
   const id = parseTransactionId(halves.stored[0]?.transactionId ?? '')
   if (id === undefined) throw new Error('a half message has a transaction id')
   await sim.finish(sim.broker.operations.endTransaction({ topic: 't', id, resolution: 'rollback' }))
-  await sim.finish(sim.broker.operations.send(later('fits again'.padEnd(100, 'x'))))
+  await sim.finish(sim.broker.operations.send(half('t', 'fits again'.padEnd(100, 'x'))))
 })
 
 test('a topic that delays all it can leaves room for another', async () => {
@@ -53,4 +54,5 @@ test('a topic that delays all it can leaves room for another', async () => {
       delayed(topic, body.repeat(10), sim.broker.now() + 3_600_000)
   expect((await sendAll(sim, to('greedy'))).refusal).toMatchObject({ code: 'LIMIT_REACHED' })
   expect((await sendAll(sim, to('other'))).stored.length).toBeGreaterThan(3)
+  expect(retainedHolder(sim.broker.machine)).toBe('topic "greedy"')
 })
