@@ -48,6 +48,8 @@ export class SimDisk implements Disk {
   hook: ((operation: DiskOperation) => void | Promise<void>) | undefined
   /** Writes beyond this many bytes in all files fail with ENOSPC, after a part. */
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /** Whether the bytes that a write skips take no space. They stay free if they are written later. */
+  hasSparseFiles = false
   #names = new Map<string, SimInode>()
   #durableNames = new Map<string, SimInode>()
   #changes: NameChange[] = []
@@ -128,7 +130,7 @@ export class SimDisk implements Disk {
   /** How many bytes all files hold. */
   get usedBytes(): number {
     let used = 0
-    for (const inode of this.#names.values()) used += inode.size
+    for (const inode of this.#names.values()) used += inode.size - inode.holeBytes
     return used
   }
 
@@ -214,8 +216,10 @@ export class SimDisk implements Disk {
       write: async (chunks, position) => {
         const size = chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0)
         await before('write', size)
-        const growth = Math.max(0, position + size - inode.size)
+        const hole = this.hasSparseFiles ? Math.max(0, position - inode.size) : 0
+        const growth = Math.max(0, position + size - inode.size) - hole
         const room = this.capacityBytes - this.usedBytes
+        inode.holeBytes += hole
         inode.write(chunks, position, growth > room ? Math.max(0, size - (growth - room)) : size)
         if (growth > room) throw new SimDiskError('ENOSPC')
         if (isDurable) await sync()

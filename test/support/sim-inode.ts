@@ -5,6 +5,8 @@ import type { Prng } from '../../src/base/prng.ts'
 export const SECTOR_BYTES = 512
 
 export class SimInode {
+  /** The part of the size that takes no space. */
+  holeBytes = 0
   #written: Uint8Array = new Uint8Array(0)
   #size = 0
   #synced: Uint8Array = new Uint8Array(0)
@@ -29,6 +31,7 @@ export class SimInode {
     const copy = new SimInode()
     copy.#written = this.#written.slice()
     copy.#size = this.#size
+    copy.holeBytes = this.holeBytes
     copy.#synced = this.#synced.slice()
     copy.#syncedSize = this.#syncedSize
     copy.#dirty = new Set(this.#dirty)
@@ -39,6 +42,7 @@ export class SimInode {
   replace(bytes: Uint8Array): void {
     this.#written = bytes.slice()
     this.#size = bytes.byteLength
+    if (this.#size <= this.holeBytes) this.holeBytes = 0
     this.#synced = bytes.slice()
     this.#syncedSize = bytes.byteLength
     this.#dirty.clear()
@@ -69,6 +73,7 @@ export class SimInode {
     this.#written.fill(0, size)
     this.#touch(Math.min(size, this.#size), Math.max(size, this.#size))
     this.#size = size
+    if (size <= this.holeBytes) this.holeBytes = 0
   }
 
   sync(): void {

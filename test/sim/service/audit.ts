@@ -56,7 +56,9 @@ export async function auditMember(
   const reads = Promise.all(queues.map((queue) => unreadableIn(cluster, broker, queue, readsPerQueue)))
   const unreadable =
     (await unlessStopped(cluster, () => member.service !== service, reads))?.filter(Boolean) ?? []
-  const isExcused = member.service !== service || directory.isCorrupt
+  // A full follower deletes segments before it receives the entries that move their messages.
+  const isPartial = !broker.log.leading && broker.machine.floor < broker.log.retained.span.start
+  const isExcused = member.service !== service || directory.isCorrupt || isPartial
   assert(unreadable.length === 0 || isExcused, 'every offset from the minimum on is readable', {
     id,
     unreadable,

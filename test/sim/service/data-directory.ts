@@ -58,6 +58,8 @@ export class DataDirectory {
   isCorrupt = false
 
   constructor(disk = new SimDisk(), kv = new SimKv()) {
+    // The hole in `log/base` is half a segment here, which is more than the last part of the reserve.
+    disk.hasSparseFiles = true
     this.disk = disk
     this.kv = kv
   }

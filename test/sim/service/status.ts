@@ -61,6 +61,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     indexBehind: () => 0,
     refusalOf: () => '',
     memoryProblems: service.core.memory.problems(),
+    memoryRefusal: service.core.memory.group.exhaustion()?.message,
     foundingProblems: [],
     clientWarnings: [],
     warnings: broker.unreadable.warnings,
