@@ -193,6 +193,26 @@ test('a copy of an earlier session is refused, and a delayed copy is listed', as
   expect(await a.ids('fenced', 0)).toEqual([])
 })
 
+test('a stopped old broker and what is pending or different fail the proof until they are accepted', async () => {
+  const only = [...args, '--topics', 'events']
+  await old.send('events', 0, 'later', { DELAY: 18 })
+  await old.send('events', 0, 'half', { TRAN_MSG: 'true', PGROUP: 'shop' })
+  await old.createGroup('modern', { retryMaxTimes: 9 })
+  const namespace = 'MIGRATED_FROM'
+  const { body } = await a.call({ code: RequestCode.GET_KVLIST_BY_NAMESPACE, fields: { namespace } })
+  const [key] = Object.keys(JSON.parse(body.toString()).table)
+  await a.call({ code: RequestCode.PUT_KV_CONFIG, fields: { namespace, key: `${key}2`, value: 'read' } })
+  const stopped = await tryCli(['migrate', ...only])
+  expect([stopped.code === 0, stopped.stderr]).toEqual([
+    false,
+    expect.stringContaining('no longer knows broker-a2'),
+  ])
+  const { code, obstacles } = await migrate([...only, '--accept', 'brokers'])
+  const kinds = obstacles.map(({ kind }) => kind).join()
+  expect([code, kinds]).toEqual([1, 'brokers,settings,transactions,delayed'])
+  expect(await migrate([...only, '--accept', kinds])).toMatchObject({ code: 0, proven: true })
+})
+
 test('it refuses to copy a cluster into itself, and names a refusal by the old cluster', async () => {
   const itself = await tryCli(['migrate', ...args.slice(0, -1), old.addresses[0]])
   expect([itself.code, itself.stderr]).toEqual([

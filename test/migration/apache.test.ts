@@ -35,7 +35,7 @@ beforeAll(async () => {
   }
   const place = { node: 1, port, nameServer: apache.nameServer }
   second = launchBroker(setting, place, { ...KEYS, ...small, brokerName: 'broker-b' })
-  cluster = await TestCluster.start()
+  cluster = await TestCluster.start({ remoting: { delayLevels: KEYS.messageDelayLevel } })
   await routed(apache.nameServer, 'broker-b')
   olds = [new Broker(apache.broker), new Broker(`127.0.0.1:${port}`)]
   target = new Broker(cluster.group.endpoints[0])
@@ -118,6 +118,33 @@ test('a killed migration and its repeats copy everything once', async () => {
   expect(await migrate(args)).toMatchObject({ code: 0, counts: { copied: 0, verified: total } })
   expect(await target.ids('reminders', 0)).toEqual(['delivered', 'soon'])
   expect(await pending('reminders')).toEqual(hasTimers ? ['in-an-hour', 'timed'] : ['in-an-hour'])
+})
+
+test('each delay of a message is copied, and an open transaction and a popped message fail the proof', async () => {
+  const [a] = olds
+  const isVersion5 = (await a.call({ code: RequestCode.GET_BROKER_CONFIG })).body.includes(
+    'timerWheelEnable=true',
+  )
+  await a.send('reminders', 0, 'twin', { DELAY: 3 })
+  await a.send('reminders', 0, 'half', { TRAN_MSG: 'true', PGROUP: 'shop' })
+  if (isVersion5) {
+    await a.send('reminders', 0, 'twin', { TIMER_DELIVER_MS: Date.now() + 7_200_000 })
+    const times = { invisibleTime: 3_600_000, pollTime: 0, bornTime: Date.now() }
+    const fields = {
+      consumerGroup: 'audit',
+      topic: 'orders',
+      queueId: 0,
+      maxMsgNums: 2,
+      initMode: 0,
+      ...times,
+    }
+    await a.call({ code: RequestCode.POP_MESSAGE, fields })
+    await a.reaches('rmq_sys_wheel_timer', 0, 2)
+  }
+  const { code, obstacles, counts } = await migrate(args)
+  expect(counts).toMatchObject({ copied: isVersion5 ? 2 : 1, missing: 0 })
+  if (isVersion5)
+    expect([code, ...obstacles.map(({ kind }) => kind)]).toEqual([1, 'transactions', 'in-flight'])
 })
 
 test("import skips the system topics and groups in a broker's own files", async () => {

@@ -13,10 +13,10 @@ interface Run {
 /** `Place` identifies a new queue. */
 export class Copies<Place> {
   readonly #runs = new Map<Place, Run[]>()
-  /** The digests of the messages that were copied while they were delayed. */
-  readonly #delayed = new Set<string>()
-  /** The watched digests that have a copy from a queue. */
-  readonly #due = new Set<string>()
+  /** The due times of the messages that were copied while they were delayed, by digest. 0 stands for an unknown time. */
+  readonly #delayed = new Map<string, Set<number>>()
+  /** The copies from a queue that have a watched digest. */
+  readonly #due = new Map<string, Mark[]>()
   readonly #watched: ReadonlySet<string>
 
   /** `watched` are the digests of the delayed messages of the old cluster, which can become due at any time. */
@@ -25,9 +25,10 @@ export class Copies<Place> {
   }
 
   /** Offsets must ascend within a place. */
-  add(place: Place, newOffset: number, { origin, offset, digest }: Mark): void {
-    if (offset === undefined) return this.addDelayed(digest)
-    if (this.#watched.has(digest)) this.#due.add(digest)
+  add(place: Place, newOffset: number, mark: Mark): void {
+    const { origin, offset, digest } = mark
+    if (offset === undefined) return this.addDelayed(mark)
+    if (this.#watched.has(digest)) this.#due.set(digest, [...this.fromQueues(digest), mark])
     const runs = this.#runs.get(place) ?? []
     this.#runs.set(place, runs)
     const last = runs.at(-1)
@@ -50,21 +51,22 @@ export class Copies<Place> {
     this.#runs.set(place, kept)
   }
 
-  addDelayed(digest: string): void {
-    this.#delayed.add(digest)
+  addDelayed({ digest, dueMs = 0 }: Mark): void {
+    this.#delayed.set(digest, (this.#delayed.get(digest) ?? new Set<number>()).add(dueMs))
   }
 
   get hasAnyDelayed(): boolean {
     return this.#delayed.size > 0
   }
 
-  wasCopiedDelayed(digest: string): boolean {
-    return this.#delayed.has(digest)
+  /** Of the copies that were made while their originals were delayed, in ascending order. */
+  dueTimes(digest: string): number[] {
+    return [...(this.#delayed.get(digest) ?? [])].sort((one, other) => one - other)
   }
 
-  /** Whether a watched message was copied, before or after it became due. */
-  hasDelayed(digest: string): boolean {
-    return this.#delayed.has(digest) || this.#due.has(digest)
+  /** The copies of a watched digest whose originals were in a queue. */
+  fromQueues(digest: string): readonly Mark[] {
+    return this.#due.get(digest) ?? []
   }
 
   /** The copy with the highest old offset. */

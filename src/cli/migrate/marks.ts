@@ -1,6 +1,6 @@
 /**
- * The property that every copy carries: `cluster/broker/topic/queue/offset/digest`, with `delayed` as the offset of a message
- * that was in no queue yet. The marks in the new cluster are the only record of a migration's progress.
+ * The property that every copy carries: `cluster/broker/topic/queue/offset/digest`, with `delayed-DUE` as the offset of a
+ * message that was in no queue yet. The marks in the new cluster are the only record of a migration's progress.
  */
 import { createHash } from 'node:crypto'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
@@ -9,7 +9,7 @@ import { offsetMessageId } from '../../remoting/message/address.ts'
 import { type MessageRecord, propertiesOf, withProperties } from '../../remoting/message/record-reader.ts'
 
 const MARK = 'MIGRATED_FROM'
-const MARK_FORM = /^(.+)\/(\d{1,15}|delayed)\/([0-9a-f]{16})$/
+const MARK_FORM = /^(.+)\/(?:(\d{1,15})|delayed(?:-(\d{1,16}))?)\/([0-9a-f]{16})$/
 /** They describe the message's place or delivery in the old cluster. */
 const DROPPED = ['__CRC32#', 'POP_CK', 'TRAN_MSG', 'INNER_MULTI_QUEUE_OFFSET', 'MIN_OFFSET', 'MAX_OFFSET']
 /** The reserved properties that no broker changes. */
@@ -20,6 +20,8 @@ export interface Mark {
   readonly origin: string
   /** `undefined` for a message that was copied while it was delayed. */
   readonly offset: number | undefined
+  /** Of such a message: its due time, because one message can be sent with several delays. Version 0.2 wrote none. */
+  readonly dueMs?: number
   readonly digest: string
 }
 
@@ -44,16 +46,26 @@ export function originalOf(record: MessageRecord, topic: string): Original {
 }
 
 /** The record of the copy. Throws `IllegalMessage`. */
-export function marked({ record, properties, digest }: Original, origin: string, offset?: number): Buffer {
-  return withProperties(record, new Map(properties).set(MARK, `${origin}/${offset ?? 'delayed'}/${digest}`))
+export function marked(
+  { record, properties, digest }: Original,
+  origin: string,
+  at: number | { readonly dueMs: number },
+): Buffer {
+  const offset = typeof at === 'number' ? at : `delayed-${at.dueMs}`
+  return withProperties(record, new Map(properties).set(MARK, `${origin}/${offset}/${digest}`))
 }
 
 /** The mark of an intact copy. A copy that a consumer retried or sent on still has the property, but another digest. */
 export function markOf(record: MessageRecord, topic: string): Mark | undefined {
   const properties = propertiesOf(record)
-  const [, origin = '', offset, digest] = MARK_FORM.exec(properties.get(MARK) ?? '') ?? []
+  const [, origin = '', offset, dueMs, digest] = MARK_FORM.exec(properties.get(MARK) ?? '') ?? []
   if (digest === undefined) return undefined
-  const mark = { origin, offset: offset === 'delayed' ? undefined : Number(offset), digest }
+  const mark = {
+    origin,
+    offset: offset === undefined ? undefined : Number(offset),
+    digest,
+    ...(dueMs !== undefined && { dueMs: Number(dueMs) }),
+  }
   if (digest === digestOf(record, properties, topic)) return mark
   // The original may have had no id.
   properties.delete('UNIQ_KEY')

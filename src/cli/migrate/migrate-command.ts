@@ -14,6 +14,7 @@ import { progressFor } from '../output/progress.ts'
 import { say } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { migrate, type MigrationReport } from './migration.ts'
+import { OBSTACLE_KINDS, type ObstacleKind } from './obstacles.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli migrate --from old:9876 --dry-run   count what would be copied
@@ -27,6 +28,8 @@ interface MigrateOptions extends ScopeOptions {
   readonly fromCluster?: string
   readonly fromProfile?: string
   readonly topics?: readonly string[]
+  readonly skipGroups?: readonly string[]
+  readonly accept?: readonly ObstacleKind[]
   readonly dryRun?: true
   readonly force?: true
 }
@@ -45,6 +48,16 @@ export function addMigrateCommand(program: Command): void {
       'only these topics, with the retries and dead letters of their groups',
       topicNames,
     )
+    .option(
+      '--skip-groups <NAME,...>',
+      'leave out these consumer groups, and what only they have not consumed',
+      (text) => parseList(text),
+    )
+    .option(
+      '--accept <KIND,...>',
+      `pass the proof despite what is not carried: ${OBSTACLE_KINDS.join(', ')}`,
+      obstacleKinds,
+    )
     .option('--dry-run', 'count what would be copied, and change nothing')
     .option('--force', 'also copy messages that may then be repeated or out of order')
     .addHelpText('before', EXAMPLES)
@@ -52,13 +65,20 @@ export function addMigrateCommand(program: Command): void {
 }
 
 async function runMigration(options: MigrateOptions): Promise<void> {
-  const { from: nameServers, fromCluster: cluster, fromProfile: profile, topics } = options
+  const { from: nameServers, fromCluster: cluster, fromProfile: profile, topics, accept = [] } = options
   if (profile === '') throw new UsageError('--from-profile is empty: give a file')
   // The environment holds the credentials for the new cluster.
   const security = profile === undefined ? {} : await resolveSecurity({ profile }, {})
   const [dryRun, force] = [options.dryRun === true, options.force === true]
   using display = progressFor(options)
-  const settings = { ...options, old: { nameServers, cluster, security }, topics, dryRun, force }
+  const settings = {
+    ...options,
+    old: { nameServers, cluster, security, skippedGroups: options.skipGroups },
+    topics,
+    accept,
+    dryRun,
+    force,
+  }
   const report = await withAdmin(options, (admin) =>
     migrate(admin, { ...settings, progress: (text) => display.update(text) }),
   )
@@ -75,7 +95,9 @@ async function runMigration(options: MigrateOptions): Promise<void> {
   const hasProblems =
     report.catalog.some(({ action }) => action === 'fail') ||
     report.topics.some(({ problems }) => problems.length > 0)
-  const isProven = !hasProblems && counts.missing + counts.duplicates + counts.deferred === 0
+  const obstacles = report.obstacles.filter(({ accepted }) => !accepted).length
+  const isProven =
+    !hasProblems && obstacles === 0 && counts.missing + counts.duplicates + counts.deferred === 0
   if (dryRun ? hasProblems : !isProven) process.exitCode = EXIT.failed
   if (options.json === true) {
     const catalog = report.catalog.map(({ calls: _calls, ...entry }) => entry)
@@ -88,6 +110,11 @@ async function runMigration(options: MigrateOptions): Promise<void> {
       `Deferred while consumers are connected to the old cluster: ${counts.deferred} retries and delayed messages. Run again once they have stopped.`,
     )
   }
+  for (const { topic, groups } of report.topics) {
+    for (const { group, repeats } of groups.filter((row) => row.repeats > 0))
+      say(`warning: group ${group} will get ${countText(repeats, 'message')} of topic ${topic} again.`)
+  }
+  say(`Old brokers that were read: ${report.brokers.join(', ')}.`)
   const { copied, verified, missing, duplicates, deferred } = counts
   if (dryRun)
     say(`Dry run, nothing was changed: ${countText(missing, 'message')} to copy, ${verified} already copied.`)
@@ -97,11 +124,11 @@ async function runMigration(options: MigrateOptions): Promise<void> {
     )
   else
     say(
-      `Not proven: ${missing} missing, ${duplicates} duplicated, ${deferred} deferred, ${verified} verified; this run copied ${copied}.`,
+      `Not proven: ${missing} missing, ${duplicates} duplicated, ${deferred} deferred, ${verified} verified, ${countText(obstacles, 'obstacle')}; this run copied ${copied}.`,
     )
 }
 
-function reportText({ catalog, topics, notes }: MigrationReport): string {
+function reportText({ catalog, topics, obstacles, notes }: MigrationReport): string {
   const groups = topics.flatMap(({ topic, groups: rows }) => rows.map((row) => ({ topic, ...row })))
   const topicColumns = columns<(typeof topics)[number]>(
     ['topic'],
@@ -113,6 +140,9 @@ function reportText({ catalog, topics, notes }: MigrationReport): string {
   )
   const lines = [
     ...notes.map((text) => `not carried over: ${text}`),
+    ...obstacles.map(({ kind, text, accepted }) =>
+      accepted ? `accepted: ${text}` : `obstacle: ${text} (or --accept ${kind})`,
+    ),
     ...topics.flatMap(({ topic, problems }) => problems.map((text) => `error: topic ${topic}: ${text}`)),
   ]
   return [
@@ -144,4 +174,12 @@ function topicNames(text: string): string[] {
   const names = parseList(text)
   if (names.length === 0) throw new UsageError('--topics needs at least one name')
   return names
+}
+
+function obstacleKinds(text: string): ObstacleKind[] {
+  return parseList(text).map((name) => {
+    const kind = OBSTACLE_KINDS.find((one) => one === name)
+    if (kind === undefined) throw new UsageError(`--accept takes ${OBSTACLE_KINDS.join(', ')}, not "${name}"`)
+    return kind
+  })
 }

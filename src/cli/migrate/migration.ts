@@ -6,16 +6,20 @@ import { applyStep, readCatalog } from '../classic/import-command.ts'
 import type { ImportStep } from '../classic/import-plan.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import type { ScopeOptions } from '../clients/cluster-scope.ts'
-import { planCatalog } from './catalog-plan.ts'
+import { differentSettings } from './broker-settings.ts'
+import { catalogObstacles, planCatalog } from './catalog-plan.ts'
 import { NewCluster } from './new-cluster.ts'
+import type { Obstacle, ObstacleKind } from './obstacles.ts'
 import {
   destinationOf,
   type OldAddress,
   type OldCluster,
   queueCountOf,
   surveyOldCluster,
+  topicsOf,
 } from './old-cluster.ts'
 import { type DelayedMessage, findDelayed } from './old-delays.ts'
+import { findOpenTransactions } from './old-transactions.ts'
 import type { Peer } from './peer.ts'
 import {
   migrateTopic,
@@ -26,8 +30,7 @@ import {
 } from './topic-migration.ts'
 
 const NEVER_CARRIED = [
-  'open transactions: keep a producer of each transactional group on the old cluster until they have ended, then run again',
-  'messages that pop and gRPC consumers have in flight: stop those consumers, let their invisible time pass, then run again',
+  'the consume mode POP: groups pull until you run "mqadmin setConsumeMode" on the new cluster',
   'offsets that clients keep themselves, such as those of broadcasting consumers: delete them when the client moves',
   'queue offsets, offset message ids, store times and recall handles: the copies have new ones',
   'the order between copies and later gRPC messages, if a topic spans several broker groups: let FIFO consumers finish the copies first',
@@ -40,6 +43,7 @@ export interface MigrationOptions extends ScopeOptions {
   readonly topics: readonly string[] | undefined
   readonly dryRun: boolean
   readonly force: boolean
+  readonly accept: readonly ObstacleKind[]
   readonly progress: (text: string) => void
 }
 
@@ -51,7 +55,10 @@ export interface TopicResult extends TopicCounts {
 export interface MigrationReport {
   readonly catalog: readonly ImportStep[]
   readonly topics: readonly TopicResult[]
-  /** What is not carried over. */
+  /** The old brokers that were read. */
+  readonly brokers: readonly string[]
+  readonly obstacles: readonly (Obstacle & { readonly accepted: boolean })[]
+  /** What is never carried over. */
   readonly notes: readonly string[]
 }
 
@@ -67,41 +74,79 @@ export async function migrate(admin: AdminClient, options: MigrationOptions): Pr
     const catalog = await readCatalog(admin, options)
     const target = await NewCluster.find(admin, catalog.brokerGroups, opened)
     target.requireOther(old)
-    const names = selectTopics(old, options.topics)
+    const obstacles = await missingBrokers(old, target, options)
+    const selected = select(old, options.topics)
+    const names = [...selected.topics]
     const steps: ImportStep[] = []
     for (const step of planCatalog(old, names, catalog)) {
       const applied = options.dryRun ? step : await applyStep(admin, step)
       // What exists may have other settings, for which a repeated creation is refused.
       steps.push(step.action === 'unchanged' ? step : applied)
     }
-    const notes = [...NEVER_CARRIED]
-    // Positions are read before the delayed messages, and those before the ends of the queues. A message only moves in
-    // that direction, so it cannot slip between the three.
-    const delayed = await findAllDelayed(old, options, notes)
+    obstacles.push(...catalogObstacles(selected, catalog))
+    for (const settings of await target.settings())
+      obstacles.push(...old.brokers.flatMap((broker) => differentSettings(broker, settings)))
+    // Positions are read first, then the pending messages, and then the ends of the queues. A message only moves in that
+    // direction, so it cannot slip between the three.
+    for (const broker of old.brokers) obstacles.push(...(await findOpenTransactions(selected, broker)))
+    const delayed = await findAllDelayed(selected, options, obstacles)
+    obstacles.push(...(await newRetryTopics(selected)))
     const topics = await new Migration(old, target, options).run(names, delayed)
-    return { catalog: steps, topics, notes }
+    return {
+      catalog: steps,
+      topics,
+      brokers: old.brokers.map(({ name }) => name),
+      obstacles: obstacles.map((one) => ({ ...one, accepted: options.accept.includes(one.kind) })),
+      notes: NEVER_CARRIED,
+    }
   } finally {
     for (const peer of peers) peer[Symbol.dispose]()
   }
 }
 
-/** The old topics to migrate. The retries and dead letters of a deleted group have no place in the new cluster. */
-function selectTopics(old: OldCluster, wanted: readonly string[] | undefined): string[] {
+/** Throws INCOMPLETE before anything is copied, because the other brokers' queues would take the places of the missing ones. */
+async function missingBrokers(
+  old: OldCluster,
+  target: NewCluster,
+  { dryRun, accept }: MigrationOptions,
+): Promise<Obstacle[]> {
+  const missing = await target.compareBrokers(old, dryRun)
+  if (missing.length === 0) return []
+  const text = `the old name server no longer knows ${missing.join(', ')}, which an earlier run has read`
+  if (accept.includes('brokers')) return [{ kind: 'brokers', text }]
+  throw new BrokerError('INCOMPLETE', `${text}: start it, or leave its messages behind with --accept brokers`)
+}
+
+/** A broker creates a retry topic for a group's first retry, which can leave the pending messages after the survey. */
+async function newRetryTopics(old: OldCluster): Promise<Obstacle[]> {
+  const obstacles: Obstacle[] = []
+  for (const { peer, topics } of old.brokers) {
+    for (const name of Object.keys((await topicsOf(peer)).topicConfigTable)) {
+      if (!topics.has(name) && isRetryTopic(name) && old.groups.has(ownerOf(destinationOf(old, name).topic)))
+        obstacles.push({ kind: 'in-flight', text: `${peer.name} created ${name} during this run: run again` })
+    }
+  }
+  return obstacles
+}
+
+/** The part of the old cluster to migrate. The retries and dead letters of a deleted group have no place in the new cluster. */
+function select(old: OldCluster, wanted: readonly string[] | undefined): OldCluster {
   const unknown = wanted?.find((name) => !old.topics.has(name))
   if (unknown !== undefined) throw new BrokerError('BAD_REQUEST', `the old cluster has no topic "${unknown}"`)
   const groups = wanted === undefined ? old.groups : new Set(readersOf(old, wanted))
-  return [...old.topics].filter((name) =>
+  const topics = [...old.topics].filter((name) =>
     holdsOldMessages(name)
       ? groups.has(ownerOf(destinationOf(old, name).topic))
       : (wanted?.includes(name) ?? true),
   )
+  return { ...old, topics: new Set(topics), groups }
 }
 
-async function findAllDelayed(old: OldCluster, { progress }: MigrationOptions, notes: string[]) {
+async function findAllDelayed(old: OldCluster, { progress }: MigrationOptions, obstacles: Obstacle[]) {
   const byTopic = new Map<string, DelayedMessage[]>()
   let count = 0
   const events = {
-    note: (text: string) => void notes.unshift(text),
+    obstacle: (obstacle: Obstacle) => void obstacles.push(obstacle),
     read: () => progress(`Looking for delayed messages: ${++count} read`),
   }
   for (const broker of old.brokers) {

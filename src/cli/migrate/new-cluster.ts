@@ -1,15 +1,21 @@
 /** The broker groups of the new cluster, as classic clients reach them. */
+import { z } from 'zod'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { ownerOf } from '../../broker/classic/message-copies.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
+import { RequestCode, ResponseCode } from '../../remoting/codes.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { AdminClient } from '../clients/admin-client.ts'
 import { memberSecurity } from '../clients/connections.ts'
+import { type BrokerSettings, settingsOf } from './broker-settings.ts'
 import type { NewQueue } from './new-topic.ts'
 import type { OldCluster } from './old-cluster.ts'
 import { Peer } from './peer.ts'
 
 const MISSING: readonly ErrorCode[] = ['TOPIC_NOT_FOUND', 'ILLEGAL_TOPIC', 'GROUP_NOT_FOUND', 'ILLEGAL_GROUP']
+/** The key-value namespace that has a key `cluster/broker` for each old broker that a run has read. */
+const BROKERS_NAMESPACE = 'MIGRATED_FROM'
+const KEY_VALUES = z.object({ table: z.record(z.string(), z.string()) })
 
 export class NewCluster {
   readonly #admin: AdminClient
@@ -52,6 +58,26 @@ export class NewCluster {
     const shared = brokers.flatMap(({ peer }) => peer.addresses).find((address) => own.includes(address))
     if (shared !== undefined)
       throw new BrokerError('BAD_REQUEST', `${shared} belongs to both the old and the new cluster`)
+  }
+
+  settings(): Promise<BrokerSettings[]> {
+    return Promise.all(Array.from(this.#peers.values(), settingsOf))
+  }
+
+  /** Records the old brokers, and returns those of earlier runs that are missing: name servers forget a stopped broker. */
+  async compareBrokers({ brokers }: OldCluster, dryRun: boolean): Promise<string[]> {
+    const [namespace, prefix] = [BROKERS_NAMESPACE, `${brokers[0]?.cluster}/`]
+    const keys = brokers.map(({ name }) => prefix + name)
+    const missing = new Set<string>()
+    for (const peer of this.#peers.values()) {
+      const request = { code: RequestCode.GET_KVLIST_BY_NAMESPACE, fields: { namespace } }
+      const { table } = await peer.json(request, KEY_VALUES, [ResponseCode.QUERY_NOT_FOUND, { table: {} }])
+      for (const key of Object.keys(table))
+        if (key.startsWith(prefix) && !keys.includes(key)) missing.add(key.slice(prefix.length))
+      for (const key of dryRun ? [] : keys.filter((one) => table[one] === undefined))
+        await peer.call({ code: RequestCode.PUT_KV_CONFIG, fields: { namespace, key, value: 'read' } })
+    }
+    return [...missing]
   }
 
   /** In the order in which clients list them; none if the topic does not exist and is not created on demand. */

@@ -125,7 +125,7 @@ export class NewTopic {
       const { fields, body } = await peer.call(request, [ResponseCode.TOPIC_NOT_EXIST])
       for (const record of readRecords(body)) {
         const mark = markOf(record, this.name)
-        if (mark !== undefined) this.copies.addDelayed(mark.digest)
+        if (mark !== undefined) this.copies.addDelayed(mark)
       }
       if (fields['dueMs'] === undefined) return
       page = { dueMs: fields['dueMs'], timerId: fields['timerId'] }

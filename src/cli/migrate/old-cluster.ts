@@ -7,6 +7,7 @@ import { isRetryTopic, RETRY_PREFIX } from '../../broker/machine/catalog/topics.
 import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../../remoting/codes.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
+import { type BrokerSettings, settingsOf } from './broker-settings.ts'
 import { Peer } from './peer.ts'
 
 const MASTER_ID = '0'
@@ -33,13 +34,14 @@ const CONSUME_STATS = z.object({
     z.strictObject({}).transform(() => new Map<never, never>()),
   ]),
 })
+/** By `topic@group` and queue id. */
+const ALL_OFFSETS = z.object({ offsetTable: z.record(z.string(), z.record(z.string(), z.int())) })
 
 export type OldTopic = z.output<typeof TOPIC>
 
-export interface OldBroker {
+export interface OldBroker extends BrokerSettings {
   readonly cluster: string
   readonly name: string
-  readonly peer: Peer
   /** Including the system topics. */
   readonly topics: ReadonlyMap<string, OldTopic>
   readonly staticTopics: readonly string[]
@@ -61,6 +63,8 @@ export interface OldAddress {
   /** Required if the name servers know several. */
   readonly cluster: string | undefined
   readonly security: ClientSecurity
+  /** Consumer groups that are treated as deleted. */
+  readonly skippedGroups?: readonly string[] | undefined
 }
 
 /** `opened` takes each connection. Throws `BrokerError`, also if a broker has no master. */
@@ -92,7 +96,12 @@ export async function surveyOldCluster(
     const master = brokerAddrs[MASTER_ID]
     if (master === undefined) throw new BrokerError('INCOMPLETE', `the old broker ${name} has no master`)
     brokers.push(
-      await surveyBroker(cluster, name, opened(new Peer(`the old broker ${name}`, [master], security))),
+      await surveyBroker(
+        cluster,
+        name,
+        opened(new Peer(`the old broker ${name}`, [master], security)),
+        address,
+      ),
     )
   }
   const ownNames = [...clusters, ...all.map(([name]) => name)]
@@ -124,29 +133,55 @@ export function queueCountOf(topic: OldTopic | undefined): number {
   return Math.max(topic?.readQueueNums ?? 0, topic?.writeQueueNums ?? 0)
 }
 
-async function surveyBroker(cluster: string, name: string, peer: Peer): Promise<OldBroker> {
-  const topics = await peer.json({ code: RequestCode.GET_ALL_TOPIC_CONFIG }, TOPICS)
+export function topicsOf(peer: Peer): Promise<z.output<typeof TOPICS>> {
+  return peer.json({ code: RequestCode.GET_ALL_TOPIC_CONFIG }, TOPICS)
+}
+
+async function surveyBroker(
+  cluster: string,
+  name: string,
+  peer: Peer,
+  { skippedGroups = [] }: OldAddress,
+): Promise<OldBroker> {
+  const topics = await topicsOf(peer)
   const { subscriptionGroupTable } = await peer.json(
     { code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG },
     GROUPS,
   )
-  const groups = new Map(Object.entries(subscriptionGroupTable).filter(([group]) => !isBuiltInGroup(group)))
+  const groups = new Map(
+    Object.entries(subscriptionGroupTable).filter(
+      ([group]) => !isBuiltInGroup(group) && !skippedGroups.includes(group),
+    ),
+  )
   const positions: OldBroker['positions'] = new Map()
+  const add = (topic: string, group: string, queueId: number, offset: number): void => {
+    const readers = positions.get(topic) ?? new Map<string, Map<number, number>>()
+    const offsets = readers.get(group) ?? new Map<number, number>()
+    positions.set(topic, readers.set(group, offsets.set(queueId, offset)))
+  }
+  // While a group is online, RocketMQ's statistics hide the topics that it no longer subscribes to. Without these offsets,
+  // the run after the consumers have stopped would need older messages than the earlier runs have copied.
+  const all = await peer.json({ code: RequestCode.GET_ALL_CONSUMER_OFFSET }, ALL_OFFSETS, [
+    ResponseCode.REQUEST_CODE_NOT_SUPPORTED,
+    { offsetTable: {} },
+  ])
+  for (const [key, offsets] of Object.entries(all.offsetTable)) {
+    const [topic = '', group = ''] = key.split('@')
+    if (!groups.has(group)) continue
+    for (const [queueId, offset] of Object.entries(offsets)) add(topic, group, Number(queueId), offset)
+  }
   for (const consumerGroup of groups.keys()) {
     const { offsetTable } = await peer.json(
       { code: RequestCode.GET_CONSUME_STATS, fields: { consumerGroup } },
       CONSUME_STATS,
     )
-    for (const [{ topic, queueId }, { consumerOffset }] of offsetTable) {
-      const readers = positions.get(topic) ?? new Map<string, Map<number, number>>()
-      const offsets = readers.get(consumerGroup) ?? new Map<number, number>()
-      positions.set(topic, readers.set(consumerGroup, offsets.set(queueId, consumerOffset)))
-    }
+    for (const [{ topic, queueId }, { consumerOffset }] of offsetTable)
+      add(topic, consumerGroup, queueId, consumerOffset)
   }
   return {
     cluster,
     name,
-    peer,
+    ...(await settingsOf(peer)),
     topics: new Map(Object.entries(topics.topicConfigTable)),
     staticTopics: Object.keys(topics.topicQueueMappingDetailMap ?? {}),
     groups,

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isIP } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
-import type { z } from 'zod'
+import { z } from 'zod'
 import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { RemotingClient } from '../../remoting/client.ts'
@@ -23,6 +23,9 @@ const PULL_BYTES = 1024 * 1024
 const HAS_SUBSCRIPTION = 4
 const { SUCCESS, SYSTEM_BUSY, SERVICE_NOT_AVAILABLE, GO_AWAY } = ResponseCode
 const TRANSIENT: readonly number[] = [SYSTEM_BUSY, SERVICE_NOT_AVAILABLE, GO_AWAY]
+const TOPIC_STATS = z.object({
+  offsetTable: z.map(z.unknown(), z.object({ minOffset: z.int(), maxOffset: z.int() })),
+})
 
 export interface Queue {
   readonly topic: string
@@ -63,8 +66,14 @@ export class Peer implements Disposable {
     throw new BrokerError(TRANSIENT.includes(code) ? 'BUSY' : 'ILLEGAL_OPERATION', text)
   }
 
-  async json<Shape>(request: Request, schema: z.ZodType<Shape>): Promise<Shape> {
-    const { body } = await this.call(request)
+  /** `absent` is a response code that means no data, and the result for it. */
+  async json<Shape>(
+    request: Request,
+    schema: z.ZodType<Shape>,
+    absent?: readonly [number, NoInfer<Shape>],
+  ): Promise<Shape> {
+    const { code, body } = await this.call(request, absent && [absent[0]])
+    if (code === absent?.[0]) return absent[1]
     return parseShape(
       schema,
       decodeFastjson(body),
@@ -81,6 +90,16 @@ export class Peer implements Disposable {
     return { start: await offset(RequestCode.GET_MIN_OFFSET), end: await offset(RequestCode.GET_MAX_OFFSET) }
   }
 
+  /** 0 if the topic does not exist. For RocketMQ's system topics, dledger reports its pending messages of that kind. */
+  async messageCount(topic: string): Promise<number> {
+    const request = { code: RequestCode.GET_TOPIC_STATS_INFO, fields: { topic } }
+    const { offsetTable } = await this.json(request, TOPIC_STATS, [
+      ResponseCode.TOPIC_NOT_EXIST,
+      { offsetTable: new Map() },
+    ])
+    return [...offsetTable.values()].reduce((sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset, 0)
+  }
+
   /** The group's stored offset. RocketMQ 4.9 reports 0 instead of none while the queue starts there. */
   async position(consumerGroup: string, queue: Queue): Promise<number | undefined> {
     const fields = { ...queue, consumerGroup, setZeroIfNotFound: false }
@@ -92,6 +111,12 @@ export class Peer implements Disposable {
   async hasConsumers(consumerGroup: string): Promise<boolean> {
     const request = { code: RequestCode.GET_CONSUMER_CONNECTION_LIST, fields: { consumerGroup } }
     return (await this.call(request, [ResponseCode.CONSUMER_NOT_ONLINE])).code === SUCCESS
+  }
+
+  /** The retained messages from an offset to the current end. */
+  async *readFrom(queue: Queue, from: number): AsyncGenerator<MessageRecord> {
+    const { start, end } = await this.range(queue)
+    yield* this.read(queue, { start: Math.max(start, from), end })
   }
 
   /** The messages in the range, in order. It reads as mqadmin does, which changes no position. */

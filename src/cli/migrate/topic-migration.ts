@@ -5,13 +5,15 @@
 import { BrokerError } from '../../base/errors.ts'
 import { IllegalMessage } from '../../remoting/message/illegal-message.ts'
 import type { MessageRecord } from '../../remoting/message/record-reader.ts'
-import { markOf, marked, type Original, originalOf } from './marks.ts'
+import { type Mark, markOf, marked, type Original, originalOf } from './marks.ts'
 import { type NewQueue, NewTopic } from './new-topic.ts'
 import type { DelayedMessage } from './old-delays.ts'
 import { type Peer, type Queue, type Range, retrying } from './peer.ts'
 
 /** RocketMQ's `MessageSysFlag.INNER_BATCH_FLAG`: the record holds several messages. */
 const SYS_FLAG_INNER_BATCH = 0x80
+/** RocketMQ's timer store can deliver this much before the due time (timerPrecisionMs). */
+const EARLY_MS = 1_000
 
 /** A queue of the old cluster. */
 export interface OldQueue {
@@ -110,6 +112,8 @@ class TopicMigration {
   readonly #problems = new Set<string>()
   /** The offsets in each old queue of the messages that were copied while they were delayed. */
   readonly #copiedDelayed = new Map<OldQueue, number[]>()
+  /** By digest: how many of those messages there are. Each delayed copy stands for only one. */
+  readonly #matched = new Map<string, number>()
 
   constructor(job: TopicJob, options: RunOptions) {
     this.#job = job
@@ -166,7 +170,7 @@ class TopicMigration {
       const isBehind = last === undefined ? isTrimmed : gap.start < last.oldOffset
       for await (const record of peer.read(queue, gap)) {
         const original = this.#originalOf(record, old)
-        if (copies.wasCopiedDelayed(original.digest)) copiedDelayed.push(record.queueOffset)
+        if (this.#matchDelayedCopy(original)) copiedDelayed.push(record.queueOffset)
         else if (isBehind && !this.#options.force) this.#problems.add(behindText(origin, isTrimmed))
         else if (!this.#options.dryRun && to !== undefined) {
           await this.#target.append(to, marked(original, origin, record.queueOffset), 0)
@@ -175,17 +179,49 @@ class TopicMigration {
     }
   }
 
+  /** Whether a message in an old queue was copied while it was delayed. Delivery erases its delay, but cannot precede it. */
+  #matchDelayedCopy({ digest, record }: Original): boolean {
+    const matched = this.#matched.get(digest) ?? 0
+    const dueMs = this.#target.copies.dueTimes(digest)[matched]
+    if (dueMs === undefined || dueMs - EARLY_MS >= record.storedMs) return false
+    this.#matched.set(digest, matched + 1)
+    return true
+  }
+
+  /** The delayed messages that have no copy from before or after their due time. Each copy stands for only one. */
+  async #uncopiedDelayed(): Promise<DelayedMessage[]> {
+    const { copies } = this.#target
+    const used = new Set<Mark | string>()
+    const hasCopy = async ({ digest, dueMs }: DelayedMessage): Promise<boolean> => {
+      const dueTimes = copies.dueTimes(digest)
+      if (dueTimes.includes(dueMs)) return true
+      let copy: Mark | string | undefined = dueTimes.includes(0) && !used.has(digest) ? digest : undefined
+      for (const mark of copies.fromQueues(digest))
+        if (!used.has(mark) && (await this.#storedMsOf(mark)) > dueMs - EARLY_MS) copy ??= mark
+      if (copy !== undefined) used.add(copy)
+      return copy !== undefined
+    }
+    const uncopied: DelayedMessage[] = []
+    for (const one of this.#job.delayed) if (!(await hasCopy(one))) uncopied.push(one)
+    return uncopied
+  }
+
+  /** When the original of a copy entered its old queue; 0 if it is gone. */
+  async #storedMsOf({ origin, offset = 0 }: Mark): Promise<number> {
+    const old = this.#job.from.find((one) => one.origin === origin)
+    return (old && (await readOne(old.peer, old.queue, offset)))?.storedMs ?? 0
+  }
+
   async #copyDelayed(): Promise<void> {
-    const { from, delayed } = this.#job
+    const { from } = this.#job
     const places = new Map(from.map((old) => [old, this.#placeOf(old)]))
-    for (const { broker, topic, queueId, offset, dueMs, digest, target } of delayed) {
-      if (this.#target.copies.hasDelayed(digest)) continue
+    for (const { broker, topic, queueId, offset, dueMs, target } of await this.#uncopiedDelayed()) {
       const held = from.filter(({ peer, queue }) => peer === broker.peer && queue.topic === target.topic)
       const old = held.find(({ queue }) => queue.queueId === target.queueId) ?? held[0]
       const to = old && places.get(old)
       const record = await readOne(broker.peer, { topic, queueId }, offset)
       if (old === undefined || to === undefined || record === undefined) continue
-      await this.#target.append(to, marked(this.#originalOf(record, old), old.origin), dueMs)
+      await this.#target.append(to, marked(this.#originalOf(record, old), old.origin, { dueMs }), dueMs)
     }
   }
 
@@ -238,10 +274,10 @@ class TopicMigration {
 
   async count(): Promise<TopicCounts> {
     await this.#target.forgetDeleted()
-    const { from, delayed, groups } = this.#job
+    const { from, groups } = this.#job
     const { copies } = this.#target
     const counts = unverified(this.#job)
-    const missingDelayed = delayed.filter(({ digest }) => !copies.hasDelayed(digest)).length
+    const missingDelayed = (await this.#uncopiedDelayed()).length
     const missing = sum(from.map((old) => this.#missing(old, old.unconsumed))) + missingDelayed
     const duplicates = sum(
       from.map(({ origin, unconsumed }) => {
@@ -280,8 +316,8 @@ class TopicMigration {
 function behindText(origin: string, isTrimmed: boolean): string {
   const cause = isTrimmed
     ? 'they may have been copied before, and since been deleted from the new topic'
-    : 'later ones have been copied, and a group has since moved back'
-  return `messages of ${origin} were left out because ${cause}; --force copies them, at the risk of repeats and of their order`
+    : 'later ones have been copied, and a group has since moved back (reset it there, or leave it out with --skip-groups)'
+  return `messages of ${origin} were left out because ${cause}; --force appends them out of order, and every group of the topic gets them`
 }
 
 async function readOne(peer: Peer, queue: Queue, offset: number): Promise<MessageRecord | undefined> {

@@ -20,6 +20,8 @@ export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'secret-of-ad
 export const WAIT = { timeout: 45_000, interval: 100 }
 
 export interface ClusterOptions {
+  /** Added to the `remoting` section of each member. */
+  readonly remoting?: object
   /** Members in each broker group, or one number for each group. Default: 1. */
   readonly members?: number | readonly number[]
   /** Joined broker groups, named `broker-a`, `broker-b` and so on. Default: 1. */
@@ -72,7 +74,7 @@ export class TestCluster {
         clientAddress: (id) => address(clientPorts, index, id),
         memberConfig: (id) => ({
           listen: { metrics: address(metricsPorts, index, id) },
-          remoting: { listen: address(clientPorts, index, id), vip: false, drainMs: 0 },
+          remoting: { listen: address(clientPorts, index, id), vip: false, drainMs: 0, ...options.remoting },
           ...(user && { auth: { mode: 'enforce', firstUserFile } }),
           ...options.config,
         }),

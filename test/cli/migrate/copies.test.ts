@@ -43,6 +43,6 @@ test('a delayed message counts as copied whether it was copied before or after i
   const copies = new Copies<string>(new Set(['early', 'late', 'lacking']))
   copies.add('q', 0, { origin: 'a', offset: undefined, digest: 'early' })
   copies.add('q', 1, { origin: 'a', offset: 0, digest: 'late' })
-  expect(['early', 'late', 'lacking'].map((digest) => copies.hasDelayed(digest))).toEqual([true, true, false])
-  expect(['early', 'late'].map((digest) => copies.wasCopiedDelayed(digest))).toEqual([true, false])
+  expect(['early', 'late', 'lacking'].map((digest) => copies.fromQueues(digest).length)).toEqual([0, 1, 0])
+  expect(['early', 'late'].map((digest) => copies.dueTimes(digest))).toEqual([[0], []])
 })

@@ -3,6 +3,8 @@ import { type AddressInfo, createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { discoverMembers } from '../../../src/cli/clients/member-discovery.ts'
 import { surveyOldCluster } from '../../../src/cli/migrate/old-cluster.ts'
+import type { Peer } from '../../../src/cli/migrate/peer.ts'
+import { RequestCode } from '../../../src/remoting/codes.ts'
 import { type Reply, RESPONSE_FLAG } from '../../../src/remoting/codec/command.ts'
 import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../../../src/remoting/codec/frame.ts'
 
@@ -44,4 +46,22 @@ test('a name server of RocketMQ in place of the new one is suggested as the caus
   await expect(discoverMembers([await rocketmqServer({ code: 0 })], undefined)).rejects.toThrow(
     'not one of Apache RocketMQ',
   )
+})
+
+test('the offsets that the statistics of an online group hide are positions, unless the group is skipped', async () => {
+  const bodies = {
+    [RequestCode.GET_ALL_TOPIC_CONFIG]: '{"topicConfigTable":{}}',
+    [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG]: '{"subscriptionGroupTable":{"audit":{},"skipped":{}}}',
+    [RequestCode.GET_CONSUME_STATS]: '{"offsetTable":{}}',
+    [RequestCode.GET_ALL_CONSUMER_OFFSET]: '{"offsetTable":{"orders@audit":{0:10},"orders@skipped":{0:1}}}',
+  }
+  const scripted = (peer: Peer): Peer =>
+    Object.assign(peer, { call: async ({ code }) => ({ code: 0, body: Buffer.from(bodies[code] ?? '') }) })
+  const body = Buffer.from('{"brokerAddrTable":{"a":{"cluster":"east","brokerAddrs":{0:"unused"}}}}')
+  const nameServers = [await rocketmqServer({ code: 0, body })]
+  const { brokers } = await surveyOldCluster(
+    { nameServers, cluster: undefined, security: {}, skippedGroups: ['skipped'] },
+    scripted,
+  )
+  expect(brokers[0]?.positions.get('orders')).toEqual(new Map([['audit', new Map([[0, 10]])]]))
 })

@@ -1,52 +1,97 @@
-/** A scripted broker stands for Apache RocketMQ here. test/migration has the real one. */
 import { expect, test } from 'vitest'
+import { differentSettings } from '../../../src/cli/migrate/broker-settings.ts'
 import { marked, markOf, originalOf } from '../../../src/cli/migrate/marks.ts'
-import { destinationOf, type OldBroker } from '../../../src/cli/migrate/old-cluster.ts'
+import { destinationOf } from '../../../src/cli/migrate/old-cluster.ts'
 import { findDelayed } from '../../../src/cli/migrate/old-delays.ts'
-import { RequestCode } from '../../../src/remoting/codes.ts'
+import { findOpenTransactions } from '../../../src/cli/migrate/old-transactions.ts'
 import { readRecord } from '../../../src/remoting/message/record-reader.ts'
 import { recordOf } from './records.ts'
+import { scriptedBroker } from './scripted-broker.ts'
 
 const OLD = { brokers: [], topics: new Set(['orders', 'a_b']), groups: new Set(['g', 'g_a']) }
 
-test('pending messages are those after the delay offset or the checkpoint, once each and unless recalled', async () => {
+test('pending messages are those after the delay offset or the checkpoint, once for each delay and unless recalled', async () => {
   const timed = (UNIQ_KEY: string, TIMER_OUT_MS: string) => ({ UNIQ_KEY, TIMER_OUT_MS })
   const stored: Record<string, Record<string, string>[]> = {
     'SCHEDULE_TOPIC_XXXX 1': [{ UNIQ_KEY: 'delivered' }, { UNIQ_KEY: 'level' }],
+    'SCHEDULE_TOPIC_XXXX 2': [{ UNIQ_KEY: 'hidden' }],
     'rmq_sys_wheel_timer 0': [
       timed('past', '4000'),
       timed('rolled', '9000'),
       timed('recalled', '9000'),
       { ...timed('rolled', '9000'), TIMER_ROLL_TIMES: '1' },
       { ...timed('recall', '9000'), TIMER_DEL_UNIQKEY: 'orders+recalled' },
+      timed('rolled', '20000'),
     ],
   }
-  const of = ({ topic, queueId }) =>
-    (stored[`${topic} ${queueId}`] ?? []).map((one, at) => recordOf(at, { REAL_TOPIC: 'orders', ...one }))
-  const bodies = {
-    [RequestCode.GET_BROKER_CONFIG]: Buffer.from('messageDelayLevel=1s 2m 1h\ntimerWheelEnable=true\n'),
-    [RequestCode.GET_TIMER_CHECK_POINT]: Buffer.from('0000000000001388', 'hex'),
-  }
-  const peer = {
-    name: 'broker-a',
-    call: async ({ code }) => ({ body: bodies[code] }),
-    json: async () => ({ offsetTable: { 2: 1 } }),
-    range: async (queue) => ({ start: 0, end: of(queue).length }),
-    read: (queue, { start }) => of(queue).slice(start),
-  }
-  const topics = new Map(
-    ['SCHEDULE_TOPIC_XXXX', 'rmq_sys_wheel_timer'].map((name) => [name, { readQueueNums: 2 }]),
-  )
   const notes: string[] = []
-  const found = await findDelayed(OLD, { peer, topics } as unknown as OldBroker, {
-    note: (text) => notes.push(text),
+  const found = await findDelayed(OLD, scriptedBroker(stored), {
+    obstacle: ({ text }) => notes.push(text),
     read() {},
   })
   expect(found.map(({ offset, dueMs }) => [offset, dueMs])).toEqual([
     [1, 121_000],
     [3, 9_000],
+    [5, 20_000],
   ])
   expect(notes).toEqual([expect.stringContaining('delay level 3')])
+})
+
+test('a popped message is an obstacle until it is acknowledged or has moved to a retry topic', async () => {
+  const REAL_TOPIC = 'rmq_sys_REVIVE_LOG_old'
+  const pop = (TAGS: string, fields: object) => ({
+    REAL_TOPIC,
+    TAGS,
+    TIMER_OUT_MS: '9000',
+    body: JSON.stringify({ c: 'g', t: 'orders', q: 0, so: 10, pt: 1_000, it: 8_000, n: 1, bm: 0, ...fields }),
+  })
+  const stored = {
+    'rmq_sys_wheel_timer 0': [
+      pop('ack', { ao: 12 }),
+      pop('ck', { pt: 52_000 }),
+      pop('ck', { t: 'unselected' }),
+    ],
+    [`${REAL_TOPIC} 1`]: [
+      pop('ck', { so: 0 }),
+      pop('ck', { n: 4, bm: 1, d: [0, 2, 4, 6] }),
+      pop('bAck', { aol: [14] }),
+    ],
+  }
+  const texts: string[] = []
+  await findDelayed(OLD, scriptedBroker(stored, { [`${REAL_TOPIC} 1`]: 0 }), {
+    obstacle: ({ text }) => texts.push(text),
+    read() {},
+  })
+  expect(texts).toEqual([expect.stringMatching(/"g" has 2 popped messages .* after 1970-01-01T00:01:00/)])
+})
+
+test('a half message without an operation record is an obstacle', async () => {
+  const stored = {
+    'RMQ_SYS_TRANS_HALF_TOPIC 0': [
+      {},
+      {},
+      {},
+      { TRAN_PREPARED_QUEUE_OFFSET: '0' },
+      { REAL_TOPIC: 'unselected' },
+    ],
+    'RMQ_SYS_TRANS_OP_HALF_TOPIC 0': [{ body: '0,1,' }],
+  }
+  expect(await findOpenTransactions(OLD, scriptedBroker(stored))).toEqual([
+    { kind: 'transactions', text: expect.stringContaining('1 open transaction:') },
+  ])
+})
+
+test('other delay levels and a raised limit are obstacles, and another notation is none', () => {
+  const target = scriptedBroker({})
+  const names = (config: Record<string, string>) =>
+    differentSettings({ ...target, config: new Map(Object.entries(config)) }, target).map(
+      ({ text }) => text.split(' ')[0],
+    )
+  expect(names({ messageDelayLevel: '1s 120s 60m', transactionCheckMax: '15' })).toEqual([])
+  expect(names({ messageDelayLevel: '1s 3m 1h', transactionCheckMax: '99' })).toEqual([
+    'transactionCheckMax',
+    'messageDelayLevel',
+  ])
 })
 
 test('a mark counts only on an intact copy in its own topic', () => {

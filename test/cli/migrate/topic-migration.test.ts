@@ -48,3 +48,26 @@ test.each([true, false])('a delayed message without a copy is missing (dry run: 
   const proof = await migrateTopic(job, { dryRun, force: false, onRead() {}, onStored() {} })
   expect(await proof()).toMatchObject({ delayed: 1, verified: 0, missing: 1, problems: [] })
 })
+
+test.each([
+  ['a copy with another delay', [{ dueMs: 9_000 }], 2],
+  ['the copy of a send without a delay', [0], 2],
+  ['its own copy', [0, { dueMs: 9_000 }, { dueMs: 20_000 }], 0],
+])(
+  'a message that was sent with several delays is counted by its delay beside %s',
+  async (_, marks, missing) => {
+    const queue = { topic: 'orders', queueId: 0 }
+    const original = originalOf(recordOf(0, { UNIQ_KEY: 'reminder' }), 'orders')
+    const copies = marks.map((at) => readRecord(marked(original, ORIGIN, at)))
+    const unconsumed = { start: 0, end: 1 }
+    const peer = peerOf([original.record], unconsumed)
+    const from = [{ origin: ORIGIN, peer, queue, unconsumed, positions: new Map(), firstTopic: undefined }]
+    const delayed = [9_000, 20_000].map((dueMs) => ({ dueMs, digest: original.digest }) as DelayedMessage)
+    const to = [{ peer: peerOf(copies, { start: 0, end: copies.length }), queue }]
+    const proof = await migrateTopic(
+      { topic: 'orders', groups: [], from, delayed, to },
+      { dryRun: true, force: false, onRead() {}, onStored() {} },
+    )
+    expect(await proof()).toMatchObject({ missing })
+  },
+)
