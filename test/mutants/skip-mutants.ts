@@ -48,4 +48,11 @@ export const SKIP_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('cli/migrate/broker-settings.ts', null, [
     ['silently skips other delay levels in a migration', 'delayLevelsOf(target)', 'delayLevelsOf(old)'],
   ]),
+  ...mutantsOf('cli/input/confirmation.ts', null, [
+    [
+      'silently skips the question before a deletion on a terminal',
+      'if (lines === undefined) return true',
+      'if (lines?.length !== -1) return true',
+    ],
+  ]),
 ]

@@ -11,6 +11,8 @@ import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc
 import { withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
+import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
+import { previewGroupDeletion } from './deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { TIME_FORMS, timeMs } from '../options/time-option.ts'
 import { addGroupReset } from './group-reset.ts'
@@ -74,6 +76,7 @@ export function addGroupCommand(program: Command): void {
   addGroupReset(group)
   withCommonOptions(group.command('delete <NAME>'))
     .description('delete a consumer group and its offsets')
+    .option('--yes', 'skip the confirmation on a terminal')
     .action(remove)
 }
 
@@ -195,7 +198,9 @@ function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatu
   return [{ head: 'MODE', worth: 6, cell: (queue) => queue.consumeMode ?? 'PULL' }]
 }
 
-async function remove(name: string, options: CommonOptions): Promise<void> {
+async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
+  if (!(await confirmOnTerminal(options, `Delete group ${name}?`, () => previewGroupDeletion(name, options))))
+    return
   const { warnings } = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DeleteGroup', { name })),
   )

@@ -2,6 +2,8 @@
 import type { Command } from 'commander'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { confirmOnTerminal } from '../input/confirmation.ts'
+import { previewSkip } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
@@ -21,6 +23,7 @@ A reset cancels the group's in-flight deliveries in these queues and invalidates
 `
 
 interface ResetOptions extends CommonOptions {
+  readonly yes?: true
   readonly topic: string
   readonly latest?: true
   readonly earliest?: true
@@ -45,6 +48,7 @@ export function addGroupReset(group: Command): void {
     .option('--to-offset <N>', 'reset to this queue offset', whole(0, Number.MAX_SAFE_INTEGER))
     .option('--queue <N>', 'reset only this queue', whole(0, 65_535))
     .option('--dry-run', 'show the resulting offsets without changing anything')
+    .option('--yes', 'skip the confirmation on a terminal')
     .addHelpText('before', EXAMPLES)
     .action(reset)
 }
@@ -54,15 +58,20 @@ async function reset(name: string, options: ResetOptions): Promise<void> {
   const place = placeOf(options)
   const request = { group: name, topic, ...place, ...(queue !== undefined && { queueId: queue }) }
   const dryRun = options.dryRun === true
-  const { queues } = await withAdmin(options, (client) =>
-    withTopicHint(client, topic, () =>
-      withGroupHint(client, name, async () =>
-        dryRun
-          ? { queues: await previewReset(client, endpointsOf(options).addresses, request) }
-          : client.call('ResetOffsets', request),
+  const run = (isPreview: boolean): Promise<{ readonly queues: readonly QueueOffset[] }> =>
+    withAdmin(options, (client) =>
+      withTopicHint(client, topic, () =>
+        withGroupHint(client, name, async () =>
+          isPreview
+            ? { queues: await previewReset(client, endpointsOf(options).addresses, request) }
+            : client.call('ResetOffsets', request),
+        ),
       ),
-    ),
-  )
+    )
+  const preview = async (): Promise<string[] | undefined> =>
+    previewSkip(name, topic, (await run(true)).queues, options)
+  if (!dryRun && !(await confirmOnTerminal(options, `Reset group ${name}?`, preview))) return
+  const { queues } = await run(dryRun)
   const time = toTime === undefined ? undefined : new Date(toTime).toISOString()
   if (options.json === true) {
     say(JSON.stringify({ group: name, topic, queues, time, timeMs: toTime, dryRun: options.dryRun }))

@@ -5,6 +5,7 @@ import type { FailoverClient } from '../../client/failover-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
+import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addEntriesCommands } from './ledger-entries-command.ts'
 import { durationMs } from '../options/duration-option.ts'
@@ -70,8 +71,12 @@ export function addLedgerCommand(program: Command): void {
   withCommonOptions(ledger.command('trim <NAME>'))
     .argument('<INDEX>', 'first index to keep', whole(1, Number.MAX_SAFE_INTEGER))
     .description('delete the entries before an index')
+    .option('--yes', 'skip the confirmation on a terminal')
     .action(trim)
-  withCommonOptions(ledger.command('delete <NAME>')).description('delete a ledger').action(remove)
+  withCommonOptions(ledger.command('delete <NAME>'))
+    .description('delete a ledger')
+    .option('--yes', 'skip the confirmation on a terminal')
+    .action(remove)
 }
 
 /** Runs `use` with a client, which is closed after it. */
@@ -163,14 +168,30 @@ async function status(name: string, options: CommonOptions): Promise<void> {
   say(`It keeps ${retentionText(ledger)}. Member ${leaderId} leads in term ${term}.`)
 }
 
-async function trim(name: string, firstIndex: number, options: CommonOptions): Promise<void> {
+async function trim(
+  name: string,
+  firstIndex: number,
+  options: CommonOptions & ConfirmOptions,
+): Promise<void> {
+  if (!(await confirmOnTerminal(options, `Trim ledger ${name}?`, () => preview(name, firstIndex, options))))
+    return
   const trimmed = await withLedgers(options, (client) =>
     client.call('Trim', { ledger: name, firstIndex }, { timeoutMs: CALL_MS }),
   )
   say(options.json === true ? JSON.stringify(trimmed) : `Ledger ${name} begins at ${trimmed.firstIndex}.`)
 }
 
-async function remove(name: string, options: CommonOptions): Promise<void> {
+async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
+  if (!(await confirmOnTerminal(options, `Delete ledger ${name}?`, () => preview(name, Infinity, options))))
+    return
   await withLedgers(options, (client) => client.call('DeleteLedger', { name }, { timeoutMs: CALL_MS }))
   say(options.json === true ? JSON.stringify({ deleted: name }) : `Deleted ledger ${name}.`)
+}
+
+/** What the deletion of the entries before `end` takes. */
+async function preview(name: string, end: number, options: CommonOptions): Promise<string[]> {
+  const { firstIndex, entries } = await withLedgers(options, (client) =>
+    client.call('Status', { ledger: name }, { timeoutMs: CALL_MS }),
+  )
+  return [`Entries that will be deleted: ${Math.min(entries, Math.max(0, end - firstIndex))} of ${entries}.`]
 }

@@ -5,6 +5,8 @@ import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
+import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
+import { previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { binaryText, listText, rateText } from '../output/format.ts'
@@ -44,6 +46,7 @@ export function addTopicCommand(program: Command): void {
     .action(create)
   withAttributes(withCommonOptions(topic.command('update <NAME>')), 'update', TOPIC_ATTRIBUTES)
     .description('change the settings of a topic')
+    .option('--yes', 'skip the confirmation on a terminal')
     .action(update)
   withCommonOptions(topic.command('list')).description('list topics with their sizes and rates').action(list)
   withCommonOptions(topic.command('describe <NAME>'))
@@ -51,6 +54,7 @@ export function addTopicCommand(program: Command): void {
     .action(describe)
   withCommonOptions(topic.command('delete <NAME>'))
     .description('delete a topic and its messages')
+    .option('--yes', 'skip the confirmation on a terminal')
     .action(remove)
   addPurgeCommand(topic)
   addExtendCommand(topic)
@@ -79,8 +83,11 @@ async function create(name: string, options: CommonOptions): Promise<void> {
   }
 }
 
-async function update(name: string, options: CommonOptions): Promise<void> {
+async function update(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
   const request = { name, ...attributesIn(TOPIC_ATTRIBUTES, options) }
+  const preview = (): Promise<string[] | undefined> =>
+    previewRetention(name, request.retentionMs ?? 0, options)
+  if (!(await confirmOnTerminal(options, `Shorten the retention of topic ${name}?`, preview))) return
   const made = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('UpdateTopic', request)),
   )
@@ -134,7 +141,9 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   say(options.json === true ? JSON.stringify(topic) : topicText(name, topic))
 }
 
-async function remove(name: string, options: CommonOptions): Promise<void> {
+async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
+  if (!(await confirmOnTerminal(options, `Delete topic ${name}?`, () => previewTopicDeletion(name, options))))
+    return
   await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DeleteTopic', { name })),
   )

@@ -8,6 +8,7 @@ import type {
   TransactionList,
   TransactionsCalls,
 } from '../../rpc/generated/transactions-types.ts'
+import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { bytesText, durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
@@ -55,6 +56,7 @@ export function addTransactionCommand(program: Command): void {
     .action((id: string, options: CommonOptions) => end(id, true, options))
   withCommonOptions(transaction.command('rollback <ID>'))
     .description('roll back a transaction on behalf of its producer')
+    .option('--yes', 'skip the confirmation on a terminal')
     .action((id: string, options: CommonOptions) => end(id, false, options))
 }
 
@@ -134,7 +136,13 @@ export function detailText(detail: TransactionDetail): string {
   return lines.join('\n')
 }
 
-async function end(transactionId: string, commit: boolean, options: CommonOptions): Promise<void> {
+async function end(
+  transactionId: string,
+  commit: boolean,
+  options: CommonOptions & ConfirmOptions,
+): Promise<void> {
+  const question = `Roll back ${transactionId} and delete its message?`
+  if (!commit && !(await confirmOnTerminal(options, question, () => Promise.resolve([])))) return
   await withTransactions(options, (call) => call('End', { transactionId, commit }))
   const ended = commit ? 'committed' : 'rolledBack'
   const text = commit ? 'Committed' : 'Rolled back'

@@ -1,8 +1,9 @@
 /** Asks a person at a terminal before something is deleted. */
 import { createInterface } from 'node:readline/promises'
 import type { Readable, Writable } from 'node:stream'
+import { BrokerError } from '../../base/errors.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
-import { escapeControls } from '../output/control-characters.ts'
+import { escapeControls, escapeLineBreaks } from '../output/control-characters.ts'
 import { note } from '../output/terminal.ts'
 
 /** For a command without `--yes`. A refusal fails the command. Throws `UsageError` without a terminal. */
@@ -12,6 +13,34 @@ export async function confirmDeletion(what: string): Promise<boolean> {
   if (await isConfirmed(`Delete ${what}?`, process.stdin, process.stderr)) return true
   process.exitCode = EXIT.failed
   note('Nothing was deleted.')
+  return false
+}
+
+export interface ConfirmOptions {
+  readonly yes?: true
+  readonly json?: boolean
+}
+
+/**
+ * For a command that scripts run without `--yes`: it asks only if both input and output are a terminal. `preview` returns
+ * the lines to show first, or `undefined` if nothing would be lost. A user may delete what they cannot describe.
+ */
+export async function confirmOnTerminal(
+  { yes, json }: ConfirmOptions,
+  question: string,
+  preview: () => Promise<readonly string[] | undefined>,
+): Promise<boolean> {
+  const { stdin, stdout, stderr } = process
+  if (yes === true || json === true || !(stdin.isTTY && stdout.isTTY && stderr.isTTY)) return true
+  const lines = await preview().catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'FORBIDDEN') throw error
+    return [`What would be lost cannot be shown: ${error.message}`]
+  })
+  if (lines === undefined) return true
+  for (const line of lines) note(escapeLineBreaks(line))
+  if (await isConfirmed(question, stdin, stderr)) return true
+  process.exitCode = EXIT.failed
+  note('Nothing was changed.')
   return false
 }
 

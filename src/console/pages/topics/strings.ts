@@ -24,7 +24,7 @@ export const t = strings({
     lateMembers: (ids: string) => `Members that did not answer apply the change when they return: ${ids}.`,
     deleteTitle: (name: string) => `Delete topic ${name}?`,
     deleteBody:
-      'This deletes the topic, its messages and the offsets of its consumer groups in every broker group. It cannot be undone.',
+      'This deletes the topic, its messages, its durable JMS subscriptions and the offsets of its consumer groups in every broker group. It cannot be undone.',
     deleteTopic: 'Delete topic',
     browse: 'Browse messages',
     groups: 'Consumer groups',
@@ -103,7 +103,7 @@ export const t = strings({
     MIXED: '接受 NORMAL、FIFO、DELAY 和 TRANSACTION 消息。',
     lateMembers: (ids) => `以下成员未响应，将在恢复后应用此变更：${ids}。`,
     deleteTitle: (name) => `删除主题 ${name}？`,
-    deleteBody: '将从所有 Broker 组中删除该主题、其消息及消费位点。此操作无法撤销。',
+    deleteBody: '将从所有 Broker 组中删除该主题、其消息、JMS 持久订阅及消费位点。此操作无法撤销。',
     deleteTopic: '删除主题',
     browse: '浏览消息',
     groups: '消费者组',

@@ -1,0 +1,118 @@
+/** What a command that deletes or skips messages shows before it asks for confirmation. */
+import { addressOfTopic, isJmsGroup } from '../../base/amqp/names.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { HOME_LIST_MAX } from '../../base/limits.ts'
+import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
+import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { scopeOf } from '../clients/cluster-scope.ts'
+import type { CommonOptions } from '../options/cli-options.ts'
+import { countText } from '../output/format.ts'
+import { callerOf } from './home-commands.ts'
+
+const NAMES_SHOWN_MAX = 20
+const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp')
+const callStorage = callerOf<StorageCalls>('dledger.v1.Storage')
+
+export async function previewTopicDeletion(name: string, options: CommonOptions): Promise<string[]> {
+  const { summary, groups } = await withAdmin(options, (client) =>
+    withTopicHint(client, name, () => client.call('DescribeTopic', { name })),
+  )
+  const counts = await unlessRefused(
+    callStorage(options, 'PurgeTopic', { ...scopeOf(options), name, dryRun: true }),
+  )
+  const subscriptions = await subscriptionsOf(name, groups, options)
+  const others = groups.filter((group) => !subscriptions.some((one) => one.group === group))
+  const pending = counts
+    ? `${countText(counts.delayedMessages, 'delayed message')} and ${countText(counts.openTransactions, 'open transaction')}`
+    : 'and any delayed messages and open transactions'
+  return [
+    `Deleting topic ${name} deletes:`,
+    `  ${countText(counts?.messages ?? summary?.messageCount ?? 0, 'message')}, ${pending}`,
+    ...listed(`the positions and retries of ${countText(others.length, 'consumer group')}`, others),
+    ...listed(countText(subscriptions.length, 'JMS subscription'), subscriptions.map(subscriptionText)),
+    'MQTT subscriptions, their backlogs and retained messages stay.',
+  ]
+}
+
+/** `undefined` unless the topic has messages, and its retention time may become shorter. */
+export async function previewRetention(
+  name: string,
+  retentionMs: number,
+  options: CommonOptions,
+): Promise<string[] | undefined> {
+  if (retentionMs === 0) return undefined
+  const { summary } = await withAdmin(options, (client) =>
+    withTopicHint(client, name, () => client.call('DescribeTopic', { name })),
+  )
+  const { messageCount = 0, retentionMs: currentMs = 0 } = summary ?? {}
+  if (messageCount === 0 || (currentMs > 0 && currentMs <= retentionMs)) return undefined
+  const time = new Date(Date.now() - retentionMs).toISOString()
+  return [
+    `Topic ${name} has ${countText(messageCount, 'message')}. Those from before ${time} will be deleted, consumed or not.`,
+  ]
+}
+
+export async function previewGroupDeletion(name: string, options: CommonOptions): Promise<string[]> {
+  const { summary, queues } = await withAdmin(options, (client) =>
+    withGroupHint(client, name, () => client.call('DescribeGroup', { name })),
+  )
+  const topics = [...new Set(queues.map(({ topic }) => topic))]
+  return [
+    `Deleting consumer group ${name} deletes:`,
+    `  its retries, and its backlog of ${countText(summary?.lag ?? 0, 'message')}`,
+    ...listed(`its positions in ${countText(topics.length, 'topic')}`, topics),
+    ...(isJmsGroup(name) ? ['  the JMS queue position or subscription that it stands for'] : []),
+  ]
+}
+
+/** `undefined` if a reset to `targets` moves the group past no message that it has yet to consume. */
+export async function previewSkip(
+  name: string,
+  topic: string,
+  targets: readonly QueueOffset[],
+  options: CommonOptions,
+): Promise<string[] | undefined> {
+  const { queues } = await withAdmin(options, (client) => client.call('DescribeGroup', { name }))
+  const offsets = new Map(targets.map((one) => [`${one.brokerGroup}/${one.queueId}`, one.offset]))
+  let skipped = 0
+  for (const queue of queues.filter((one) => one.topic === topic)) {
+    const offset = offsets.get(`${queue.brokerGroup}/${queue.queueId}`) ?? 0
+    skipped += Math.min(queue.lag, Math.max(0, offset - queue.committed))
+  }
+  return skipped === 0
+    ? undefined
+    : [`Group ${name} will skip up to ${countText(skipped, 'unconsumed message')} of topic ${topic}.`]
+}
+
+/** A subscription that cannot be listed is shown as its consumer group. */
+async function subscriptionsOf(
+  topic: string,
+  groups: readonly string[],
+  options: CommonOptions,
+): Promise<AmqpSubscription[]> {
+  if (!groups.some(isJmsGroup)) return []
+  const request = { contains: addressOfTopic(topic), limit: HOME_LIST_MAX }
+  const list = await unlessRefused(callAmqp(options, 'ListSubscriptions', request))
+  return list?.subscriptions.filter(({ group }) => groups.includes(group)) ?? []
+}
+
+function subscriptionText({ name, containerId, durable, backlog }: AmqpSubscription): string {
+  return `${name}${containerId && ` of ${containerId}`} (${durable ? 'durable' : 'shared'}, backlog ${backlog})`
+}
+
+function listed(title: string, names: readonly string[]): string[] {
+  const more = names.length > NAMES_SHOWN_MAX ? ', ...' : ''
+  return names.length === 0 ? [] : [`  ${title}: ${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more}`]
+}
+
+/** A detail needs its own permission and format level, and must not prevent the deletion. */
+async function unlessRefused<Detail>(call: Promise<Detail>): Promise<Detail | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return undefined
+  }
+}
