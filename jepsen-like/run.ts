@@ -31,6 +31,7 @@ import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
+import { PURGE } from './workloads/purge.ts'
 
 const BACK_MS_MAX = 10_000
 /** The maximum share of operations with an unknown outcome, each of which weakens the checks. */
@@ -89,9 +90,10 @@ async function run(at: RunPlace): Promise<RunReport> {
   const serves = !nemesis.gaveUp && restored.verdict === true
   if (serves) await Promise.all(running.map((one) => one.run.drain()))
   if (serves && canRestore) {
-    const hasDeleted = context.cluster.members.some(({ dataFolder }) =>
-      existsSync(join(dataFolder, LOG_BASE_PATH)),
-    )
+    // A compaction deletes segments too, but no message.
+    const hasDeleted =
+      !options.workloads.includes(PURGE.name) &&
+      context.cluster.members.some(({ dataFolder }) => existsSync(join(dataFolder, LOG_BASE_PATH)))
     judgements.push(
       ...(await rereadAll(running, hasDeleted ? 'retention has deleted the start of the log' : undefined)),
     )

@@ -14,6 +14,7 @@ import { ageMember, BOUNDARIES } from './cluster/aging.ts'
 import { ImageDisks, imagesFolder } from './cluster/image-disks.ts'
 import { SWITCH_PORT } from './cluster/namespaces.ts'
 import { Programs } from './cluster/programs.ts'
+import { RESERVE_BYTES, RETENTION_BYTES, SEGMENT_BYTES } from './cluster/sizes.ts'
 import { Throttle } from './cluster/throttle.ts'
 import type { Fault, Need } from './nemesis/fault.ts'
 import { FaultContext } from './nemesis/fault-context.ts'
@@ -26,15 +27,13 @@ import type { Judgement } from './verdict.ts'
 import { isClassic, WORKLOADS } from './workloads/all.ts'
 import { JMS } from './workloads/jms.ts'
 import { MQTT } from './workloads/mqtt.ts'
+import { PURGE } from './workloads/purge.ts'
 import type { OwnLog } from './workloads/workload.ts'
 
 const MEMBERS = 3
 const NAME_SERVER_PORT = 9876
 /** The classic clients of a run refresh their routes every second. */
 const CLASSIC_DRAIN_MS = 2_000
-const MIB = 1024 * 1024
-const SEGMENT_BYTES = 64 * MIB
-const RETENTION_BYTES = 128 * MIB
 /** The maximum number of full log scrubs per member and run, and the minimum period of one. */
 const SCRUBS_MAX = 60
 const SCRUB_MS_MIN = 3_000
@@ -42,13 +41,17 @@ const SCRUB_MS_MIN = 3_000
 /**
  * Disks may be filled completely, scrubbing is continuous, and open transactions are checked early. Retention keeps the
  * log within the disks (cluster/image-disks.ts) however long the run. Long runs scrub less often, because each 14 MB/s
- * of scrubbing costs a member 8% of a core.
+ * of scrubbing costs a member 8% of a core. With the workload `purge`, disks have a reserve and only compactions delete segments.
  */
-export function configOf({ seconds }: Pick<RunOptions, 'seconds'>): Readonly<Record<string, unknown>> {
+export function configOf({
+  seconds,
+  workloads = [],
+}: Pick<RunOptions, 'seconds'> & Partial<RunOptions>): Readonly<Record<string, unknown>> {
   const scrubPeriodMs = Math.max(SCRUB_MS_MIN, Math.round((seconds * 1_000) / SCRUBS_MAX))
+  const compacts = workloads.includes(PURGE.name)
   return {
-    log: { diskReserveBytes: 0, scrubPeriodMs, segmentBytes: SEGMENT_BYTES },
-    retention: { bytes: RETENTION_BYTES, awayBytes: 0 },
+    log: { diskReserveBytes: compacts ? RESERVE_BYTES : 0, scrubPeriodMs, segmentBytes: SEGMENT_BYTES },
+    retention: { bytes: compacts ? 2 ** 40 : RETENTION_BYTES, awayBytes: 0 },
     transactions: { checkAfterMs: 2_000, checkIntervalMs: 2_000, checksMax: 1_000 },
   }
 }
@@ -115,6 +118,7 @@ export class Testbed {
       'own members',
       ...(spaces ? (['hosts', 'slow ways', 'disks', 'name server'] as const) : []),
       ...(spaces && throttle.isPossible ? (['control groups'] as const) : []),
+      ...(spaces && options.workloads.includes(PURGE.name) ? (['purge workload'] as const) : []),
       ...(older === '' ? [] : (['older build'] as const)),
     ])
   }

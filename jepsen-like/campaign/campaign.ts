@@ -10,9 +10,9 @@ import { withOlder } from '../builds/build.ts'
 import { noNamespaces } from '../cluster/namespaces.ts'
 import { type Ended, lastLinesOf, notStarted, runOne, runConcurrently } from '../many/child-run.ts'
 import type { Fault } from '../nemesis/fault.ts'
-import { FAULTS } from '../nemesis/faults.ts'
+import { CAMPAIGN_FAULTS, FAULTS } from '../nemesis/faults.ts'
 import { LEFT_OUT_JUDGE, leftOut } from '../nemesis/left-out.ts'
-import type { RunOptions } from '../options.ts'
+import { hasAllFaults, type RunOptions } from '../options.ts'
 import { reasonOf, resultText, UNKNOWN_CODE } from '../outcome.ts'
 import { escaped, page, table } from '../report/page.ts'
 import type { Verdict } from '../verdict.ts'
@@ -27,7 +27,9 @@ const SECONDS_MIN = 12
 /** Returns the exit code. */
 export async function campaign(folder: string, requested: RunOptions, execute = runOne): Promise<number> {
   const options = withOlder(requested, projectFolder())
-  const isPossible = possibleFor(options)
+  const isSupported = possibleFor(options)
+  const isPossible = (fault: Fault): boolean => CAMPAIGN_FAULTS.includes(fault) && isSupported(fault)
+  const required = hasAllFaults(options) ? CAMPAIGN_FAULTS : FAULTS
   const kinds = FAULTS.filter((fault) => options.faults.includes(fault.name) && isPossible(fault))
   const scenarios = sampleOf(distribute(new Prng(options.seed), kinds, options.runs), options.sample)
   const secure = secureOf(scenarios, options.secure)
@@ -49,7 +51,7 @@ export async function campaign(folder: string, requested: RunOptions, execute = 
   // Missed targets on a shared machine reflect the machine's speed, not the broker's.
   const missed = options.ci ? [] : targets.filter(({ isMet }) => !isMet)
   const failures = [
-    ...leftOut(options.faults, FAULTS, isPossible).map((reason) => ({ name: LEFT_OUT_JUDGE, reason })),
+    ...leftOut(options.faults, required, isPossible).map((reason) => ({ name: LEFT_OUT_JUDGE, reason })),
     ...missed.map(({ what, value, bound }) => ({
       name: what,
       reason: `${value}, but the target is ${bound}`,

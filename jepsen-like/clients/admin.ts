@@ -1,6 +1,8 @@
 /** A run's administrative calls. Topics and groups are created before a workload starts, through any member. */
 import { adminOf } from '../../harness/clients/admin.ts'
+import { runCli } from '../../harness/clients/cli.ts'
 import { securityOf } from '../../harness/clients/security.ts'
+import { eventually } from '../../harness/wait.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
@@ -28,6 +30,13 @@ export async function createGroup(
 
 export async function startForward(address: string, from: string, to: string): Promise<void> {
   await adminOf(address).call('StartForward', { from: storedName(from), to: storedName(to) })
+}
+
+/** Repeats the operator's command until it succeeds. */
+export async function purgeTopic(addresses: readonly string[], name: string): Promise<void> {
+  await eventually(() =>
+    runCli(['topic', 'purge', storedName(name), '--yes', '--endpoints', addresses.join()]),
+  )
 }
 
 /** Asks the member at `address`, without retries, to transfer leadership to member `id`. */

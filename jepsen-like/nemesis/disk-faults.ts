@@ -184,7 +184,7 @@ function restartAll(context: FaultContext, members: readonly Member[]): Promise<
   return Promise.resolve()
 }
 
-function disksOf(context: FaultContext): ImageDisks {
+export function disksOf(context: FaultContext): ImageDisks {
   if (context.disks === undefined) throw new Error('the run has no disks of its own')
   return context.disks
 }

@@ -1,6 +1,7 @@
 /** The definition of a kind of fault, and the selection of its targets. */
 import type { Member } from '../../harness/member.ts'
 import type { Prng } from '../../src/base/prng.ts'
+import type { RunningWorkload } from '../workloads/workload.ts'
 import type { Kind } from './schedule.ts'
 import type { FaultContext } from './fault-context.ts'
 
@@ -32,6 +33,7 @@ export type Need =
   | 'control groups'
   | 'name server'
   | 'older build'
+  | 'purge workload'
 
 export interface Fault extends Kind {
   readonly target: Target
@@ -40,7 +42,7 @@ export interface Fault extends Kind {
   readonly pauseMsMax?: number
   /** The fault needs ongoing writes, so it begins before the other faults of its step. */
   readonly needsWrites?: true
-  begin(context: FaultContext, prng: Prng): Promise<Begun>
+  begin(context: FaultContext, prng: Prng, workloads: readonly RunningWorkload[]): Promise<Begun>
 }
 
 /** Allowed write pauses in milliseconds. A process exit is detected immediately; silence only after a timeout. */

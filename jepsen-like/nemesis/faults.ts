@@ -8,10 +8,12 @@ import type { Fault } from './fault.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 import { NETWORK_FAULTS } from './network-faults.ts'
 import { PROCESS_FAULTS } from './process-faults.ts'
+import { SPACE_FAULTS } from './space-faults.ts'
 import { STORAGE_FAULTS } from './storage-faults.ts'
 import { VOTE_FAULTS } from './vote-faults.ts'
 
-export const FAULTS: readonly Fault[] = [
+/** The faults that work with any workload. */
+export const CAMPAIGN_FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,
@@ -20,3 +22,5 @@ export const FAULTS: readonly Fault[] = [
   ...VOTE_FAULTS,
   ...STORAGE_FAULTS,
 ]
+
+export const FAULTS: readonly Fault[] = [...CAMPAIGN_FAULTS, ...SPACE_FAULTS]

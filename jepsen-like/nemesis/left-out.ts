@@ -13,6 +13,7 @@ const MISSING: Readonly<Record<Need, string>> = {
   disks: 'the members have no disks of their own',
   'control groups': 'control groups cannot slow disks here',
   'name server': 'the run has no name server',
+  'purge workload': 'the run lacks the workload purge, or disks of its own',
   'older build': 'git lacks the last release, or the run has --secure, --nodes, mqtt or jms',
 }
 

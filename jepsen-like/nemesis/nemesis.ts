@@ -69,10 +69,11 @@ export class Nemesis {
     const all = names.flatMap((name) => this.#faults.get(name) ?? [])
     const faults = [...all.filter((one) => one.needsWrites), ...all.filter((one) => !one.needsWrites)]
     // Faults begin one after the other, so that each chooses its targets while the leader can still be determined.
+    const runs = this.#workloads.map(({ run }) => run)
     const begun: (readonly [Fault, Begun])[] = []
     for (const fault of faults) {
       const ts = performance.now()
-      const one = await this.#try(fault, () => fault.begin(this.#context, this.#prng))
+      const one = await this.#try(fault, () => fault.begin(this.#context, this.#prng, runs))
       if (one === undefined) continue
       this.#note(fault.name, 'begin', one.about, ts)
       begun.push([fault, one])

@@ -10,6 +10,7 @@ import { LEDGER_WORKLOAD } from './ledger.ts'
 import { MQTT } from './mqtt.ts'
 import { OFFICIAL_WORKLOADS } from './official.ts'
 import { OFFSETS } from './offsets.ts'
+import { PURGE } from './purge.ts'
 import { FORWARD, QUEUE } from './queue.ts'
 import { SHOP } from './shop.ts'
 import { TOPICS } from './topics.ts'
@@ -29,6 +30,7 @@ export const WORKLOADS: readonly Workload[] = [
   FORWARD,
   ...OFFICIAL_WORKLOADS,
   ...CONSERVATION_WORKLOADS,
+  PURGE,
   CLASSIC_ORDERLY,
   CLASSIC_PULL,
   MQTT,

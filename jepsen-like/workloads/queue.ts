@@ -29,8 +29,6 @@ export const QUEUE: Workload = {
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
     await createTopic(address, QUEUE_TOPIC, 1, QUEUES)
-    // The queues of an aged group have lost their start, so by default a new consumer group would begin at their end
-    // and skip the messages that were stored before its first receive.
     await createGroup(address, { name: GROUP, start: 'earliest' })
     const flow = { name: 'queue', source: QUEUE_TOPIC, topic: QUEUE_TOPIC, group: GROUP, share: 1 }
     return new QueueRun(setting, flow)

@@ -49,6 +49,8 @@ export interface TopicSpec {
 export interface RunningWorkload {
   /** The second half of the faults waits for this: a state that the group reaches only in a period without faults. */
   midway?(): Promise<void>
+  /** Reads what a purge of the workload's topic would delete, and returns the function that purges it. */
+  preparePurge?(): Promise<() => Promise<void>>
   /** Starts no more sends, and waits for those in progress. */
   stopSending(): Promise<void>
   /** Receives until every acknowledged message has arrived or deliveries stop. The group is healthy by then. */
@@ -64,7 +66,7 @@ export interface RunningWorkload {
 export interface Workload {
   readonly name: string
   readonly about: string
-  /** It makes retention delete what other workloads still expect to read, so `--workload all` leaves it out. */
+  /** It fills the log, and needs retention to itself, so `--workload all` leaves it out. */
   readonly fillsLog?: true
   /** It needs a name server and the Remoting protocol, so `--workload all` and campaigns leave it out. */
   readonly isClassic?: true

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { coverageTargetsOf } from '../../jepsen-like/campaign/coverage-targets.ts'
 import { distribute, sampleOf, secureOf } from '../../jepsen-like/campaign/plan.ts'
 import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
-import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
+import { CAMPAIGN_FAULTS as FAULTS } from '../../jepsen-like/nemesis/faults.ts'
 import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
 import type { Summary } from '../../jepsen-like/report/summary.ts'
 import { WORKLOADS } from '../../jepsen-like/workloads/all.ts'
@@ -72,7 +72,11 @@ test('every run has the first workload and another one, and all workloads have t
   const workloads = distribute(new Prng(3), FAULTS, RUNS).map((scenario) => scenario.workloads)
   expect(workloads.every(([first]) => first === 'queue')).toBe(true)
   expect(new Set(workloads.flat())).toEqual(
-    new Set(WORKLOADS.filter(({ isClassic }) => isClassic !== true).map(({ name }) => name)),
+    new Set(
+      WORKLOADS.filter(({ isClassic, name }) => isClassic !== true && name !== 'purge').map(
+        ({ name }) => name,
+      ),
+    ),
   )
 })
 

@@ -13,6 +13,8 @@ export type Operation =
   /** The message of a send, sent once more under its id: after it, or at the same time. */
   | { readonly f: 'repeat'; readonly key: string }
   | { readonly f: 'receive' }
+  /** Deletes all messages of the workload's topic. */
+  | { readonly f: 'purge' }
   | { readonly f: 'ack'; readonly key: string; readonly attempt: number }
   /** Transactions: the half message, its end by the sender, and the answer to a check. */
   | { readonly f: 'half'; readonly key: string; readonly fate: Fate }
