@@ -42,7 +42,7 @@ export interface Fault extends Kind {
   readonly pauseMsMax?: number
   /** The fault needs ongoing writes, so it begins before the other faults of its step. */
   readonly needsWrites?: true
-  begin(context: FaultContext, prng: Prng, workloads: readonly RunningWorkload[]): Promise<Begun>
+  begin(context: FaultContext, prng: Prng, workloads?: readonly RunningWorkload[]): Promise<Begun>
 }
 
 /** Allowed write pauses in milliseconds. A process exit is detected immediately; silence only after a timeout. */

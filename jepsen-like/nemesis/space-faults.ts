@@ -22,7 +22,7 @@ export const SPACE_FAULTS: readonly Fault[] = [
   {
     ...COMMON,
     name: 'purge',
-    async begin(_context, _prng, workloads) {
+    async begin(_context, _prng, workloads = []) {
       const purges = await Promise.all(workloads.flatMap((one) => one.preparePurge?.() ?? []))
       return inBackground('the topic of the workload purge', Promise.all(purges.map((purge) => purge())))
     },

@@ -1,6 +1,9 @@
 /** `dledger-cli amqp` and `mqtt`, and the metrics of both protocols, in a cluster of two broker groups. */
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { cliProgram } from '../../harness/clients/cli.ts'
+import { shellWord } from '../../src/base/text/shell-word.ts'
 import { TestCluster, WAIT } from '../browser/support/cluster.ts'
 import { connectApplication, durableTopic, openConsumer, sendTexts } from '../support/amqp-application.ts'
 import { Page } from '../support/metrics-page.ts'
@@ -23,6 +26,23 @@ afterAll(() => cluster.close())
 /** The commands go through the group that does not store the state. */
 function cliOf(protocol: string): (...args: string[]) => Promise<string> {
   return (...args) => cluster.joined.cli(1, protocol, ...args)
+}
+
+/** Runs a command on a terminal, answers no, and returns the screen. */
+async function declined(...args: string[]): Promise<string> {
+  const words = [process.execPath, cliProgram(), ...args, '-e', cluster.joined.member(1).endpoint]
+  const child = spawn('script', ['-qec', words.map(shellWord).join(' '), '/dev/null'])
+  let screen = ''
+  child.stdout.on('data', (chunk: Buffer) => {
+    const wasAsked = screen.includes('[y/N]')
+    screen += chunk.toString()
+    if (!wasAsked && screen.includes('[y/N]')) child.stdin.write('n\n')
+  })
+  expect([(await once(child, 'close'))[0], screen]).toEqual([
+    1,
+    expect.stringContaining('Nothing was changed'),
+  ])
+  return screen
 }
 
 async function scrape(): Promise<Page> {
@@ -74,6 +94,13 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   expect(await cli('connection', 'show', connectionId)).toMatch(
     /^Client id +billing$[^]*^orders\.in +queue /m,
   )
+
+  expect(await declined('topic', 'delete', 'prices')).toMatch(
+    /2 messages, 0 delayed[^]*audit of shop \(durable, backlog 2\)/,
+  )
+  expect(
+    await declined('group', 'reset', 'JMS_QUEUE_orders|2Ein', '--topic', 'orders|2Ein', '--latest'),
+  ).toContain('skip up to 3 unconsumed')
 
   const page = await scrape()
   expect(page.by('group', 'rocketmq_dledger_amqp_backlog_messages')).toEqual({ 'broker-a': 5 })
