@@ -87,6 +87,8 @@ export interface MachinePart {
   neededFrom(): LogPosition | undefined
   /** The approximate number of log bytes that the part needs, at any position. */
   readonly retainedBytes: number
+  /** An estimate of the memory that grows with the data of the part. */
+  readonly memoryBytes: number
   /** A sentence for each violated invariant. */
   faults(): readonly string[]
 }

@@ -57,6 +57,7 @@ import type { Reply } from './machine/commands.ts'
 import { isAddressedSend, sentTopicId } from './machine/dedupe/send-command.ts'
 import { OPERATIONS_LEVEL, RESOURCES_LEVEL } from './machine/levels.ts'
 import type { DedupeWindow, LiteTaken } from './machine/view.ts'
+import { catalogRefusal } from './memory-budgets.ts'
 import { MessageReader } from './queue/message-reader.ts'
 import { UnreadableMessages } from './queue/unreadable-messages.ts'
 import { QueueReads } from './consume/offset-operations.ts'
@@ -249,6 +250,7 @@ export class Broker {
         this.activation.refusalOf(command) ??
         this.groupSpace.refusalOf(command) ??
         (sentCount(command) > 0 ? this.brokerGroups.sendRefusal() : null) ??
+        catalogRefusal(machine, command) ??
         options.admit?.(command) ??
         null,
       // Followers deliver to MQTT and AMQP clients from their own applied state.

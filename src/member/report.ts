@@ -7,6 +7,7 @@ import { memberMetrics } from '../admin/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import type { MemberParts } from './assemble.ts'
+import { budgetWarnings } from '../broker/memory-budgets.ts'
 
 export function memberFacts(parts: MemberParts): MemberFacts {
   const { config, storage, broker, link, tls, access, queries, scrub } = parts
@@ -41,6 +42,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     clientWarnings: parts.admin.clients.warnings,
     warnings: [
       ...broker.unreadable.warnings,
+      ...budgetWarnings(broker.machine),
       ...parts.forecaster.warnings(),
       ...parts.monitoring.defects.warnings(),
       ...quotaWarnings(parts.quotas, access.mode !== 'off'),

@@ -15,7 +15,9 @@ import { allRows, recover } from '../support/derived-data.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
+import { RESOURCES_LEVEL } from '../../src/broker/machine/levels.ts'
 import { fillQueue } from './machine/support/aged.ts'
+import { storedMessage } from './machine/support/messages.ts'
 import { Scene } from './machine/support/scene.ts'
 
 const ANYWHERE = logPosition(2 ** 50)
@@ -82,6 +84,7 @@ async function pagesRead(kv: Kv): Promise<number> {
   expect(machine.digests()).toEqual(whole.digests())
   expect(machine.faults()).toEqual([])
   expect(machine.storedBytes(1)).toBe(whole.storedBytes(1))
+  expect(machine.movedBytes).toBe(whole.movedBytes)
   expect([...machine.latePages(1, ANYWHERE)]).toEqual([...whole.latePages(1, ANYWHERE)])
   const differing = (await allRows(kv)).filter(
     ([key, value]) =>
@@ -264,4 +267,21 @@ test('a summary of version 3 is written and read as it always was', async () => 
   await kv.batch([{ key, value }])
   expect(await pagesRead(kv)).toBe(1)
   expect(await summariesIn((await withLatePages(false)).kv)).toEqual([[Buffer.from(key), value]])
+})
+
+test('a summary follows a page that takes a moved pointer, in version 4', async () => {
+  const member = await withLatePages(false)
+  const { scene, kv } = member
+  const offset = (5 * QUEUE_PAGE_POINTERS + 7) as QueueOffset
+  const row = (await kv.get(scene.machine.pageKey(1, offset))) ?? new Uint8Array()
+  scene.skipTo(1 << 20)
+  scene.apply([
+    { type: 'activate', level: RESOURCES_LEVEL },
+    { type: 'moveUp', items: [{ queue: 1, offset, position: logPosition(1), stored: storedMessage(1) }] },
+    { type: 'mergeMoved', pages: [{ queue: 1, page: 5, row }] },
+  ])
+  await member.flush()
+  expect(await pagesRead(kv)).toBe(1)
+  const { key, value } = summaryFixture(4)
+  expect(await summariesIn(kv)).toEqual([[Buffer.from(key), value]])
 })

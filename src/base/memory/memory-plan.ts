@@ -34,6 +34,9 @@ const FULL_DEDUPE_BYTES =
 /** Messages in flight get this share of the working memory, at this size each. */
 const IN_FLIGHT_SHARE = 1 / 4
 const IN_FLIGHT_BYTES = 1024
+/** The shares of the working memory for `catalogBytes` and `pendingBytes`. */
+const CATALOG_SHARE = 1 / 2
+const PENDING_SHARE = 1 / 4
 /** Moved rows get this share of the working memory, at this size each. */
 const MOVED_SHARE = 1 / 4
 const MOVED_ROW_BYTES = 256
@@ -64,6 +67,10 @@ export interface MemoryPlan {
   readonly dedupeBlockSlots: number
   /** The in-flight slots that all consumer groups share. */
   readonly inFlightMessages: number
+  /** For topics, lite topics, consumer groups and their positions. Infinity without a limit. */
+  readonly catalogBytes: number
+  /** For timers, open transactions and the pages of ledgers. Infinity without a limit. */
+  readonly pendingBytes: number
   /** Below format level 15, the messages that may be moved. */
   readonly movedRows: number
   /** The parked messages of all consumer groups. Each needs a moved row once its queue is trimmed. */
@@ -100,6 +107,8 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
       IN_FLIGHT_SHARED,
       Math.floor((workingBytes * IN_FLIGHT_SHARE) / IN_FLIGHT_BYTES),
     ),
+    catalogBytes: Math.floor(workingBytes * CATALOG_SHARE),
+    pendingBytes: Math.floor(workingBytes * PENDING_SHARE),
     movedRows: Math.min(MOVED_ROWS_MAX, movedRows),
     parkedMessages: Math.min(PARKED_MAX, movedRows),
     streamConnections: Math.min(

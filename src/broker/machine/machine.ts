@@ -114,6 +114,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.retainedByPart = () => part.retainedBytes
+      state.memoryOfPart = () => part.memoryBytes
     }
     this.#savedIndex = state.appliedIndex
   }

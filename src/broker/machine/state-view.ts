@@ -1,4 +1,5 @@
 /** The shell's read access to the machine's state. Nothing here affects the result of any command. */
+import { fitsShare } from '../../base/access/fair-share.ts'
 import {
   LAST_BACKUP_KEY,
   SENDS_CLOSED_KEY,
@@ -47,6 +48,7 @@ import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
 import { heldDelivery, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
+import { type EstimatedBudget, estimateUse, estimateUseBy, type PendingOwner } from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
 import { RESOURCES_LEVEL } from './levels.ts'
@@ -218,6 +220,21 @@ export class StateView implements MachineView {
 
   get movedCount(): number {
     return this.state.movedRows
+  }
+
+  memoryShare(budget: EstimatedBudget): number {
+    const bytesMax = this.state.plan[budget]
+    return Number.isFinite(bytesMax) ? estimateUse(this.state, budget) / bytesMax : 0
+  }
+
+  hasPendingMemory(owner: PendingOwner): boolean {
+    const { state } = this
+    const capacity = state.plan.pendingBytes
+    if (!Number.isFinite(capacity)) return true
+    return fitsShare(
+      { capacity, total: estimateUse(state, 'pendingBytes'), growth: 1 },
+      estimateUseBy(state, owner),
+    )
   }
 
   get movedRoom(): number {

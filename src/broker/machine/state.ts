@@ -105,6 +105,8 @@ export class MachineState {
   neededByPart: () => LogPosition | undefined = () => undefined
   /** How many bytes that machine needs. */
   retainedByPart: () => number = () => 0
+  /** See `MachinePart.memoryBytes`. */
+  memoryOfPart: () => number = () => 0
 
   /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
   mayDangle = false

@@ -36,6 +36,7 @@ import type { MessageKey } from './dedupe/message-key.ts'
 import type { Original, SendSlot } from './dedupe/send-page.ts'
 import type { WindowExtent } from './dedupe/send-window.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { EstimatedBudget, PendingOwner } from './rows/table-memory.ts'
 import type { LatePage } from './queue/late-pages.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
@@ -301,6 +302,10 @@ export interface MachineView {
   readonly movedCount: number
   /** How many more moved rows fit the memory plan. Infinity from level 15, where they are merged into pages. */
   readonly movedRoom: number
+  /** The estimated use of a budget as a share of its size under the smallest memory limit; 0 without a limit. */
+  memoryShare(budget: EstimatedBudget): number
+  /** Whether an owner may use more of `pendingBytes` (`fair-share.ts`). */
+  hasPendingMemory(owner: PendingOwner): boolean
   /** The number of pending delayed messages, and their bytes in the log. */
   readonly timers: { readonly count: number; readonly bytes: number }
   /** The number of pending delayed messages by topic. It may include deleted topics. */

@@ -9,6 +9,7 @@
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueuePlace } from '../machine/commands.ts'
@@ -240,6 +241,7 @@ export class FloorRaiser {
     const { view, reader } = this.#options
     let count = 0
     for (const { queue, offset } of Array.from(view.stranded(since))) {
+      await reader.pace(ITEM_UNITS)
       if ((view.movedPointer(queue, offset)?.position ?? 0) >= target) continue
       if ((await reader.readablePointer(queue, offset)) !== undefined) count++
     }

@@ -137,7 +137,10 @@ export class LiveData {
         for await (const offset of offsets) yield { queue: queue.queue, offset }
       }
     }
-    yield* Array.from(view.stranded())
+    for (const place of Array.from(view.stranded())) {
+      yield place
+      await this.#options.reader.pace(ITEM_UNITS)
+    }
   }
 
   /** The messages that were never moved and entered the queue when they were sent. Their positions ascend. */

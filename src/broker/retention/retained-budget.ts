@@ -10,6 +10,7 @@ import type { SendRequest } from '../leader-port.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.ts'
 import type { TopicId } from '../machine/primitives.ts'
 import type { MachineView } from '../machine/view.ts'
+import { requirePendingMemory } from '../memory-budgets.ts'
 
 type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 
@@ -42,6 +43,7 @@ export class RetainedBudget {
 
   /** Runs an append to a ledger that holds `heldBytes`. Throws LIMIT_REACHED beyond the share of the ledger. */
   async admitEntries<T>(heldBytes: number, bytes: number, append: () => Promise<T>): Promise<T> {
+    requirePendingMemory(this.#view, { ledgerBytes: heldBytes })
     this.#requireBytes('ledger', heldBytes, bytes)
     return this.#run({ timers: 0, halves: 0, bytes }, append)
   }
@@ -72,6 +74,7 @@ export class RetainedBudget {
       if (!fitsShare(count, view.transactionsByTopic.get(topicId) ?? 0) || !fitsShare(size, halfBytes))
         refuse(`at most ${count.capacity} transactions with ${size.capacity} bytes can be open`, 'topic')
     }
+    requirePendingMemory(view, { topicId })
     this.#requireBytes('topic', halfBytes + (view.timerBytesByTopic.get(topicId) ?? 0), bytes)
   }
 

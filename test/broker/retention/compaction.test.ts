@@ -183,12 +183,18 @@ async function compact(sim: SimBroker): Promise<number> {
   return freedBytes
 }
 
-/** Runs a whole compaction, and returns what it appended, in segments. */
+/** Runs a whole compaction, and returns the size of its commands in segments, without the unused ends of segments. */
 async function compactAndMeasure(sim: SimBroker): Promise<number> {
-  const { retained } = sim.broker.log
-  const { end } = retained.span
+  const { log } = sim.broker
+  const { propose } = log
+  let bytes = 0
+  const counting: typeof propose = (command) => {
+    bytes += command.size
+    return propose(command)
+  }
+  Object.assign(log, { propose: counting })
   await compact(sim)
-  return (retained.span.end - end) / SEGMENT_BYTES
+  return bytes / SEGMENT_BYTES
 }
 
 function crash(sim: SimBroker, options: SimBrokerOptions = {}): Promise<SimBroker> {

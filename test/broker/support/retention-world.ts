@@ -150,7 +150,8 @@ export class RetentionWorld {
 export function movedMessages(view: MachineView): number {
   let count = 0
   for (const { queue, minOffset, nextOffset } of view.queues()) {
-    for (let at: number = minOffset; at < nextOffset; at++) if (view.isAmongMoved(queue, queueOffset(at))) count++
+    for (let at: number = minOffset; at < nextOffset; at++)
+      if (view.isAmongMoved(queue, queueOffset(at))) count++
   }
   return count
 }

@@ -18,6 +18,9 @@ import { LedgerState } from './state.ts'
 import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
 import type { LedgerCounts, LedgerPageLocation, LedgerPageView, LedgersView, LedgerView } from './view.ts'
 
+/** What a page keeps in memory once its pointers are drained. */
+const PAGE_MEMORY_BYTES = 300
+
 export class LedgerMachine implements MachinePart, LedgersView {
   readonly #state: LedgerState
   #loader: LedgerLoader | undefined
@@ -153,6 +156,10 @@ export class LedgerMachine implements MachinePart, LedgersView {
   get counts(): LedgerCounts {
     const { byId, accounting, meta } = this.#state
     return { ledgers: byId.size, ledgerPages: accounting.count, ledgerIds: meta.nextId - 1 }
+  }
+
+  get memoryBytes(): number {
+    return this.#state.accounting.count * PAGE_MEMORY_BYTES
   }
 
   get retainedBytes(): number {

@@ -110,7 +110,7 @@ export class Page extends Row {
 
   /** Loads the `count` pointers of a page row. */
   fill(row: Uint8Array, count: number): void {
-    this.#bytes = new Uint8Array(QUEUE_PAGE_POINTERS * POINTER_BYTES)
+    while (this.#bytes.byteLength < count * POINTER_BYTES) this.#grow()
     const hashesAt = PAGE_HEADER_BYTES + count * POINTER_BYTES
     this.#bytes.set(row.subarray(PAGE_HEADER_BYTES, hashesAt))
     if (row[0] !== ROW_VERSION) {

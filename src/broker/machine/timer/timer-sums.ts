@@ -8,6 +8,8 @@ import { assert } from '../../../base/assert.ts'
 const CHUNK = 128
 /** A chunk starts with a bitmap of its pending timers, followed by their CRCs. */
 const LIVE_WORDS = CHUNK / 32
+/** With its objects and its entry in the map. */
+const CHUNK_BYTES = 4 * (LIVE_WORDS + CHUNK) + 300
 
 interface Chunk {
   readonly words: Uint32Array
@@ -21,6 +23,10 @@ export class TimerSums {
 
   get size(): number {
     return this.#size
+  }
+
+  get memoryBytes(): number {
+    return this.#chunks.size * CHUNK_BYTES
   }
 
   set(id: number, crc: number): void {

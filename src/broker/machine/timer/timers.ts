@@ -96,6 +96,10 @@ export class Timers {
     this.#rows = rows
   }
 
+  get memoryBytes(): number {
+    return this.#sums.memoryBytes
+  }
+
   /** The number of pending timers. */
   get count(): number {
     return this.#sums.size

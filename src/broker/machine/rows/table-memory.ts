@@ -1,0 +1,126 @@
+/**
+ * What bounds the memory of each replicated table (docs/operating/capacity.md). A test fails for a table that is missing
+ * here. Only the leader's admission depends on the estimates, so they are no part of the format.
+ */
+import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
+import type * as ledgerTables from '../ledger/tables.ts'
+import type { TopicId } from '../primitives.ts'
+import type { MachineState } from '../state.ts'
+import type * as tables from './tables.ts'
+
+type TableName = Extract<keyof typeof tables | keyof typeof ledgerTables, `TABLE_${string}`>
+
+/**
+ * A budget of the memory plan. `paged`: the rows stay on disk, and memory holds a few bytes for each page. `fixed`: a single
+ * row, a ring, or a count limit that does not follow the memory limit.
+ */
+type Bound = keyof MemoryPlan | 'paged' | 'fixed'
+
+export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
+  TABLE_PAGE: 'paged',
+  TABLE_DEDUPE: 'dedupeIds',
+  TABLE_SEND_PAGE: 'dedupeIds',
+  TABLE_CLAIM: 'inFlightMessages',
+  TABLE_PARKED: 'parkedMessages',
+  TABLE_MOVED: 'movedRows',
+  TABLE_TIMER: 'pendingBytes',
+  TABLE_TRANSACTION: 'pendingBytes',
+  TABLE_LEDGER_PAGE: 'pendingBytes',
+  TABLE_TOPIC: 'catalogBytes',
+  TABLE_QUEUE: 'catalogBytes',
+  TABLE_PLACEMENT: 'catalogBytes',
+  TABLE_QUEUE_MAPPING: 'catalogBytes',
+  TABLE_GROUP: 'catalogBytes',
+  TABLE_AUTOMATIC_GROUP: 'catalogBytes',
+  TABLE_CLASSIC_GROUP: 'catalogBytes',
+  TABLE_DELETED_TOPICS: 'catalogBytes',
+  TABLE_LOSS: 'catalogBytes',
+  TABLE_REDRIVEN: 'catalogBytes',
+  TABLE_CONSUMER: 'catalogBytes',
+  TABLE_PULL_OFFSET: 'catalogBytes',
+  TABLE_LITE_TOPIC: 'catalogBytes',
+  TABLE_LITE_SUBSCRIPTION: 'catalogBytes',
+  TABLE_DEAD_LETTER_ORIGIN: 'catalogBytes',
+  TABLE_LEASE: 'catalogBytes',
+  TABLE_USER: 'catalogBytes',
+  TABLE_AMQP_CONNECTION: 'mqttBytes',
+  TABLE_AMQP_SUBSCRIPTION: 'mqttBytes',
+  TABLE_AMQP_TEMPORARY: 'mqttBytes',
+  TABLE_AMQP_LINK: 'mqttBytes',
+  TABLE_MQTT_SESSION: 'mqttBytes',
+  TABLE_MQTT_FILTER: 'mqttBytes',
+  TABLE_MQTT_SHARE: 'mqttBytes',
+  TABLE_MQTT_SUBSCRIPTION: 'mqttBytes',
+  TABLE_MQTT_HELD: 'mqttBytes',
+  TABLE_META: 'fixed',
+  TABLE_REQUEST: 'fixed',
+  TABLE_TIMER_ENDS: 'fixed',
+  TABLE_ENDED_TRANSACTION: 'fixed',
+  TABLE_ENDED_ENDS: 'fixed',
+  TABLE_FORWARD: 'fixed',
+  TABLE_BULK_OPERATION: 'fixed',
+  TABLE_GRACE: 'fixed',
+  TABLE_BROKER_GROUP: 'fixed',
+  TABLE_SETTING: 'fixed',
+  TABLE_COMPACTION: 'fixed',
+  TABLE_NAME_VALUE: 'fixed',
+  TABLE_MQTT_COUNTERS: 'fixed',
+  TABLE_MQTT_HOLDER: 'fixed',
+  TABLE_MQTT_CLUSTER: 'fixed',
+  TABLE_AMQP_COUNTERS: 'fixed',
+  TABLE_AMQP_HOLDER: 'fixed',
+  TABLE_AMQP_LOST: 'fixed',
+  TABLE_LEDGER_META: 'fixed',
+  TABLE_LEDGER: 'fixed',
+  TABLE_LEDGER_KEY: 'fixed',
+}
+
+/** A topic or a consumer group, with the rows that exist at most once for it. */
+const NAMED_BYTES = 2_000
+/** With one full page. */
+const QUEUE_BYTES = 4_000
+/** With its queue and a short page. */
+const LITE_TOPIC_BYTES = 1_800
+const CURSOR_BYTES = 700
+/** A user, or a lease with the classic member or lock that it keeps alive. */
+const CLIENT_ROW_BYTES = 600
+/** A stored offset, a policy entry or a subscribed lite topic. */
+const SMALL_ROW_BYTES = 200
+const REDRIVEN_BYTES = 40
+const TRANSACTION_BYTES = 300
+
+/** The budgets whose use is estimated from the state. */
+export type EstimatedBudget = 'catalogBytes' | 'pendingBytes'
+
+/** The use of `pendingBytes` takes constant time to estimate, and that of `catalogBytes` visits every group. */
+export function estimateUse(state: MachineState, budget: EstimatedBudget): number {
+  const { amqp, groups, leases, lite, mqtt, redriven, timers, topics, transactions, users } = state
+  if (budget === 'pendingBytes') {
+    return timers.memoryBytes + transactions.count * TRANSACTION_BYTES + state.memoryOfPart()
+  }
+  let bytes =
+    (topics.byId.size + groups.byId.size) * NAMED_BYTES +
+    (topics.queues.size - lite.byQueue.size - mqtt.filters.size - amqp.temporaries.size) * QUEUE_BYTES +
+    lite.byQueue.size * LITE_TOPIC_BYTES +
+    (users.count + leases.byName.size) * CLIENT_ROW_BYTES +
+    (users.entryCount + lite.subscribed) * SMALL_ROW_BYTES
+  for (const { consumers, pullOffsets } of groups.byId.values()) {
+    bytes += consumers.size * CURSOR_BYTES + pullOffsets.size * SMALL_ROW_BYTES
+  }
+  for (const queue of redriven.queues()) bytes += redriven.of(queue).size * REDRIVEN_BYTES
+  return bytes
+}
+
+/** A topic, or a ledger of this size. */
+export type PendingOwner = { readonly topicId: TopicId } | { readonly ledgerBytes: number }
+
+/** One owner's part of the use of `pendingBytes`. */
+export function estimateUseBy(state: MachineState, owner: PendingOwner): number {
+  if ('ledgerBytes' in owner)
+    return (state.memoryOfPart() * owner.ledgerBytes) / Math.max(1, state.retainedByPart())
+  const { timers, transactions } = state
+  const timerShare = (timers.topicCounts.get(owner.topicId) ?? 0) / Math.max(1, timers.count)
+  return (
+    timers.memoryBytes * timerShare + (transactions.topicCounts.get(owner.topicId) ?? 0) * TRANSACTION_BYTES
+  )
+}
