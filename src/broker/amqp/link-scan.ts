@@ -15,6 +15,7 @@ import { canExpireIn, matchesLink } from './link-filter.ts'
 import { OutgoingPage } from './outgoing-page.ts'
 import { EXAMINED_BYTES_TARGET, EXAMINED_MAX, groupOf } from './take-plan.ts'
 import type { Matcher } from '../filter/matcher.ts'
+import type { PointerLookup } from '../filter/filter-reads.ts'
 
 export interface LinkScanOptions {
   readonly view: MachineView
@@ -70,6 +71,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   const receipts: Receipt[] = []
   const delivered: { readonly stored: Uint8Array }[] = []
   let [examined, bytes, isExhausted] = [0, 0, true]
+  let pointerOf: PointerLookup | undefined
   for (const [queue, offset] of placesOf(remainders)) {
     isExhausted =
       messages.length < countMax && !page.isFull && examined < EXAMINED_MAX && bytes < EXAMINED_BYTES_TARGET
@@ -79,10 +81,13 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     cursor.delete(queue)
     cursor.set(queue, offset + 1)
     examined++
-    const pointer = reader.cachedPointer(queue, queueOffset(offset))
+    if (hasSelector) pointerOf ??= reader.cachedPointers()
+    const pointer = pointerOf?.(queue, queueOffset(offset))
     // A selector rejects a message in memory without a copy or an await.
-    const inMemory = hasSelector ? pointer && reader.cachedNoCopy(pointer) : undefined
+    const inMemory = pointer && reader.cachedNoCopy(pointer)
     if (inMemory !== undefined && !matchesLink(matcher, link, inMemory, pointer)) continue
+    // The lookup is valid only until the next await.
+    pointerOf = undefined
     const stored = await reader.read(queue, queueOffset(offset), pointer)
     if (scheduler.isSpent) await scheduler.wait(inMemory === undefined ? owner : CONNECTIONS)
     scheduler.charge(messageUnits(stored?.length ?? 0))

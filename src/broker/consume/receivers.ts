@@ -55,6 +55,8 @@ import type { Matcher } from '../filter/matcher.ts'
  * planning; a second suggests that the same state would yield the same plan forever.
  */
 const EMPTY_CLAIMS_PAUSE_MS = 100
+/** How long after its polling time a receive continues a scan that the scheduler has interrupted. */
+const CUT_SCAN_GRACE_MS = 250
 /** A reply of this size is worth its fixed cost, however few messages it has. */
 const SMALL_REPLY_BYTES_MAX = 64 * 1024
 
@@ -64,6 +66,8 @@ interface Planned {
   readonly plan: RoundPlan
   /** The parts of an early claim, whose plan has no pointers yet. */
   readonly early?: readonly ClaimPart[]
+  /** The scheduler's budget may have ended the filter's scan. */
+  readonly isCut?: boolean
 }
 
 export interface ReceiversOptions {
@@ -141,15 +145,7 @@ export class Receivers {
       const giveUp = (): void => {
         if (!waiting.claiming) this.#end(waitList, waiting, [])
       }
-      const left = Math.max(0, request.pollUntilMono - this.#options.clock.mono())
-      waiting.cancelTimer = this.#options.clock.timer(left, () =>
-        this.#inTurn(waitList, () => {
-          // A poll must not end empty while its messages only wait for their turn.
-          if (!waiting.claiming && (this.#smallClaims.cancel(waitList) || waitList.isScheduled))
-            this.#plan(waitList, true)
-          giveUp()
-        }),
-      )
+      this.#setPollTimer(waitList, waiting)
       request.signal.addEventListener('abort', giveUp, { once: true })
       waitList.waiting.add(waiting)
       waitList.lite?.add(waiting)
@@ -159,6 +155,19 @@ export class Receivers {
       else if (request.signal.aborted) giveUp()
       else this.#pump(waitList)
     })
+  }
+
+  #setPollTimer(waitList: WaitList, waiting: Waiting): void {
+    const { clock } = this.#options
+    const endPoll = (): void => {
+      // A poll must not end empty while its messages only wait for their turn.
+      if (!waiting.claiming && (this.#smallClaims.cancel(waitList) || waitList.isScheduled))
+        this.#plan(waitList, true)
+      if (!waiting.claiming) this.#end(waitList, waiting, [])
+    }
+    const leftMs = Math.max(0, waiting.request.pollUntilMono - clock.mono())
+    waiting.cancelTimer()
+    waiting.cancelTimer = clock.timer(leftMs, () => this.#inTurn(waitList, endPoll))
   }
 
   /** A retried receive gets the same messages again, and their invisible time restarts. */
@@ -321,7 +330,7 @@ export class Receivers {
       if (plan.missing.length + plan.queues.length > 0) waitList.lite?.recheck(waiting)
       for (const one of plan.missing) missing.set(`${one.queue}:${one.offset}`, one)
       if (plan.queues.length > 0) {
-        plans.push({ waiting, plan })
+        plans.push({ waiting, plan, isCut: waitList.owner !== undefined && matcher.scheduler.isSpent })
         waitList.rotation++
       } else if (plan.missing.length === 0 && waitList.lite === undefined) break
     }
@@ -386,7 +395,7 @@ export class Receivers {
   }
 
   /** False if the plan chose messages and none was claimed. */
-  async #claimOne(waitList: WaitList, { waiting, plan, early }: Planned): Promise<boolean> {
+  async #claimOne(waitList: WaitList, { waiting, plan, early, isCut }: Planned): Promise<boolean> {
     const { request } = waiting
     const hasMessages = plan.chosen.length > 0 || early !== undefined
     waiting.claiming = true
@@ -410,6 +419,8 @@ export class Receivers {
       if (isOfEarlierAttempt(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
       else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
       else if (claimed.length > 0) void this.#deliver(waitList, waiting, claimed, plan.chosen)
+      else if (isCut === true && !this.#isPollEnded(waiting, CUT_SCAN_GRACE_MS))
+        this.#setPollTimer(waitList, waiting)
       else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
       return claimed.length > 0 || plan.chosen.length === 0
     } catch (error) {
@@ -431,8 +442,10 @@ export class Receivers {
     void this.#deliver(waitList, waiting, claimed.slice(0, count), draft.chosen)
   }
 
-  #isPollEnded(waiting: Waiting): boolean {
-    return waiting.request.signal.aborted || this.#options.clock.mono() >= waiting.request.pollUntilMono
+  #isPollEnded(waiting: Waiting, graceMs = 0): boolean {
+    return (
+      waiting.request.signal.aborted || this.#options.clock.mono() >= waiting.request.pollUntilMono + graceMs
+    )
   }
 
   /** Reads the claimed messages and replies. Releases them if they can no longer reach the client. */

@@ -13,7 +13,7 @@ function catalog(queueCount: number) {
   const view = {
     appliedIndex: 1,
     reads: 0,
-    groups: () => [{ id: 1, topics: [1] }],
+    groups: () => [{ id: 1, name: 'g', topics: [1] }],
     topicById: () => ({ queues }),
     pullQueues: () => [0],
     pullOffset: () => undefined,

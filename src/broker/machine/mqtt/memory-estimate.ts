@@ -9,8 +9,8 @@ const SUBSCRIPTION_BYTES = 480
 /** With its queue and one full page. */
 const FILTER_BYTES = 4_500
 const HELD_BYTES = 320
-/** A level of a filter or a retained name that no other has, with the map of its parent. */
-const LEVEL_BYTES = 260
+/** A level of a filter or a retained name that no other has, with the map of its parent and its entry in the index. */
+const LEVEL_BYTES = 330
 const CHARACTER_BYTES = 2
 export const RECEIPT_BYTES = 160
 const DELIVERY_BYTES = 100
