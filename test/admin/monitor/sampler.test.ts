@@ -14,7 +14,7 @@ function catalog(queueCount: number) {
     appliedIndex: 1,
     reads: 0,
     groups: () => [{ id: 1, name: 'g', topics: [1] }],
-    topicById: () => ({ queues }),
+    topicById: (id: number) => (id === 1 ? { queues } : undefined),
     pullQueues: () => [0],
     pullOffset: () => undefined,
     consumer: () => {
