@@ -107,8 +107,9 @@ export class QueueTrimmer {
       return entry.sinceSeconds > 0 ? enqueuedSince(entry, floor.stampMs) : entry.position >= floor.position
     }
     // The result is usually near the start, so the pages that are read need not depend on the length of the queue.
-    let end = queueOffset(queue.minOffset + QUEUE_PAGE_POINTERS)
-    while (end < queue.nextOffset && !(await isAfter(end))) end = queueOffset(2 * end - queue.minOffset)
+    let end = queue.minOffset
+    while (end < queue.nextOffset && !(await isAfter(end)))
+      end = queueOffset(end + Math.max(QUEUE_PAGE_POINTERS, end - queue.minOffset))
     let first = await binarySearch(queue.minOffset, queueOffset(Math.min(end, queue.nextOffset)), isAfter)
     // Times are whole seconds and can be set back, so the search can stop at a late pointer that precedes expired messages.
     const afterFloorMs = millis(floor.stampMs + this.#view.setBackMs + 1000)

@@ -198,5 +198,6 @@ test('a full disk refuses publishes first and then every batch, and retention st
   sim.clock.advance(2 * HOUR_MS)
   await sim.run(30_000, 500)
   expect(sim.broker.log.retained.span.start).toBeGreaterThanOrEqual(3 * SEGMENT_BYTES)
-  await expectKept(world, [])
+  // The unacknowledged will `gone` has expired in the newest segment.
+  await expectKept(world, [], 1)
 })

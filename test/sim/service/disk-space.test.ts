@@ -106,10 +106,16 @@ async function withFullFollower(cluster: Cluster, leader: ServiceMember): Promis
   const full = cluster.members.find((member) => member !== leader) ?? expect.fail('there is a follower')
   await makeNoise(serviceOf(leader), 6)
   await cluster.sleep(1_000)
-  full.resizeDisk(full.directory.disk.usedBytes + 100_000)
+  leaveFree(cluster, full, 100_000)
   await cluster.sleep(3_000)
   await makeNoise(serviceOf(leader), 2)
   return full
+}
+
+/** The fault lasts for the rest of the test. */
+function leaveFree(cluster: Cluster, member: ServiceMember, bytes: number): void {
+  member.resizeDisk(member.directory.disk.usedBytes + bytes)
+  cluster.spawn(cluster.during('full disk', () => new Promise(() => undefined)))
 }
 
 async function makeNoise({ broker }: Service, segments: number): Promise<void> {
@@ -161,7 +167,7 @@ test('a follower without room for a snapshot does not keep the leader from delet
     const leader = await leaderOf(cluster)
     const full = cluster.members.find((member) => member !== leader) ?? expect.fail('there is a follower')
     await cluster.sleep(1_000)
-    full.resizeDisk(full.directory.disk.usedBytes + 1_000)
+    leaveFree(cluster, full, 1_000)
     await cluster.sleep(3_000)
     await populate(serviceOf(leader))
     const { compaction } = serviceOf(leader).broker.retention
