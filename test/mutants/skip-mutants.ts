@@ -2,14 +2,14 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const SKIP_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('broker/consume/group-start.ts', 'service', [
+  ...mutantsOf('broker/consume/group-start.ts', null, [
     [
       'silently skips what a purged queue got between the creation of a group and its first receive',
       'policy.time : readFrom',
       'policy.time : undefined',
     ],
   ]),
-  ...mutantsOf('broker/machine/amqp/jms-groups.ts', 'service', [
+  ...mutantsOf('broker/machine/amqp/jms-groups.ts', null, [
     [
       'silently skips the backlog of a purged JMS queue whose group was created beforehand',
       'timeOffsets, ...bound }',
@@ -53,6 +53,13 @@ export const SKIP_MUTANTS: readonly Mutant[] = [
       'silently skips the question before a deletion on a terminal',
       'if (lines === undefined) return true',
       'if (lines?.length !== -1) return true',
+    ],
+  ]),
+  ...mutantsOf('broker/machine/timer/time-set-back.ts', null, [
+    [
+      'silently skips messages for a group that was created while the clocks were ahead',
+      'group.createdAt = now',
+      '',
     ],
   ]),
 ]

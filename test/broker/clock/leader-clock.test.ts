@@ -7,6 +7,7 @@ import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../../src/broke
 import {
   bodyText,
   delayed,
+  groupRequest,
   half,
   message,
   requestKey,
@@ -99,6 +100,16 @@ describe('after all clocks were ahead and are set right', () => {
     await restart()
     expect(sim.broker.machine.setBackMs).toBe(setBackMs)
     expect(sim.broker.machine.faults()).toEqual([])
+  })
+
+  test('a consumer group that was created at the wrong time skips no later message', async () => {
+    await runAhead()
+    await sim.finish(sim.admin.createTopic('plain', 1, 1))
+    await sim.finish(sim.admin.createGroup(groupRequest('late', 'latest', 0, 3)))
+    await correct()
+    await sim.finish(sim.broker.operations.send(message('plain', 'a', '', sim.broker.storeTime())))
+    await sim.run(100)
+    expect((await sim.finish(sim.receive({ topic: 'plain', group: 'late' }))).map(bodyText)).toEqual(['a'])
   })
 
   test('a message sent in the same instant waits for its time', async () => {
