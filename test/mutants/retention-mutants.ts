@@ -28,7 +28,8 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       'if (view.isCompacting) return { target: rising }',
       '',
     ],
-    ['counts the copies of a compaction toward the size', ' - view.copiedBytesFrom(position) >', ' >'],
+    ['counts the copies of a compaction toward the size', '? view.copiedBytesFrom(position) :', '? 0 :'],
+    ['exempts the copies of a compaction from any size, however low', '(floor) <= configured', '(floor) >= 0'],
     [
       'keeps compacted messages beyond their time',
       'if (this.#hasCompacted) await',

@@ -309,10 +309,13 @@ export class Retention {
     const needed = canMove ? end : (view.neededByPart ?? end)
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
-    const bytesMax = config.bytes === undefined ? Number.POSITIVE_INFINITY : this.#bytesMax(config.bytes)
+    const configured = config.bytes ?? Number.POSITIVE_INFINITY
+    // Copies do not count, because they would push other messages out of the log early. They do if those of compactions
+    // alone exceed the size: otherwise no lower size could free a disk that they fill.
+    const exemptsCopies = view.copiedBytesFrom(floor) <= configured
+    const bytesMax = this.#bytesMax(configured, exemptsCopies)
     const exceedsRetention = async (position: number): Promise<boolean> => {
-      // A compaction's copies do not count, because they would push other messages out of the log early.
-      if (end - position - view.copiedBytesFrom(position) > bytesMax) return true
+      if (end - position - (exemptsCopies ? view.copiedBytesFrom(position) : 0) > bytesMax) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
       return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
     }
@@ -328,10 +331,10 @@ export class Retention {
    * Copies beyond the move budget are added on top, so that they do not push other messages out of the log. This
    * includes those of a compaction, although the size leaves them out too: the state does not say which of them are live.
    */
-  #bytesMax(configured: number): number {
+  #bytesMax(configured: number, exemptsCopies: boolean): number {
     const { movedBytes } = this.#options.view
     const budgeted = Math.min(movedBytes, this.#budgetBytes)
-    return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + movedBytes - budgeted
+    return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
   }
 
   /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */

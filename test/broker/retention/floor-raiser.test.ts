@@ -100,3 +100,17 @@ test('the messages of a quiet group expire although the floor cannot rise', asyn
   await sim.run(25_000, 1_000)
   expect(machine.queue(1)?.minOffset).toBe(4)
 })
+
+test('a lower retention frees a full disk that holds mostly the copies of a compaction', async () => {
+  const world = await RetentionWorld.start(OPTIONS)
+  const { sim } = world
+  await fillTo(world, SEGMENTS)
+  const request = { ignoreLagging: true, target: SEGMENTS * SEGMENT_BYTES }
+  while ((await sim.finish(sim.broker.retention.compaction.step(request))) < request.target);
+  await world.restart({ ...OPTIONS, retention: { ...LOWERED.retention, bytes: 4 * SEGMENT_BYTES } })
+  leaveFree(world, RESERVE_BYTES - 1)
+  await world.retain()
+  const { start, end } = world.sim.broker.log.retained.span
+  expect(end - start).toBeLessThanOrEqual(4 * SEGMENT_BYTES)
+  expectFreed(world)
+})

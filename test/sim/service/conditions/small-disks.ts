@@ -45,9 +45,11 @@ export class SmallDisks implements Condition {
       await cluster.sleep(this.#prng.below(9000, 6000))
       const remedy = lowersRetention ? 'a lower retention.bytes' : 'a purge and a compaction'
       await Promise.all([this.#free(lowersRetention), this.#prng.chance(0.4) && this.#crashOne()])
+      await cluster.probe.expect('accepted', `sends are accepted after ${remedy}`)
+      // The last step of the runbook, without which the other clients fill the disks again.
+      await operator.set('retention.bytes', undefined)
       await this.#expectRecovery(remedy)
       await operator.purge('reminders')
-      await operator.set('retention.bytes', undefined)
     })
     await cluster.during('disks filled by other files', () => this.#takeFreeSpace())
   }
