@@ -54,5 +54,5 @@ export const DISK_SPACE_MUTANTS: readonly Mutant[] = BUGS.map(([file, bug, from,
   from,
   to,
   pitfall: null,
-  simulated: file.startsWith('client/') ? null : 'service',
+  simulated: file.startsWith('client/') ? null : 'directed',
 }))
