@@ -2,11 +2,11 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const RETENTION_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('broker/retention/late-pointers.ts', null, [
+  ...mutantsOf('broker/machine/queue/late-pages.ts', null, [
     [
       'misses a late pointer that enters a page after it was read',
-      'if (end === pageEnd) into.set',
-      'into.set',
+      'Math.min(this.#at(at + 1), position)',
+      'this.#at(at + 1)',
     ],
   ]),
   ...mutantsOf('broker/machine/queue/load-pages.ts', null, [
@@ -29,7 +29,11 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       '',
     ],
     ['counts the copies of a compaction toward the size', '? view.copiedBytesFrom(position) :', '? 0 :'],
-    ['exempts the copies of a compaction from any size, however low', '(floor) <= configured', '(floor) >= 0'],
+    [
+      'exempts the copies of a compaction from any size, however low',
+      '(floor) <= configured',
+      '(floor) >= 0',
+    ],
     [
       'keeps compacted messages beyond their time',
       'if (this.#hasCompacted) await',

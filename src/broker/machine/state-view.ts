@@ -48,7 +48,7 @@ import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
 import { heldDelivery, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
-import { type EstimatedBudget, estimateUse, estimateUseBy, type PendingOwner } from './rows/table-memory.ts'
+import { estimateUse, estimateUseBy } from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
 import { RESOURCES_LEVEL } from './levels.ts'
@@ -63,6 +63,7 @@ import type {
   ClaimView,
   ConsumerView,
   DedupeWindow,
+  EstimatedBudget,
   ForwardView,
   GroupView,
   LaneView,
@@ -72,6 +73,7 @@ import type {
   MachineView,
   MessageState,
   OrderLoad,
+  PendingOwner,
   PullOffsetView,
   QueueView,
   TopicView,

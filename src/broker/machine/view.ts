@@ -36,7 +36,6 @@ import type { MessageKey } from './dedupe/message-key.ts'
 import type { Original, SendSlot } from './dedupe/send-page.ts'
 import type { WindowExtent } from './dedupe/send-window.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
-import type { EstimatedBudget, PendingOwner } from './rows/table-memory.ts'
 import type { LatePage } from './queue/late-pages.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
@@ -127,6 +126,12 @@ export interface QueueView {
   /** The number of the oldest page kept; `undefined` before the first message. */
   readonly firstPage: number | undefined
 }
+
+/** The budgets of the memory plan whose use is estimated from the state (`table-memory.ts`). */
+export type EstimatedBudget = 'catalogBytes' | 'pendingBytes'
+
+/** A topic, or a ledger of this size. */
+export type PendingOwner = { readonly topicId: TopicId } | { readonly ledgerBytes: number }
 
 /** A group's position in one queue. */
 export interface ConsumerView {

@@ -3,7 +3,7 @@ import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '..
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
-import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
+import type { QueuePlace } from '../machine/commands.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
 import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'

@@ -4,8 +4,8 @@
  */
 import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
 import type * as ledgerTables from '../ledger/tables.ts'
-import type { TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
+import type { EstimatedBudget, PendingOwner } from '../view.ts'
 import type * as tables from './tables.ts'
 
 type TableName = Extract<keyof typeof tables | keyof typeof ledgerTables, `TABLE_${string}`>
@@ -89,9 +89,6 @@ const SMALL_ROW_BYTES = 200
 const REDRIVEN_BYTES = 40
 const TRANSACTION_BYTES = 300
 
-/** The budgets whose use is estimated from the state. */
-export type EstimatedBudget = 'catalogBytes' | 'pendingBytes'
-
 /** The use of `pendingBytes` takes constant time to estimate, and that of `catalogBytes` visits every group. */
 export function estimateUse(state: MachineState, budget: EstimatedBudget): number {
   const { amqp, groups, leases, lite, mqtt, redriven, timers, topics, transactions, users } = state
@@ -110,9 +107,6 @@ export function estimateUse(state: MachineState, budget: EstimatedBudget): numbe
   for (const queue of redriven.queues()) bytes += redriven.of(queue).size * REDRIVEN_BYTES
   return bytes
 }
-
-/** A topic, or a ledger of this size. */
-export type PendingOwner = { readonly topicId: TopicId } | { readonly ledgerBytes: number }
 
 /** One owner's part of the use of `pendingBytes`. */
 export function estimateUseBy(state: MachineState, owner: PendingOwner): number {

@@ -179,8 +179,8 @@ export const SAMPLES: readonly Command[] = [
   {
     type: 'mergeMoved',
     pages: [
-      { queue: 1, page: 0, row: new Uint8Array() },
-      { queue: 4, page: FAR, row: Uint8Array.of(1, 2) },
+      { queue: 1, page: 0, row: Buffer.alloc(0) },
+      { queue: 4, page: FAR, row: Buffer.of(1, 2) },
     ],
   },
   { type: 'dropPages', queue: 4, endPage: FAR },
