@@ -334,7 +334,9 @@ export class Retention {
   #bytesMax(configured: number, exemptsCopies: boolean): number {
     const { movedBytes } = this.#options.view
     const budgeted = Math.min(movedBytes, this.#budgetBytes)
-    return Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
+    return (
+      Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
+    )
   }
 
   /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */

@@ -5,8 +5,9 @@ import type * as amqp from '../../../src/broker/machine/amqp/operations.ts'
 import type { Operation, Step } from '../../../src/broker/machine/mqtt/operations.ts'
 import { runServiceSeed } from './seed.ts'
 import {
+  drawDirectedSettings,
   drawServiceSettings,
-  NOT_DRAWN,
+  ENVIRONMENT,
   SERVICE_FAULTS,
   type ServiceFault,
   type ServiceSettings,
@@ -97,6 +98,22 @@ test('the same seed gives the same trace', async () => {
   expect((await runServiceSeed(settings, 10)).hash).toBe(verdict.hash)
 }, 300_000)
 
+test('a directed seed with the whole environment passes, and real backup files do not change its trace', async () => {
+  const settings = drawDirectedSettings(9)
+  expect([...settings.faults]).toEqual(ENVIRONMENT)
+  const { failure, hash, tally } = await runServiceSeed(settings)
+  expect(failure).toBeNull()
+  expect(tally).toHaveProperty(['reached: incremental backup'])
+  expect((await runServiceSeed(settings)).hash).toBe(hash)
+}, 300_000)
+
+test('the five seeds of CI have every condition, and an upgrade from each released level', () => {
+  const all = [1, 2, 3, 4, 5].map((seed) => drawServiceSettings(seed))
+  const missing = SERVICE_FAULTS.filter((fault) => all.every(({ faults }) => !faults.has(fault)))
+  expect(missing, 'only an episode may be missing').toEqual(['tableLoss'])
+  expect(all.flatMap(({ upgradeMs, releasedLevel }) => (upgradeMs > 0 ? releasedLevel : []))).toEqual([14, 8])
+})
+
 test('a defect that fails only a request still fails the run', async () => {
   const running = runServiceSeed(shortened(7, []))
   asBrokerError(new TypeError('a planted defect'))
@@ -105,7 +122,7 @@ test('a defect that fails only a request still fails the run', async () => {
 
 test('the first forty seeds draw every fault, and an outage under a retention by time', () => {
   const all = Array.from({ length: 40 }, (_, at) => drawServiceSettings(at + 1))
-  expect(new Set(all.flatMap(({ faults }) => [...faults, ...NOT_DRAWN]))).toEqual(new Set(SERVICE_FAULTS))
+  expect(new Set(all.flatMap(({ faults }) => [...faults]))).toEqual(new Set(SERVICE_FAULTS))
   expect(all.some(({ faults, retention }) => faults.has('outage') && retention.bytes === undefined)).toBe(
     true,
   )

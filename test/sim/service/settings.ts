@@ -104,9 +104,6 @@ const CHANCES: Partial<Record<ServiceFault, number>> = {
   ...Object.fromEntries(ENVIRONMENT.map((name) => [name, 0.25])),
 }
 
-/** Only directed seeds have these conditions. */
-export const NOT_DRAWN: ReadonlySet<ServiceFault> = new Set([...ENVIRONMENT, 'smallTurns'])
-
 /** CI runs the first five seeds. Each of these conditions is in exactly one of them. */
 const CI_SEEDS: readonly (readonly ServiceFault[])[] = [
   ['quotas'],
@@ -115,6 +112,9 @@ const CI_SEEDS: readonly (readonly ServiceFault[])[] = [
   ['backups'],
   ['memoryLimit', 'smallTurns'],
 ]
+
+/** The seeds of CI make up for the cost of their conditions with a shorter fault phase. */
+const CI_SHORTER_MS = 60_000
 
 /** The conditions of the directed seeds, in rotation. */
 export const DIRECTED: readonly (readonly ServiceFault[])[] = [
@@ -154,7 +154,6 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
   const faults = SERVICE_FAULTS.filter((fault, at) => {
     // Half of the seeds have them, and none of those that `conservation-mutants.ts` names.
     if (fault === 'mqtt' || fault === 'amqp') return seed % 8 >= 4 && !without.includes(fault)
-    if (NOT_DRAWN.has(fault)) return false
     const isAssigned = CI_SEEDS.flat().includes(fault) ? CI_SEEDS[seed - 1]?.includes(fault) : undefined
     const isDrawn = isAssigned ?? new Prng(seed * 7541 + (at + 1) * 104_729).chance(CHANCES[fault] ?? 0.4)
     return isDrawn && !without.includes(fault) && (isBySize || !NEED_SIZE_LIMIT.has(fault))
@@ -165,7 +164,7 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     seed,
     nodeCount: 3,
     faults: new Set(faults),
-    faultMs: prng.below(260_000, 180_000),
+    faultMs: prng.below(260_000, 180_000) - (seed <= CI_SEEDS.length ? CI_SHORTER_MS : 0),
     retention: isBySize
       ? { ...BY_SIZE, awayBytes }
       : { hours: RETENTION_MS / HOUR_MS, bytes: undefined, awayBytes },
