@@ -58,7 +58,11 @@ export class StateTransfer {
     const { raft, clock, message, report, link } = options
     const { signal } = this.#stop
     const logger = options.logger.child({ part: 'state' })
-    this.#settled = () => options.settled().then(() => refusePartial(options.disk))
+    this.#settled = async () => {
+      await options.settled()
+      // The disk is asked only in doubt, so that a member with a hung disk can still be backed up.
+      if (options.machine.floor < options.log.start.span.start) await refusePartial(options.disk)
+    }
     this.#freezer = new StateFreezer({ ...options, configurationAt: (index) => raft.configurationAt(index) })
     this.#source = new StateSource({ freeze: () => this.freeze(), clock })
     this.#offers = new StateOffers({
