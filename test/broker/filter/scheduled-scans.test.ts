@@ -94,7 +94,7 @@ test('many subscribers with selectors share the budget, and each gets its messag
 
 test("costly selectors hold up neither another user's requests in their batch nor a later link for long", async () => {
   const world = await AmqpWorld.start()
-  world.sim.broker.amqpMayCreate = () => true
+  await world.sim.finish(world.sim.admin.createTopic('q', 0, 1))
   const [greedy, modest] = [await world.open({ user: 'greedy' }), await world.open({ user: 'modest' })]
   const selector = `text LIKE '${'b'.repeat(2_000)}'`
   const links: Consumer[] = []
@@ -107,7 +107,7 @@ test("costly selectors hold up neither another user's requests in their batch no
   )
   const granted: number[][] = []
   for (const _ of numbers(4)) {
-    const results = await world.submit(...links.map((link) => takeOf(link)), sendOf(modest, 'x', 'other'))
+    const results = await world.submit(...links.map((link) => takeOf(link)), sendOf(modest, 'x'))
     expect(results.at(-1)?.type).toBe('done')
     granted.push(results.slice(3, 5).map((result) => resultAs(result, 'taken').receipts.length))
   }
