@@ -142,7 +142,8 @@ export class LiveBackups implements Condition {
     const write = async (some: readonly Uint8Array[]): Promise<boolean> => {
       const chunk = Buffer.concat(some)
       chunks.push(chunk)
-      await cluster.sleep(chunk.byteLength / 500)
+      // The size of the manifest varies with a checksum of random request keys.
+      if (chunks.length > 1) await cluster.sleep(chunk.byteLength / 500)
       return true
     }
     const answer = await cluster.scheduler.resumed(() =>
