@@ -285,7 +285,7 @@ export class Connection implements HeldConnection {
         error: cause === 'close' ? undefined : this.#writer.errorOf(cause),
       })
     }
-    this.#output.end()
+    this.#output.end(cause === NO_MEMORY)
     this.#handshake.close()
     this.#buffers.close()
     this.#memory.close()

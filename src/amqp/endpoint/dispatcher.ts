@@ -35,6 +35,8 @@ export class Dispatcher implements Sink, Sender {
   #deliveryCount = 0
   /** The deliveries that have used credit and wait for the session's window. */
   #queuedCount = 0
+  /** The size of the last message if it did not fit the memory for clients, or else 0. */
+  #deferredBytes = 0
   #owesEcho = false
   #isClosed = false
 
@@ -68,7 +70,7 @@ export class Dispatcher implements Sink, Sender {
     const { writer, blocked, permissions } = this.#host
     if (this.#queuedCount > 0 || this.credit === 0) return false
     if (writer.isBlocked) blocked.add(this.#pump)
-    else if (permissions.isSuspended) this.retry()
+    else if (permissions.isSuspended || !this.#hasMemory()) this.retry()
     else return true
     return false
   }
@@ -130,6 +132,14 @@ export class Dispatcher implements Sink, Sender {
     this.#options.session.sendFlow({ handle, deliveryCount: this.#deliveryCount, linkCredit, drain })
   }
 
+  /** A read takes memory that is not charged, so a deferred message is read again only when it would fit. */
+  #hasMemory(): boolean {
+    if (this.#deferredBytes === 0) return true
+    const fits = this.#host.buffers.reserve(this.#deferredBytes)
+    if (fits) this.#host.buffers.release(this.#deferredBytes)
+    return fits
+  }
+
   #useCredit(count: number): void {
     this.credit -= count
     this.#deliveryCount = (this.#deliveryCount + count) >>> 0
@@ -151,7 +161,9 @@ export class Dispatcher implements Sink, Sender {
       this.#host.shared.work.add(() => this.#options.fail(fault))
       return false
     }
-    if (!this.#host.buffers.reserve(message.bytes.length)) return false
+    const fits = this.#host.buffers.reserve(message.bytes.length)
+    this.#deferredBytes = fits ? 0 : message.bytes.length
+    if (!fits) return false
     this.#useCredit(1)
     this.#queuedCount++
     session.outbox.add({ sender: this, receipt, message })

@@ -70,11 +70,11 @@ export class Output {
     this.#charged.resize(0)
   }
 
-  /** Closes the transport. Later packets are dropped. */
-  end(): void {
+  /** Closes the transport. Later packets are dropped. An eviction must free the unread bytes now, as the budget reuses them. */
+  end(isEvicted = false): void {
     this.#isEnded = true
     this.flush()
-    this.#transport.end()
+    this.#transport.end(isEvicted && this.#transport.isBlocked)
   }
 
   /** Needs no room. A large payload is written as it is, so that its subscribers share it. */

@@ -313,7 +313,7 @@ export class Connection implements HeldConnection {
     const encode = this.#session === undefined ? encodeConnectRefusal : encodeDisconnect
     const last = typeof cause === 'string' ? undefined : this.#dialect && encode(this.#dialect, cause)
     if (last !== undefined) this.#output.answer(last)
-    this.#output.end()
+    this.#output.end(cause === NO_MEMORY)
     this.#memory.close()
   }
 }

@@ -22,8 +22,8 @@ export interface ClientStream {
   write(bytes: Uint8Array): void
   pause(): void
   resume(): void
-  /** Closes after what was written, within `LINGER_MS_MAX`. The reader gets no more bytes. */
-  end(): void
+  /** Closes after what was written, within `LINGER_MS_MAX`, or at once with `discardsUnread`. The reader gets no more bytes. */
+  end(discardsUnread?: boolean): void
 }
 
 /** The protocol's side of a stream. */
@@ -83,9 +83,10 @@ export class SocketStream implements Carrier {
   }
 
   /** Input is read and discarded meanwhile: closing with unread input would reset the connection, and lose the output. */
-  end(): void {
+  end(discardsUnread = false): void {
     if (this.#isEnded) return
     this.#isEnded = true
+    if (discardsUnread) return void this.#socket.destroy()
     this.#socket.end().resume()
     destroyAfter(this.#socket, LINGER_MS_MAX, this.#clock)
   }

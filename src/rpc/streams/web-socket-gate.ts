@@ -176,8 +176,9 @@ class WebSocketStream implements Carrier {
     if (!this.#wait.isWaiting) this.#webSocket.resume()
   }
 
-  end(): void {
+  end(discardsUnread = false): void {
     this.#close(NORMAL_CLOSURE)
+    if (discardsUnread) this.#socket.destroy()
   }
 
   /** Pongs must not pile up for a client that does not read. It is enough to answer the latest ping (RFC 6455, 5.5.3). */

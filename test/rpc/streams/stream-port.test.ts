@@ -315,6 +315,18 @@ describe('WebSocket', () => {
     }
   })
 
+  test.each(['tls', 'wss'])(
+    'an evicted %s stream closes without waiting for its client to read',
+    async (carrier) => {
+      const { greet, limit } = await open()
+      const { client, reader } = await greet(carrier)
+      client.pause()
+      reader.stream.write(Buffer.alloc(8 * MIB))
+      reader.stream.end(true)
+      await until(() => limit.count === 0)
+    },
+  )
+
   test('a large message waits while the budget is exhausted', async () => {
     const { greet, budget, clock } = await open()
     const { send, reader } = await greet('ws')
