@@ -2,14 +2,14 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const REPEAT_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('mqtt/session/inbox.ts', 'service', [
+  ...mutantsOf('mqtt/session/inbox.ts', null, [
     [
       "takes a restarted device's publish for a repeat because of its packet id",
       'isRepeat(known, packet, fingerprint)',
       'isRepeat(known, packet, fingerprint) || qos === 2',
     ],
   ]),
-  ...mutantsOf('broker/amqp/resends.ts', 'service', [
+  ...mutantsOf('broker/amqp/resends.ts', null, [
     [
       'takes a job that an AMQP worker sends back for a repeat',
       '      if (originalKeys.length === 0) return { key, originalKeys }',
@@ -17,17 +17,17 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     ],
     ['takes a job that a worker sends back after a reconnect for a repeat', 'mayBeSentBack || ', ''],
   ]),
-  ...mutantsOf('broker/message/amqp-transfer.ts', 'service', [
+  ...mutantsOf('broker/message/amqp-transfer.ts', null, [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
-  ...mutantsOf('proxy/send/cut-message.ts', 'service', [
+  ...mutantsOf('proxy/send/cut-message.ts', null, [
     [
       'takes a gRPC message with other attributes for a repeat',
       'attributesHash(bytes, scan.start, scan.end)',
       '0',
     ],
   ]),
-  ...mutantsOf('mqtt/session/session.ts', 'service', [
+  ...mutantsOf('mqtt/session/session.ts', null, [
     [
       'deletes an MQTT subscription and its backlog in a passing condition, a missing permission',
       '    this.#inbox.resume(stored)',
@@ -41,14 +41,14 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
       '!isDenied',
     ],
   ]),
-  ...mutantsOf('amqp/endpoint/sessions.ts', 'service', [
+  ...mutantsOf('amqp/endpoint/sessions.ts', null, [
     [
       'uses an attempt of an AMQP delivery in a passing condition, a missing permission',
       'if (isExcused) for',
       'if (isExcused && !isLost) for',
     ],
   ]),
-  ...mutantsOf('broker/machine/amqp/settle.ts', 'service', [
+  ...mutantsOf('broker/machine/amqp/settle.ts', null, [
     [
       'uses an attempt of an AMQP delivery in a passing condition, a lost member',
       '!isExcused && !charged',
