@@ -5,6 +5,8 @@ import { destroyAfter } from '../transport/acceptor.ts'
 
 /** How long a client may take to read the last bytes of a stream and close its side. */
 export const LINGER_MS_MAX = 5_000
+/** A TLS socket keeps a buffer as large as its largest write for as long as it is open, and no budget counts that buffer. */
+const TLS_WRITE_BYTES_MAX = 64 * 1024
 
 export interface StreamPeer {
   readonly host: string
@@ -43,6 +45,8 @@ export class SocketStream implements Carrier {
   readonly peer: StreamPeer
   readonly #socket: Socket
   readonly #clock: Clock
+  /** What a TLS socket has not been given yet. Rule: empty unless the socket is blocked or closed. */
+  readonly #pieces: Uint8Array[] = []
   #isEnded = false
 
   constructor(socket: Socket, peer: StreamPeer, clock: Clock) {
@@ -66,12 +70,20 @@ export class SocketStream implements Carrier {
     const failed = (): void => {
       for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) received(chunk as Buffer)
     }
-    socket.on('data', received).on('drain', () => reader.drained())
+    const drained = (): void => {
+      this.#writePieces()
+      if (!this.isBlocked) reader.drained()
+    }
+    socket.on('data', received).on('drain', drained)
     socket.on('error', failed).on('end', closed).on('close', closed)
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#socket.writable) this.#socket.write(bytes)
+    if (!this.#socket.writable) return
+    if (!this.peer.isTls) return void this.#socket.write(bytes)
+    for (let at = 0; at < bytes.length; at += TLS_WRITE_BYTES_MAX)
+      this.#pieces.push(bytes.subarray(at, at + TLS_WRITE_BYTES_MAX))
+    this.#writePieces()
   }
 
   pause(): void {
@@ -86,8 +98,18 @@ export class SocketStream implements Carrier {
   end(discardsUnread = false): void {
     if (this.#isEnded) return
     this.#isEnded = true
+    const pieces = this.#pieces.splice(0)
     if (discardsUnread) return void this.#socket.destroy()
+    if (this.#socket.writable) for (const piece of pieces) this.#socket.write(piece)
     this.#socket.end().resume()
     destroyAfter(this.#socket, LINGER_MS_MAX, this.#clock)
+  }
+
+  #writePieces(): void {
+    while (this.#socket.writable && !this.isBlocked) {
+      const piece = this.#pieces.shift()
+      if (piece === undefined) return
+      this.#socket.write(piece)
+    }
   }
 }
