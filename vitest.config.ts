@@ -41,9 +41,10 @@ const SLOW = [
 ].map(testFile)
 
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
-const FUZZ = ['fuzz/*', 'sim/{sim,faults,long/*,service/{disk-space,planned-stop,renew,seed,status}}'].map(
-  testFile,
-)
+const FUZZ = [
+  'fuzz/*',
+  'sim/{sim,faults,long/*,service/{conditions/*,disk-space,planned-stop,renew,seed,status}}',
+].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
 const SMOKE = [testFile('integration/{command-line,metrics,topics}')]

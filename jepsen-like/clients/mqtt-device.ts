@@ -33,6 +33,7 @@ export interface DeviceOptions {
   /** 0 for a clean session. With MQTT 3.1.1, any other value is the server's maximum. */
   readonly expirySeconds: number
   readonly receiveMaximum?: number
+  readonly login?: { readonly username: string; readonly password: Buffer }
   readonly record: (fact: MqttFact) => void
 }
 
@@ -93,6 +94,7 @@ export class Device {
     await this.#request(link, 0, {
       cmd: 'connect',
       clientId,
+      ...this.#options.login,
       protocolVersion: version,
       clean: expirySeconds === 0,
       keepalive: KEEP_ALIVE_SECONDS,

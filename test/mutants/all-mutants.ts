@@ -1,4 +1,5 @@
 /** All mutants. */
+import { ACCOUNT_MUTANTS } from './account-mutants.ts'
 import { ADMIN_MUTANTS } from './admin-mutants.ts'
 import { AMQP_MUTANTS } from './amqp-mutants.ts'
 import { BRIDGE_MUTANTS } from './bridge-mutants.ts'
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FILTER_MUTANTS,
   ...SERVICE_MUTANTS,
   ...SETTINGS_MUTANTS,
+  ...ACCOUNT_MUTANTS,
   ...SKIP_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,

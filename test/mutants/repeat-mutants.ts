@@ -2,14 +2,14 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const REPEAT_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('mqtt/session/inbox.ts', null, [
+  ...mutantsOf('mqtt/session/inbox.ts', 'directed', [
     [
       "takes a restarted device's publish for a repeat because of its packet id",
       'isRepeat(known, packet, fingerprint)',
       'isRepeat(known, packet, fingerprint) || qos === 2',
     ],
   ]),
-  ...mutantsOf('broker/amqp/resends.ts', null, [
+  ...mutantsOf('broker/amqp/resends.ts', 'directed', [
     [
       'takes a job that an AMQP worker sends back for a repeat',
       '      if (originalKeys.length === 0) return { key, originalKeys }',
@@ -17,17 +17,17 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     ],
     ['takes a job that a worker sends back after a reconnect for a repeat', 'mayBeSentBack || ', ''],
   ]),
-  ...mutantsOf('broker/message/amqp-transfer.ts', null, [
+  ...mutantsOf('broker/message/amqp-transfer.ts', 'directed', [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
-  ...mutantsOf('proxy/send/cut-message.ts', null, [
+  ...mutantsOf('proxy/send/cut-message.ts', 'directed', [
     [
       'takes a gRPC message with other attributes for a repeat',
       'attributesHash(bytes, scan.start, scan.end)',
       '0',
     ],
   ]),
-  ...mutantsOf('mqtt/session/session.ts', null, [
+  ...mutantsOf('mqtt/session/session.ts', 'directed', [
     [
       'deletes an MQTT subscription and its backlog in a passing condition, a missing permission',
       '    this.#inbox.resume(stored)',

@@ -2,14 +2,14 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const SKIP_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('broker/consume/group-start.ts', null, [
+  ...mutantsOf('broker/consume/group-start.ts', 'directed', [
     [
       'silently skips what a purged queue got between the creation of a group and its first receive',
       'policy.time : readFrom',
       'policy.time : undefined',
     ],
   ]),
-  ...mutantsOf('broker/machine/amqp/jms-groups.ts', null, [
+  ...mutantsOf('broker/machine/amqp/jms-groups.ts', 'directed', [
     [
       'silently skips the backlog of a purged JMS queue whose group was created beforehand',
       'timeOffsets, ...bound }',

@@ -134,10 +134,14 @@ export class AmqpClient {
     return this.inbox.splice(this.types.indexOf(type), 1)[0] as BodyOf<Type>
   }
 
-  /** Passes SASL as ANONYMOUS. */
-  authenticate(): void {
+  /** Passes SASL as ANONYMOUS, or with credentials as PLAIN. */
+  authenticate(user?: { readonly accessKey: string; readonly secretKey: string }): void {
+    const plain = user && {
+      mechanism: 'PLAIN',
+      initialResponse: Buffer.from(`\0${user.accessKey}\0${user.secretKey}`),
+    }
     this.sendBytes(PROTOCOL_HEADER.sasl)
-    this.sendBytes(encodeSasl({ type: 'saslInit', mechanism: 'ANONYMOUS' }))
+    this.sendBytes(encodeSasl({ type: 'saslInit', mechanism: 'ANONYMOUS', ...plain }))
     this.sendBytes(PROTOCOL_HEADER.amqp)
   }
 

@@ -243,7 +243,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
         replies.push(refused('BAD_REQUEST', 'the entry ends inside a command'))
         break
       }
-      replies.push(this.#applyCommand(view, at, end, position))
+      replies.push(this.applyCommand(view, at, end, position))
       at = end
     }
     removeDangling(state)
@@ -251,7 +251,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   }
 
   /** Applies the command in `[start, end)` of an entry, or delegates it to the part that owns it. */
-  #applyCommand(entry: DataView, start: number, end: number, position: LogPosition): Reply {
+  protected applyCommand(entry: DataView, start: number, end: number, position: LogPosition): Reply {
     const { state } = this
     const kind = entry.getUint8(start)
     const body = start + COMMAND_HEADER_BYTES

@@ -4,12 +4,9 @@
  */
 import { encodeControl } from '../../../src/amqp/codec/encode.ts'
 import type { Source } from '../../../src/amqp/codec/performatives.ts'
-import { Holder } from '../../../src/amqp/endpoint/holder.ts'
 import { queueGroupName, subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { Aborter } from '../../../src/base/signal.ts'
-import type { AmqpStore } from '../../../src/broker/amqp/amqp-store.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/catalog/topics.ts'
 import { AMQP_LEVEL } from '../../../src/broker/machine/levels.ts'
 import {
@@ -20,7 +17,6 @@ import {
   verdictOf,
   within,
 } from '../../support/amqp-client.ts'
-import { admitting } from '../../support/sim-amqp-endpoint.ts'
 import {
   type AmqpConnection,
   type AmqpContext,
@@ -35,7 +31,7 @@ import {
 import { AmqpExplorer } from './amqp-explorer.ts'
 import { AmqpHistory } from './amqp-history.ts'
 import type { Cluster } from './cluster.ts'
-import { HolderNetwork, type HolderParts } from './holder-network.ts'
+import type { HolderNetwork } from './holder-network.ts'
 import { halfOf, messageKey } from './messages.ts'
 
 /** Above the serial numbers of the other clients' messages. */
@@ -82,7 +78,7 @@ export class AmqpClients {
 
   constructor(cluster: Cluster) {
     const prng = new Prng(cluster.settings.seed + 6)
-    this.network = new HolderNetwork(cluster, prng.split(), openHolder)
+    this.network = cluster.holders.amqp
     this.#context = { cluster, network: this.network, prng: prng.split() }
     this.#explorer = new AmqpExplorer({ ...this.#context, prng: prng.split() })
   }
@@ -276,12 +272,6 @@ export class AmqpClients {
 
 /** Settles messages. Returns whether the consumer stays. */
 type Handler = (messages: readonly Received[]) => Promise<boolean>
-
-function openHolder({ broker, atLeader, options }: HolderParts): Holder {
-  const submit: AmqpStore['submit'] = (batch) => atLeader(({ amqp }) => amqp.submit(batch, new Aborter()))
-  const store = { ...broker.amqp, submit }
-  return new Holder({ ...options, store, authenticate: admitting(), messageBytesMax: () => 10_000 })
-}
 
 function competing(role: string, address: string): readonly ConsumerPlan[] {
   const plan = { group: queueGroupName(address), source: { address, capabilities: ['queue'] } }

@@ -4,6 +4,7 @@ import type { Filter, Open, Outcome } from '../../../src/amqp/codec/performative
 import { DESCRIPTOR } from '../../../src/base/amqp/descriptors.ts'
 import { assert } from '../../../src/base/assert.ts'
 import type { Prng } from '../../../src/base/prng.ts'
+import type { Credentials } from '../../../src/rpc/client-security.ts'
 import { AmqpClient, type ClientSession } from '../../support/amqp-client.ts'
 import type { Cluster } from './cluster.ts'
 import type { HolderNetwork } from './holder-network.ts'
@@ -21,6 +22,7 @@ export interface AmqpContext {
   readonly cluster: Cluster
   readonly network: HolderNetwork
   readonly prng: Prng
+  readonly credentials?: Credentials
 }
 
 /** The connection has ended, or the client has given it up. */
@@ -36,7 +38,7 @@ export async function withConnection(
   const connection = new AmqpConnection(context)
   const { client } = connection
   try {
-    client.authenticate()
+    client.authenticate(context.credentials)
     await client.open(open)
     await use(client.begin(), connection)
     if (prng.chance(0.5)) await client.close()

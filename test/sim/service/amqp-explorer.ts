@@ -1,9 +1,9 @@
 /**
  * Random AMQP clients and operator's steps on a few shared container ids and addresses, some of which are the explorer's
- * topics. Only the audits, the watchdog and the limit on the wait for an answer check the results.
+ * topics. The accounts, the audits, the watchdog and the limit on the wait for an answer check the results.
  */
 import type { Outcome, Source } from '../../../src/amqp/codec/performatives.ts'
-import { queueGroupName, topicOfAddress } from '../../../src/base/amqp/names.ts'
+import { isTemporaryAddress, queueGroupName, topicOfAddress } from '../../../src/base/amqp/names.ts'
 import { proposeSteps } from '../../../src/broker/amqp/amqp-maintenance.ts'
 import {
   ACCEPTED,
@@ -22,7 +22,7 @@ import {
   withConnection,
 } from './amqp-connection.ts'
 import type { Service } from './member.ts'
-import { Recent, SCRATCH_KEY } from './scratch.ts'
+import { Recent } from './scratch.ts'
 
 const USERS = 2
 const PAUSE_MS_MAX = 800
@@ -133,14 +133,17 @@ export class AmqpExplorer {
   async #send({ sender, txnId }: User, to = this.#address()): Promise<void> {
     const { cluster, prng } = this.#context
     for (let count = prng.below(4, 1); count > 0; count--) {
-      const message = textMessage(`<${SCRATCH_KEY}>`, {
+      const key = cluster.accounts.newKey()
+      const acknowledged = cluster.accounts.sending(key, 'the AMQP explorer')
+      const message = textMessage(`<${key}>`, {
         to,
         groupId: prng.pick([undefined, undefined, 'a', 'b']),
         properties: { half: prng.pick(['even', 'odd']) },
         ...(prng.chance(0.2) && { expiresAtMs: Math.floor(cluster.clock.wall()) + 3_000 }),
       })
       const id = sender.transfer(message, { state: txnId && within(txnId) })
-      if (count === 1) await sender.session.outcomeOf(id)
+      const outcome = count === 1 ? await sender.session.outcomeOf(id) : undefined
+      if (outcome?.type === 'accepted' && !isTemporaryAddress(to)) acknowledged()
     }
   }
 

@@ -18,9 +18,11 @@ import { parseTransactionId } from '../../../src/broker/machine/transaction/tran
 import { classicMember } from './classic-session.ts'
 import type { Service } from './member.ts'
 import { fitsClassicBatch, keyOf, type Protocol, sendTo } from './messages.ts'
-import { type Operation, type Scratch, SCRATCH_KEY } from './scratch.ts'
+import type { Operation, Scratch } from './scratch.ts'
 
 const POLL_MS = 50
+/** Different messages share these few ids. */
+const MESSAGE_IDS = 16
 const DELAYS_MS = [0, 500, 3000, 20_000, 70_000]
 
 export const CLIENT_OPERATIONS: Readonly<Record<string, readonly [weight: number, Operation]>> = {
@@ -204,8 +206,8 @@ async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): 
   const isSingle =
     protocol === 'grpc' ? messageType === MESSAGE_TYPE_TRANSACTION : !fitsClassicBatch(messageType)
   const messages = Array.from({ length: isSingle ? 1 : prng.below(4, 1) }, () => ({
-    key: SCRATCH_KEY,
-    id: `scratch${scratch.serial()}`,
+    key: scratch.cluster.accounts.newKey(),
+    id: `scratch${scratch.serial() % MESSAGE_IDS}`,
     messageType,
     bodyBytes: 10,
     value: messageType === MESSAGE_TYPE_DELAY ? broker.storeTime() + prng.pick(DELAYS_MS) : prng.below(3),
@@ -213,7 +215,9 @@ async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): 
     text: scratch.text(),
     timeToLiveMs: prng.chance(0.2) ? prng.pick([1, 2000, 20_000]) : undefined,
   }))
+  const checks = messages.map(({ key }) => scratch.cluster.accounts.sending(key, 'the explorer'))
   const results = await sendTo(broker, { protocol, topic, queueId, requestKey: scratch.key(), messages })
+  for (const acknowledged of checks) acknowledged()
   for (const { timer, transactionId } of results) {
     if (timer !== undefined) scratch.timers.add({ topic, topicId, timer })
     if (transactionId !== undefined) scratch.transactions.add({ topic, id: transactionId })

@@ -19,7 +19,6 @@ import { LogInspector } from './log-inspector.ts'
 import { halfOf, keyOf } from './messages.ts'
 import { MqttClients } from './mqtt-clients.ts'
 import { DELAY_MS_MAX, Producers } from './producers.ts'
-import { SCRATCH_KEY } from './scratch.ts'
 import type { Received } from './session.ts'
 import { HOUR_MS, LOG_SHAPE } from './settings.ts'
 
@@ -59,9 +58,9 @@ export class Clients {
     this.amqp = cluster.settings.faults.has('amqp') ? new AmqpClients(cluster) : undefined
     cluster.checkTransaction = (topic, id, stored) => {
       const key = keyOf(stored)
-      return key === SCRATCH_KEY
-        ? this.explorer.checkTransaction(topic, id)
-        : this.producers.checkTransaction(key, id)
+      return this.producers.hasTransaction(key)
+        ? this.producers.checkTransaction(key, id)
+        : this.explorer.checkTransaction(topic, id)
     }
   }
 
@@ -107,6 +106,7 @@ export class Clients {
   judge(): ConservationFindings & { readonly expiredByGroup: ReadonlyMap<string, number> } {
     const { hours, bytes } = this.#cluster.settings.retention
     this.inspector.inspect()
+    for (const consumer of this.#consumers) if (consumer.plan.fifo === true) this.#checkOrder(consumer)
     const messages = [...this.producers.owed.values()].map((message) => this.#located(message))
     const removals = messages.flatMap((message) => this.#removalOf(message) ?? [])
     const subscribers = this.#consumers.filter(({ plan }) => plan.deadLettersOf === undefined)
@@ -122,6 +122,22 @@ export class Clients {
       ]),
     )
     return { ...checkConservation(history, rules), expiredByGroup }
+  }
+
+  /** Each topic has one producer, whose keys ascend. */
+  #checkOrder({ plan, deliveries }: Consumer): void {
+    const lastKeys = new Map<string, string>()
+    for (const key of new Set(deliveries.map((delivery) => delivery.key))) {
+      const lane = this.producers.lanes.get(key)
+      if (lane === undefined) continue
+      const last = lastKeys.get(lane) ?? ''
+      assert(last < key, 'a FIFO consumer first gets the messages of a lane in send order', {
+        group: plan.name,
+        key,
+        last,
+      })
+      lastKeys.set(lane, key)
+    }
   }
 
   #lastOwedMs(topic: string): number {

@@ -13,8 +13,10 @@ import { PeerCalls } from '../peer-calls.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Tally } from '../tally.ts'
 import type { Trace } from '../trace.ts'
+import { Accounts } from './accounts/accounts.ts'
 import { CallNetwork } from './call-network.ts'
 import { DataDirectory } from './data-directory.ts'
+import { Holders } from './holders.ts'
 import { type Service, ServiceMember, type MemberEnvironment } from './member.ts'
 import { Operator } from './operator.ts'
 import { SendProbe } from './send-probe.ts'
@@ -40,6 +42,8 @@ export class Cluster implements MemberEnvironment {
   readonly probe = new SendProbe(this)
   /** Called when the run has ended, to release real resources. */
   readonly cleanups: (() => void)[] = []
+  readonly accounts = new Accounts(this)
+  readonly holders: Holders
   readonly watchdog = new Watchdog(this)
   /** The faults that have ended. */
   readonly faultPeriods: { readonly fault: string; readonly startMs: number; readonly endMs: number }[] = []
@@ -66,6 +70,7 @@ export class Cluster implements MemberEnvironment {
     this.#trace = trace
     this.#prng = new Prng(settings.seed)
     this.members = this.ids.map((id) => new ServiceMember(id, this, this.#prng.split()))
+    this.holders = new Holders(this)
     const members = new Map(this.members.map((member) => [member.id, member]))
     const serverOf = (id: NodeId): ServiceMember['server'] | undefined => members.get(id)?.service?.broker.log
     const users = {

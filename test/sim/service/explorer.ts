@@ -1,6 +1,6 @@
 /**
- * A fuzzer that runs random client and administrative operations, valid or not, on a few shared names. Its messages are
- * excluded from the conservation check, so only the audits and the watchdog check the results.
+ * A fuzzer that runs random client and administrative operations, valid or not, on a few shared names. The accounts,
+ * the audits and the watchdog check the results.
  */
 import type { Prng } from '../../../src/base/prng.ts'
 import { ADMIN_OPERATIONS } from './admin-operations.ts'

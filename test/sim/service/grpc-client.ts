@@ -2,11 +2,13 @@
 import { assert } from '../../../src/base/assert.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import { ackRequests } from '../../../src/proxy/codecs.ts'
+import { type Credentials, signatureHeaders } from '../../../src/rpc/client-security.ts'
 import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
 import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { sendBytes, v2 } from '../../proxy/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../proxy/support/receive-world.ts'
 import type { Cluster } from './cluster.ts'
+import { enforcedOn } from './enforced-access.ts'
 import type { ServiceMember } from './member.ts'
 import { SCRATCH_KEY } from './scratch.ts'
 
@@ -16,8 +18,11 @@ const SEND_RESPONSES = v2<SendMessageResponse>('SendMessageResponse')
 
 export class GrpcClient {
   readonly #cluster: Cluster
+  readonly #credentials: Credentials | undefined
 
-  constructor(cluster: Cluster) {
+  /** Only a client with credentials passes access control. */
+  constructor(cluster: Cluster, credentials?: Credentials) {
+    this.#credentials = credentials
     this.#cluster = cluster
   }
 
@@ -51,9 +56,11 @@ export class GrpcClient {
   async #call(member: ServiceMember, name: string, request: Buffer): Promise<readonly Uint8Array[]> {
     const { service } = member
     if (service === null) return []
-    const method = service.core.methods.find(({ path }) => path.endsWith(`MessagingService/${name}`))
+    const signature = this.#credentials && signatureHeaders(this.#credentials, this.#cluster.clock.wall())
+    const { methods } = signature === undefined ? service.core : enforcedOn(service)
+    const method = methods.find(({ path }) => path.endsWith(`MessagingService/${name}`))
     const context = {
-      metadata: (key: string) => (key === 'x-mq-client-id' ? 'client' : undefined),
+      metadata: (key: string) => (key === 'x-mq-client-id' ? 'client' : signature?.[key]),
       peer: 'client:1',
       localAddress: 'member:2',
       deadlineMono: service.clock.mono() + DEADLINE_MS,

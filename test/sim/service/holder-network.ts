@@ -23,8 +23,7 @@ interface Holder {
 /** What the holder of one process is built from. */
 export interface HolderParts {
   readonly member: ServiceMember
-  /** It serves the holder's reads. */
-  readonly broker: Broker
+  readonly service: Service
   /** Submits a batch to the leader's broker. */
   readonly atLeader: <Reply>(submit: (leader: Broker) => Promise<Reply>) => Promise<Reply>
   readonly options: {
@@ -96,7 +95,7 @@ export class HolderNetwork implements Network {
       while (!state.isPaused && unread.length > 0 && member.service === service) unread.shift()?.()
     }
     const connection = holder.accept({
-      peer: { host: '10.0.0.1', port: 1, isTls: false, certificateName: undefined },
+      peer: { host: '10.0.0.1', port: 1, isTls: true, certificateName: undefined },
       get isBlocked() {
         return state.unreadBytes > UNREAD_BYTES_MAX
       },
@@ -150,7 +149,7 @@ export class HolderNetwork implements Network {
       resets: new Set(),
       holder: this.#openHolder({
         member,
-        broker,
+        service,
         atLeader: (submit) => this.#submit(member, service, submit),
         options: {
           member: `simulated/${member.id}`,

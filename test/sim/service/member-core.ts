@@ -6,6 +6,7 @@ import { BrokerAdmin } from '../../../src/admin/broker-admin.ts'
 import { Overload } from '../../../src/admin/status/overload.ts'
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
+import type { AccessRules } from '../../../src/auth/rule.ts'
 import type { NodeId } from '../../../src/base/brand.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { planMemory } from '../../../src/base/memory/memory-plan.ts'
@@ -31,6 +32,8 @@ export interface MemberCore {
   readonly broker: Broker
   readonly memory: MemberMemory
   readonly methods: readonly Method[]
+  readonly rules: AccessRules
+  readonly quotas: Quotas
   /** Resolves once this member has applied everything that was acknowledged before the call. */
   caughtUp(signal: AbortSignal): Promise<void>
   leadershipChanged(): void
@@ -118,6 +121,8 @@ export function assembleCore(
     broker,
     memory,
     methods: grpc?.methods ?? [],
+    rules: grpc?.rules ?? new Map(),
+    quotas,
     caughtUp,
     leadershipChanged: () => {
       cluster.changed()

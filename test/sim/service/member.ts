@@ -29,6 +29,7 @@ import type { PeerCalls } from '../peer-calls.ts'
 import type { Scheduler } from '../scheduler.ts'
 import type { Serve } from '../member-environment.ts'
 import type { Tally } from '../tally.ts'
+import type { Accounts } from './accounts/accounts.ts'
 import type { CallNetwork } from './call-network.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { assembleCore, type MemberCore } from './member-core.ts'
@@ -70,6 +71,7 @@ export interface MemberEnvironment {
   readonly calls: PeerCalls<ServiceMember>
   readonly tally: Tally
   readonly watchdog: Watchdog
+  readonly accounts: Accounts
   /** With `lostBytes`, queues can point to deleted bytes below this position. */
   lostBelow: number
   loggerOf(id: NodeId): Logger
@@ -283,6 +285,7 @@ export class ServiceMember {
       opened.log.indexer.health,
       sweeper.health,
     ]
+    this.#world.accounts.watch(broker)
     this.#world.watchdog.watch(this, broker, process.clock, jobs)
     core.start()
     await broker.start()

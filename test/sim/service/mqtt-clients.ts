@@ -3,12 +3,8 @@ import { checkMqtt, type Violation, VIOLATIONS } from '../../../jepsen-like/chec
 import { Fleet } from '../../../jepsen-like/workloads/mqtt-fleet.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { Aborter } from '../../../src/base/signal.ts'
-import type { MqttStore } from '../../../src/broker/mqtt/mqtt-store.ts'
-import { Holder } from '../../../src/mqtt/session/holder.ts'
-import { ALLOW_ALL } from '../../support/sim-mqtt.ts'
 import type { Cluster } from './cluster.ts'
-import { HolderNetwork, type HolderParts } from './holder-network.ts'
+import type { HolderNetwork } from './holder-network.ts'
 import { messageKey } from './messages.ts'
 import { MqttExplorer } from './mqtt-explorer.ts'
 
@@ -27,7 +23,7 @@ export class MqttClients {
   constructor(cluster: Cluster) {
     const prng = new Prng(cluster.settings.seed + 5)
     this.#cluster = cluster
-    this.network = new HolderNetwork(cluster, prng.split(), (parts) => this.#openHolder(parts))
+    this.network = cluster.holders.mqtt
     this.#explorer = new MqttExplorer(cluster, this.network, prng.split())
     this.#fleet = new Fleet({
       network: this.network,
@@ -65,18 +61,6 @@ export class MqttClients {
     for (const [name, count] of Object.entries(counts))
       if (count > 0) this.#cluster.tally.add(`reached: MQTT ${name}`, count)
     await this.#fleet.end()
-  }
-
-  #openHolder({ member, broker, atLeader, options }: HolderParts): Holder {
-    const submit: MqttStore['submit'] = async (batch) => {
-      const submitted = await atLeader(({ mqtt }) => mqtt.submit(batch, new Aborter()))
-      // Such a refusal ends its connection.
-      if (submitted.results?.some((one) => one.type === 'refused' && one.refusal === 'groupClosed'))
-        this.network.disturb(member)
-      return submitted
-    }
-    const authenticate = () => Promise.resolve(ALLOW_ALL)
-    return new Holder({ ...options, store: { ...broker.mqtt, submit }, authenticate })
   }
 
   /** Only the total includes what shares have lost. */

@@ -1,8 +1,8 @@
 /**
  * Random MQTT clients and operator's steps on a few shared client ids and names, some of which are the explorer's
- * topics. Only the audits and the watchdog check the results.
+ * topics. The accounts, the audits and the watchdog check the results.
  */
-import type { Message, Qos } from '../../../jepsen-like/checkers/mqtt-history.ts'
+import type { Message, MqttFact, Qos } from '../../../jepsen-like/checkers/mqtt-history.ts'
 import { Device, type Network } from '../../../jepsen-like/clients/mqtt-device.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { MQTT_DEFAULT_TOPIC } from '../../../src/base/mqtt/names.ts'
@@ -14,7 +14,6 @@ import type { Step } from '../../../src/broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import type { Cluster } from './cluster.ts'
 import { sendTo } from './messages.ts'
-import { SCRATCH_KEY } from './scratch.ts'
 
 const USERS = 2
 const PAUSE_MS_MAX = 1_500
@@ -29,6 +28,8 @@ export class MqttExplorer {
   readonly #cluster: Cluster
   readonly #network: Network
   readonly #prng: Prng
+  /** By key: the check that follows the acknowledgement of a publish. */
+  readonly #checks = new Map<string, () => void>()
   #stepCount = 0
 
   constructor(cluster: Cluster, network: Network, prng: Prng) {
@@ -52,7 +53,7 @@ export class MqttExplorer {
         version: prng.pick([4, 5, 5] as const),
         expirySeconds: prng.pick([0, 2, 2, 600]),
         receiveMaximum: prng.pick([1, 100]),
-        record: () => undefined,
+        record: (fact) => this.#record(fact),
       })
       device.place = prng.below(3)
       await device.connect(
@@ -62,6 +63,18 @@ export class MqttExplorer {
       while (this.isExploring && device.isConnected && (await this.#act(device)))
       await device.leave(prng.pick(['disconnect', 'reset', 'silently'] as const))
     }
+  }
+
+  /** Each device is new and reuses the packet ids of its session, which older format levels take for repeats. */
+  #record(fact: MqttFact): void {
+    const { accounts } = this.#cluster
+    if (fact.type === 'acknowledged') this.#checks.get(fact.key)?.()
+    if (
+      fact.type === 'publish' &&
+      fact.isEmpty !== true &&
+      (fact.qos < 2 || this.#cluster.settings.upgradeMs === 0)
+    )
+      this.#checks.set(fact.key, accounts.sending(fact.key, 'the MQTT explorer'))
   }
 
   /** Returns whether the device stays. */
@@ -91,7 +104,13 @@ export class MqttExplorer {
     const prng = this.#prng
     const name = prng.pick(NAMES)
     const isEmpty = name.startsWith('x/') && prng.chance(0.2)
-    return { key: SCRATCH_KEY, name, qos: prng.below(3) as Qos, isRetained: prng.chance(0.5), isEmpty }
+    return {
+      key: this.#cluster.accounts.newKey(),
+      name,
+      qos: prng.below(3) as Qos,
+      isRetained: prng.chance(0.5),
+      isEmpty,
+    }
   }
 
   /** A RocketMQ producer's message for subscribers. */
@@ -99,7 +118,7 @@ export class MqttExplorer {
     const cluster = this.#cluster
     const requestKey = cluster.newRequestKey()
     const message = {
-      key: SCRATCH_KEY,
+      key: this.#cluster.accounts.newKey(),
       id: `mqtt${this.#prng.uint32()}`,
       messageType: MESSAGE_TYPE_NORMAL,
       bodyBytes: 10,

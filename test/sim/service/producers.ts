@@ -55,6 +55,8 @@ export class Producers {
   readonly dueMs = new Map<string, number>()
   /** The offsets that sends were acknowledged with. */
   readonly offsets = new Map<string, number>()
+  /** The message group or lite topic of each acknowledged message that has an order. */
+  readonly lanes = new Map<string, string>()
   /** While false, nothing new is sent. */
   isSending = true
   /** The invocation time of the latest acknowledged send. */
@@ -75,6 +77,10 @@ export class Producers {
     for (const topic of TOPICS) {
       this.#cluster.spawn(this.#run(floods && topic === POISON_TOPIC ? { ...topic, ...FLOOD } : topic))
     }
+  }
+
+  hasTransaction(key: string): boolean {
+    return this.#transactions.has(key)
   }
 
   /** Answers the broker's check of a transaction. Returns whether the producer was reached. */
@@ -106,6 +112,8 @@ export class Producers {
     if (results === undefined) return
     this.lastSentMs = Math.max(this.lastSentMs, sentMs)
     send.messages.forEach(({ key }, at) => this.#acknowledged(key, topic.name, sentMs, results[at]))
+    for (const { key, messageType, lane } of send.messages)
+      if (messageType === MESSAGE_TYPE_FIFO || messageType === MESSAGE_TYPE_LITE) this.lanes.set(key, lane)
     if (topic === RECREATED_TOPIC) return
     if (this.#prng.chance(0.1)) return this.#repeat(send, results, sentMs)
     if (this.#prng.chance(0.1)) await this.#recall(send, results)

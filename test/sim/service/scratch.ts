@@ -10,7 +10,7 @@ import type { Cluster } from './cluster.ts'
 import type { Service } from './member.ts'
 import { messageKey, ODD_TEXTS, wellFormed } from './messages.ts'
 
-/** The key of all of the explorer's messages, which the conservation check ignores. */
+/** The key of the messages that no client distinguishes by their body. */
 export const SCRATCH_KEY = messageKey(0)
 
 const TOPICS = ['t0', 't1', 't2', 't3']

@@ -6,6 +6,9 @@ import { TURN_UNITS } from '../../../src/base/scheduler.ts'
 
 /** The conditions that have their own load, episode and checks, in `conditions`. */
 export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
+export const CLIENT_CONDITIONS = ['restarts', 'policies', 'lateGroups'] as const
+/** Only directed seeds have `explorers`, because the clients of the others include them. */
+export const CONDITION_NAMES = [...ENVIRONMENT, ...CLIENT_CONDITIONS, 'explorers'] as const
 
 /** Every fault of the ring. `--without` removes any of them from a seed and leaves the other draws unchanged. */
 export const SERVICE_FAULTS = [
@@ -37,9 +40,10 @@ export const SERVICE_FAULTS = [
   'amqp',
   ...ENVIRONMENT,
   'smallTurns',
+  ...CLIENT_CONDITIONS,
 ] as const
 
-export type ServiceFault = (typeof SERVICE_FAULTS)[number]
+export type ServiceFault = (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
 export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, writeBytesMax: 200_000 }
@@ -101,15 +105,15 @@ const CHANCES: Partial<Record<ServiceFault, number>> = {
   upgrade: 0.2,
   lostBytes: 0.2,
   classicGroups: 0.2,
-  ...Object.fromEntries(ENVIRONMENT.map((name) => [name, 0.25])),
+  ...Object.fromEntries(CONDITION_NAMES.map((name) => [name, 0.25])),
 }
 
 /** CI runs the first five seeds. Each of these conditions is in exactly one of them. */
 const CI_SEEDS: readonly (readonly ServiceFault[])[] = [
-  ['quotas'],
-  ['smallDisks', 'smallSteps'],
+  ['quotas', 'restarts'],
+  ['smallDisks', 'smallSteps', 'policies'],
   ['secondGroup', 'lostBytes'],
-  ['backups'],
+  ['backups', 'lateGroups'],
   ['memoryLimit', 'smallTurns'],
 ]
 
@@ -127,6 +131,11 @@ export const DIRECTED: readonly (readonly ServiceFault[])[] = [
   ['secondGroup'],
   ['backups', 'quotas'],
   ENVIRONMENT,
+  ['restarts'],
+  ['policies'],
+  ['lateGroups'],
+  ['explorers'],
+  ['explorers', 'smallSteps', 'classicGroups'],
 ]
 
 /** A short seed that runs the episode of each of its conditions once. After the first rotation, some groups upgrade meanwhile. */

@@ -1,0 +1,220 @@
+/**
+ * Follows what each queue owes each consumer group. After every command, an owed message is still deliverable, or the
+ * command discharges it (`rules.ts`), or the same command has raised the group's loss counters for it.
+ */
+import { assert } from '../../../../src/base/assert.ts'
+import { queueOffset } from '../../../../src/base/brand.ts'
+import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
+import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import type { Cluster } from '../cluster.ts'
+import { ReceiveFilters } from './receive-filters.ts'
+import { dischargeOf, isHidden, resetTarget } from './rules.ts'
+import type { Copy, Debt, QueueAccount, Step } from './step.ts'
+
+interface GroupAccount {
+  readonly debts: Map<number, Debt>
+  /** The serial number of the last copy before the group was created. */
+  readonly createdAfter: number
+  /** A send that the leader took before this time raced with the creation. */
+  readonly createdMs: number
+  countedLost: number
+}
+
+export class GroupAccounts {
+  readonly filters = new ReceiveFilters()
+  readonly #cluster: Cluster
+  readonly #queues: ReadonlyMap<number, QueueAccount>
+  readonly #groups = new Map<number, GroupAccount>()
+  readonly #hidden = new Set<QueueAccount>()
+  /** The request keys of resets and ordered claims. A repeat changes nothing. */
+  readonly #requests = new Set<string>()
+  #serial = 0
+
+  constructor(cluster: Cluster, queues: ReadonlyMap<number, QueueAccount>) {
+    this.#cluster = cluster
+    this.#queues = queues
+  }
+
+  follow(step: Step): void {
+    const { machine, appended } = step
+    for (const { id } of machine.groups())
+      if (!this.#groups.has(id))
+        this.#groups.set(id, {
+          debts: new Map(),
+          createdAfter: this.#serial,
+          createdMs: machine.now + machine.setBackMs,
+          countedLost: 0,
+        })
+    this.#serial = appended.at(-1)?.serial ?? this.#serial
+    const losses = machine.losses()
+    for (const [id, account] of this.#groups) {
+      const group = machine.groupById(id) as Group | undefined
+      if (group !== undefined) this.#openDebts(step, group, account)
+      const lost: Copy[] = []
+      for (const debt of account.debts.values())
+        if (!this.#settle(step, group, debt, lost)) account.debts.delete(debt.queue.queue)
+      const { undelivered = 0, unacknowledged = 0 } = losses.get(id) ?? {}
+      if (lost.length > 0)
+        checkCounted(step, group?.name ?? id, lost, undelivered + unacknowledged - account.countedLost)
+      account.countedLost = undelivered + unacknowledged
+      if (group === undefined) this.#groups.delete(id)
+    }
+    this.#checkReset(step)
+    this.#checkShrink(step)
+    this.#checkOrder(step)
+  }
+
+  #openDebts(step: Step, group: Group, account: GroupAccount): void {
+    for (const positions of [group.consumers, group.pullOffsets]) {
+      for (const number of positions.keys()) {
+        const known = account.debts.get(number)
+        // The offsets of gRPC pull consumers are independent of the position that the first receive creates.
+        if (
+          known !== undefined &&
+          !(known.isPulled && group.classic === undefined && group.consumers.has(number))
+        )
+          continue
+        const queue = this.#queues.get(number)
+        if (queue === undefined) continue
+        const source = step.machine.amqp.byGroup.get(group.id)?.fields.source
+        const cursor = Math.min(cursorOf(group, queue) ?? 0, latestStart(step, group, account, queue))
+        account.debts.set(number, {
+          groupId: group.id,
+          group: group.name,
+          queue,
+          source,
+          held: new Set(),
+          cursor,
+          isPulled: false,
+        })
+      }
+    }
+  }
+
+  /** Adds the messages that the group has lost by this step to `lost`. Returns whether the position still exists. */
+  #settle(step: Step, group: Group | undefined, debt: Debt, lost: Copy[]): boolean {
+    const { queue, held } = debt
+    const consumer = group?.consumers.get(queue.queue)
+    const cursor = group && this.#queues.has(queue.queue) ? cursorOf(group, queue) : undefined
+    const heldCount = consumer === undefined ? 0 : consumer.inFlight.size + consumer.parked
+    debt.isPulled = consumer === undefined
+    if (cursor === debt.cursor && heldCount === debt.heldCount && step.reply.type !== 'acked') return true
+    const end = cursor ?? queue.nextOffset
+    for (let offset = debt.cursor; offset < end; offset++) held.add(offset)
+    Object.assign(debt, { cursor: end, heldCount })
+    for (const offset of held) {
+      if (
+        offset < end &&
+        (step.machine.stateOf(debt.groupId, queue.queue, queueOffset(offset)) ?? 'done') !== 'done'
+      )
+        continue
+      held.delete(offset)
+      const copy = offset < end ? queue.copies.get(offset) : undefined
+      if (copy === undefined || copy.position < this.#cluster.lostBelow) continue
+      const discharge = dischargeOf(step, debt, copy, this.filters)
+      if (discharge === false) lost.push(copy)
+      this.#cluster.tally.add(`accounted: ${discharge || 'counted as lost'}`)
+    }
+    return cursor !== undefined
+  }
+
+  #checkReset({ command, reply }: Step): void {
+    if (command.type !== 'resetOffsets' || reply.type === 'inProgress' || this.#isRepeat(command.request))
+      return
+    for (const debt of this.#debtsOf(command.groupId)) {
+      const { group, queue, cursor, held } = debt
+      const target = resetTarget(command, debt)
+      if (target !== undefined)
+        assert(cursor === target && held.size === 0, 'a reset puts a group at its target', {
+          group,
+          topic: queue.topic,
+          cursor,
+          target,
+        })
+    }
+  }
+
+  #checkShrink({ machine, command }: Step): void {
+    if (command.type !== 'updateTopic') return
+    for (const queue of this.#queues.values()) {
+      const wasHidden = this.#hidden.delete(queue)
+      if (!isHidden(machine, queue)) continue
+      this.#hidden.add(queue)
+      if (wasHidden) continue
+      this.#cluster.tally.add('accounted: shrink')
+      for (const group of machine.groups()) {
+        const { cursor = queue.nextOffset } = this.#groups.get(group.id)?.debts.get(queue.queue) ?? {}
+        const isStranded = group.isPulled(queue.topicId) && cursor < queue.nextOffset
+        assert(!isStranded, 'a shrink hides no backlog from classic consumers', {
+          group: group.name,
+          topic: queue.topic,
+        })
+      }
+    }
+  }
+
+  /** A FIFO group gets a message only after, or in one batch behind, all that it is owed of the same lane. */
+  #checkOrder({ command, reply }: Step): void {
+    if (command.type !== 'claimInOrder' || reply.type !== 'claimed' || this.#isRepeat(command.request)) return
+    const debts = this.#debtsOf(command.groupId).filter(({ queue }) => queue.topicId === command.topicId)
+    const owed = new Set(debts.flatMap(owedCopies))
+    for (const { queue, offset } of reply.messages) {
+      const copy = this.#queues.get(queue)?.copies.get(offset)
+      // Dead letters and retries have left their lanes.
+      if (copy?.lane === undefined || copy.queue.topic.startsWith('%')) continue
+      const earlier = [...owed].find(({ lane, serial }) => lane === copy.lane && serial < copy.serial)
+      const facts = { group: debts[0]?.group, message: describe(copy), earlier: earlier && describe(earlier) }
+      assert(earlier === undefined, 'a FIFO group gets each message group in order', facts)
+      owed.delete(copy)
+      this.#cluster.tally.add('accounted: delivered in order')
+    }
+  }
+
+  #debtsOf(groupId: number): Debt[] {
+    return [...(this.#groups.get(groupId)?.debts.values() ?? [])]
+  }
+
+  #isRepeat(request: Uint8Array): boolean {
+    return this.#requests.size === this.#requests.add(request.join()).size
+  }
+}
+
+function cursorOf({ consumers, pullOffsets }: Group, { queue, minOffset }: QueueAccount): number | undefined {
+  const cursor = consumers.get(queue)?.cursor ?? pullOffsets.get(queue)?.offset
+  return cursor === undefined ? undefined : Math.max(cursor, minOffset)
+}
+
+/** A group that does not start at a time is owed every retained message that arrived after its creation. */
+function latestStart(
+  { machine }: Step,
+  { start }: Group,
+  { createdAfter, createdMs }: GroupAccount,
+  queue: QueueAccount,
+): number {
+  if (start.from === 'earliest') return queue.minOffset
+  let offset = queue.nextOffset
+  if (start.from === 'time' || machine.level < RESOURCES_LEVEL) return offset
+  const isOwed = (copy: Copy | undefined): boolean =>
+    copy !== undefined && copy.serial > createdAfter && copy.takenMs >= createdMs
+  while (offset > queue.minOffset && isOwed(queue.copies.get(offset - 1))) offset--
+  return offset
+}
+
+function owedCopies({ queue, held, cursor }: Debt): Copy[] {
+  const backlog = Array.from({ length: queue.nextOffset - cursor }, (_, at) => cursor + at)
+  return [...held, ...backlog].flatMap((offset) => queue.copies.get(offset) ?? [])
+}
+
+function checkCounted(
+  { command }: Step,
+  group: string | number,
+  lost: readonly Copy[],
+  counted: number,
+): void {
+  const facts = { group, by: command.type, lost: lost.length, counted, first: lost.slice(0, 3).map(describe) }
+  assert(lost.length <= counted, 'a message is delivered, deliverable or counted as lost', facts)
+}
+
+function describe({ key, queue, offset }: Copy): string {
+  return `${key} at ${queue.topic}/${queue.queueId}/${offset}`
+}
