@@ -98,10 +98,10 @@ const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
 /** The one exception: the storage format of a message is `apache.rocketmq.v2.Message`. */
 const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
 
-/** Folders whose files reach nothing outside, and the one file that may: it checksums with `node:zlib`. */
+/** Folders whose files reach nothing outside, and the exceptions: the checksum uses `node:zlib`, and the scheduler a promise. */
 const PURE_FOLDERS = ['base', 'raft', 'broker/machine']
 const PURE_FILES = ['config/config.ts']
-const IMPURE_FILES = ['base/crc32.ts']
+const IMPURE_FILES = ['base/crc32.ts', 'base/scheduler.ts']
 
 /** The programs: what they do not reach is dead. */
 const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/main.tsx']
@@ -114,12 +114,9 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
     (path) => [path, 'test/mqtt/admin and test/amqp/admin use them through their services'] as const,
   ),
-  ...[
-    'auth/sasl-plain.ts',
-    'base/memory/frame-buffer.ts',
-    'core/holder/client-access.ts',
-    'core/holder/store-calls.ts',
-  ].map((path) => [path, 'test/mqtt and test/amqp use them through their front ends'] as const),
+  ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
+    (path) => [path, 'test/mqtt and test/amqp use them through their front ends'] as const,
+  ),
   ...[
     'admin/cluster/quotas.ts',
     'admin/grpc/cluster-wide.ts',
@@ -137,11 +134,9 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'mqtt/client-service.ts',
     'mqtt/front-end.ts',
     'mqtt/listeners.ts',
-    'proxy/front-end.ts',
     'remoting/failover/open-floating-address.ts',
     'remoting/features.ts',
     'remoting/front-end.ts',
-    'proxy/admin/cluster-calls.ts',
     'admin/status/member-metrics.ts',
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',

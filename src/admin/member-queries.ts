@@ -14,7 +14,7 @@ import { QueryAdmin } from './query-admin.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 
 /** Relative to the data directory. */
-const FOLDER = 'index'
+export const INDEX_FOLDER = 'index'
 
 export interface MemberQueriesOptions {
   readonly dataFolder: string
@@ -43,9 +43,9 @@ export class MemberQueries {
   ) {
     this.#directory = directory
     this.index = index
-    const { machine, log } = options.broker
-    this.queries = new Queries({ view: machine, reader, index })
-    this.waiting = new WaitingMessages({ view: machine, log, reader, clock: options.clock })
+    const { machine, log, matcher, scheduler } = options.broker
+    this.queries = new Queries({ view: machine, reader, matcher, index })
+    this.waiting = new WaitingMessages({ view: machine, log, reader, scheduler })
     this.admin = new QueryAdmin({
       queries: this.queries,
       waiting: this.waiting,
@@ -62,11 +62,23 @@ export class MemberQueries {
   static async open(options: MemberQueriesOptions): Promise<MemberQueries> {
     const { broker, clock, logger } = options
     const directory = new IndexDirectory(options)
-    const { reader } = broker
+    const { reader, scheduler } = broker
+    await broker.diskGuard.measuredSpace()
     const applied = (): LogIndex => broker.machine.appliedIndex
+    const isDiskScarce = (): boolean => broker.diskGuard.isScarce
     const recreate = (reason: string): Promise<Kv> => directory.recreate(reason)
     const openOn = (kv: Kv): Promise<MessageIndex> =>
-      MessageIndex.open({ kv, recreate, view: broker.machine, reader, applied, clock, logger })
+      MessageIndex.open({
+        kv,
+        recreate,
+        view: broker.machine,
+        reader,
+        scheduler,
+        applied,
+        isDiskScarce,
+        clock,
+        logger,
+      })
     let index: MessageIndex
     try {
       index = await openOn(await directory.open())
@@ -92,7 +104,7 @@ class IndexDirectory {
   #kv: Kv | undefined
 
   constructor(options: MemberQueriesOptions) {
-    this.#path = join(options.dataFolder, FOLDER)
+    this.#path = join(options.dataFolder, INDEX_FOLDER)
     this.#options = options
   }
 

@@ -20,6 +20,7 @@ export const NAME_BYTES_MAX = 255
 export const TOPIC_NAME_LENGTH_MAX = 127
 export const GROUP_NAME_LENGTH_MAX = 120
 export const MESSAGE_ID_BYTES_MAX = 256
+export const MESSAGE_GROUP_BYTES_MAX = 63
 export const CLIENT_ID_BYTES_MAX = 512
 
 // Requests
@@ -126,8 +127,6 @@ export const RETENTION_CHECK_MS = 10_000
 export const MOVED_BYTES_TARGET = 64 * KIB
 /** Messages in flight or parked that are moved up, about 200 bytes of memory each. */
 export const STRANDED_MAX = 1 << 19
-/** A compaction moves no message beyond this total, because each takes about 200 bytes of memory on every member. */
-export const MOVED_MESSAGES_MAX = 1 << 20
 /** As RocketMQ's fileReservedTime. */
 export const RETENTION_HOURS_DEFAULT = 72
 /** The grace period after an outage, unless the retention time is shorter. */

@@ -9,6 +9,7 @@ import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import { clockWithDeferredTimers } from '../base/deferred-timers.ts'
 import { clockInTurns, Turns } from '../base/turns.ts'
+import { Scheduler } from '../base/scheduler.ts'
 import { paddedToBlock } from '../dledger/log/block-padding.ts'
 import { DLedgerServer, type RaftCore, type RoleChange } from '../dledger/server.ts'
 import type { LoggedMembers } from '../dledger/membership/known-members.ts'
@@ -23,7 +24,7 @@ import { AmqpLeader } from './amqp/amqp-leader.ts'
 import { amqpMaintenanceJob } from './amqp/amqp-maintenance.ts'
 import { amqpReads } from './amqp/amqp-reads.ts'
 import type { AmqpStore } from './amqp/amqp-store.ts'
-import type { MayCreate } from './amqp/destinations.ts'
+import type { May } from './amqp/destinations.ts'
 import { RecentResets } from './classic/recent-resets.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
@@ -33,6 +34,7 @@ import { ClientLiveness } from './consume/client-liveness.ts'
 import { DeadLetters } from './consume/dead-letter-operations.ts'
 import { DeadlineDriver } from './consume/deadline-driver.ts'
 import { Deduplicator } from './dedupe/deduplicator.ts'
+import { DroppedRepeats } from './dedupe/dropped-repeats.ts'
 import { windowExpiryJob } from './dedupe/window-expiry.ts'
 import type { LeaderJob } from './leader-job.ts'
 import { MessageRecall } from './timer/recall.ts'
@@ -42,7 +44,8 @@ import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
 import { WritePermission } from './groups/write-permission.ts'
-import { GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
+import { FloorLearner } from './retention/floor-learner.ts'
+import { type DiskSpace, GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { GroupReclaimer } from './catalog/group-reclaimer.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
 import { LeaderClock } from './clock/leader-clock.ts'
@@ -52,8 +55,9 @@ import { LiteOperations } from './lite/lite-operations.ts'
 import { type BrokerMachine, isMessageTraffic, isOfPart, sentCount } from './machine/index.ts'
 import type { Reply } from './machine/commands.ts'
 import { isAddressedSend, sentTopicId } from './machine/dedupe/send-command.ts'
-import { OPERATIONS_LEVEL } from './machine/levels.ts'
+import { OPERATIONS_LEVEL, RESOURCES_LEVEL } from './machine/levels.ts'
 import type { DedupeWindow, LiteTaken } from './machine/view.ts'
+import { catalogRefusal } from './memory-budgets.ts'
 import { MessageReader } from './queue/message-reader.ts'
 import { UnreadableMessages } from './queue/unreadable-messages.ts'
 import { QueueReads } from './consume/offset-operations.ts'
@@ -80,6 +84,7 @@ import { mqttMaintenanceJob } from './mqtt/mqtt-maintenance.ts'
 import { mqttReads } from './mqtt/mqtt-reads.ts'
 import type { MqttStore } from './mqtt/mqtt-store.ts'
 import { type GroupConfig, GroupSettings } from './settings/group-settings.ts'
+import { Matcher } from './filter/matcher.ts'
 
 export interface BrokerOptions {
   readonly id: NodeId
@@ -118,6 +123,8 @@ export interface BrokerOptions {
   readonly admit?: (command: EncodedCommand) => BrokerError | null
   readonly memory?: MemoryAdmission | undefined
   readonly schedule?: (run: () => void) => void
+  /** Overrides `TURN_UNITS`. */
+  readonly turnUnits?: number | undefined
 }
 
 /** Callbacks to the owner of a broker. */
@@ -150,7 +157,7 @@ export class Broker {
   /** Its `submit` works only on the leader. */
   readonly amqp: AmqpStore
   /** Set by the member's wiring once access control exists. It is asked only about clients that have a user. */
-  amqpMayCreate: MayCreate = () => false
+  amqpMay: May = () => false
   readonly leases: Leases
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
@@ -182,8 +189,12 @@ export class Broker {
   readonly unreadable: UnreadableMessages
   /** The clock for client timeouts, many of which may expire together. */
   readonly clientClock: Clock
+  /** Every scan of the member runs under this scheduler, including those of the front ends. */
+  readonly scheduler: Scheduler
+  readonly matcher: Matcher
   readonly #clock: Clock
   readonly #liveness = new ClientLiveness()
+  readonly repeats: DroppedRepeats
   readonly #deduplicator: Deduplicator
   readonly #windowExpiry: LeaderJob
   readonly #mqttChanges: ChangeJournal
@@ -191,6 +202,7 @@ export class Broker {
   readonly #amqpLeader: AmqpLeader
   readonly #amqpChanges: ChangeJournal
   readonly #amqpMaintenance: LeaderJob
+  readonly #floorLearner: FloorLearner
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
   readonly #checker: TransactionChecker
@@ -212,6 +224,10 @@ export class Broker {
     this.#clock = clock
     const turns = new Turns(() => clock.mono(), options.schedule ?? setImmediate)
     this.clientClock = clockWithDeferredTimers(clockInTurns(clock, turns))
+    const scheduler = new Scheduler(clock, options.schedule ?? setImmediate, options.turnUnits)
+    this.scheduler = scheduler
+    const matcher = new Matcher(scheduler)
+    this.matcher = matcher
     this.#events = events
     const traffic = new Traffic({
       view: machine,
@@ -226,12 +242,15 @@ export class Broker {
       encodeBatch: (commands: readonly EncodedCommand[], position: number) => {
         const entry = this.time.encodeEntry(commands)
         // Entries with messages are not padded, so they stay in the page cache for the index and for consumers.
-        return commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
+        const body = commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
+        this.groupSpace.appended(body.size)
+        return body
       },
       refusalOf: (command) =>
         this.activation.refusalOf(command) ??
         this.groupSpace.refusalOf(command) ??
         (sentCount(command) > 0 ? this.brokerGroups.sendRefusal() : null) ??
+        catalogRefusal(machine, command) ??
         options.admit?.(command) ??
         null,
       // Followers deliver to MQTT and AMQP clients from their own applied state.
@@ -240,7 +259,12 @@ export class Broker {
         (machine.mqtt.filters.size === 0 || !isAddressedSend(command)) &&
         !(sentCount(command) > 0 && machine.amqp.byFeed.has(-sentTopicId(command))),
       intercept: (command, append) => this.#deduplicator.propose(command, append),
-      hasRoom: () => this.diskGuard.hasRoom,
+      admitsAppend: (leader, bytes, backlogBytes) => {
+        // A leader of an earlier version copies without a check for room, and would use up the last reserve.
+        const checksRoom = (options.peerLevels.levelOf(leader) ?? 0) >= RESOURCES_LEVEL
+        return this.diskGuard.admit(bytes, checksRoom ? backlogBytes : Number.POSITIVE_INFINITY)
+      },
+      isDiskScarce: () => this.diskGuard.isScarce,
       checkpointSpareBytes: checkpointSpareBytes(
         options.diskReserveBytes,
         options.log.start.span.segmentBytes,
@@ -269,7 +293,7 @@ export class Broker {
     }
     this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
     this.unreadable = new UnreadableMessages(machine, options.clock, logger)
-    const reader = new MessageReader(machine, log, this.unreadable)
+    const reader = new MessageReader(machine, log, this.unreadable, scheduler)
     this.reader = reader
     const now = (): Millis => this.now()
     this.diskGuard = new DiskGuard(
@@ -288,11 +312,18 @@ export class Broker {
       clock,
     })
     const { groupSpace } = this
+    this.#floorLearner = new FloorLearner({
+      own: this.diskGuard,
+      spaces: options.peerSpaces,
+      retained: log.retained,
+      clock,
+    })
     const protocols = new GroupProtocols({ view: machine, log, clock })
     this.receivers = new Receivers({
       view: machine,
       log,
       reader,
+      matcher,
       protocols,
       traffic,
       clock: this.clientClock,
@@ -340,6 +371,7 @@ export class Broker {
       expiryTime,
       passed: () => this.#driver.poke(),
       room: () => groupSpace.room(),
+      hasSpace: () => groupSpace.hasSpace,
     })
     this.#checker = new TransactionChecker({
       settings,
@@ -374,6 +406,7 @@ export class Broker {
       view: machine,
       log,
       reader,
+      matcher,
       names,
       arrivals: this.arrivals,
       traffic,
@@ -404,7 +437,8 @@ export class Broker {
       protocols,
     })
     const ledNow = (): number => this.time.ledNow()
-    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow })
+    this.repeats = new DroppedRepeats(log)
+    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow, repeats: this.repeats })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
     this.#windowExpiry = windowExpiryJob({ view: machine, log, ledNow, canWrite, clock, logger })
     this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
@@ -425,11 +459,12 @@ export class Broker {
       hasSpace: () => groupSpace.hasSpace,
       room: this.room,
       memory: options.memory,
+      repeats: this.repeats,
       storeTime: () => this.storeTime(),
     })
     this.mqtt = {
       submit: (batch) => mqttLeader.submit(batch),
-      ...mqttReads({ view: machine, log, reader, journal: this.#mqttChanges, clock }),
+      ...mqttReads({ view: machine, log, reader, scheduler, journal: this.#mqttChanges, clock }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
     this.#amqpMaintenance = amqpMaintenanceJob({ view: machine, log, ledNow, clock, logger })
@@ -437,21 +472,24 @@ export class Broker {
       view: machine,
       log,
       reader,
+      matcher,
       names,
       settings,
       delays,
       directory: this.brokerGroups,
       deduplicator: this.#deduplicator,
+      repeats: this.repeats,
       space: groupSpace,
       room: this.room,
       memory: options.memory,
-      mayCreate: (client, topic) => this.amqpMayCreate(client, topic),
+      may: (client, action, topic) => this.amqpMay(client, action, topic),
+      retentionBytes: () => settings.retention.bytes ?? this.diskGuard.totalBytes,
       storeTime: () => this.storeTime(),
       now,
     })
     this.amqp = {
       submit: (batch, signal) => this.#amqpLeader.submit(batch, signal),
-      ...amqpReads({ view: machine, log, reader, traffic, journal: this.#amqpChanges, clock, now }),
+      ...amqpReads({ view: machine, log, reader, matcher, traffic, journal: this.#amqpChanges, clock, now }),
     }
     this.writePermission = new WritePermission({ view: machine, log, settings, ledNow, logger })
     this.#reclaimer = new GroupReclaimer({
@@ -477,6 +515,7 @@ export class Broker {
       protocols,
       operations: this.operations,
       reads: this.queueReads,
+      scheduler,
       delays,
       room: this.room,
       space: groupSpace,
@@ -512,6 +551,12 @@ export class Broker {
     ].map(({ health }) => health)
   }
 
+  /** What this member reports to its peers. */
+  get diskSpace(): DiskSpace {
+    const { start, end } = this.log.retained.span
+    return { ...this.diskGuard.space, log: { floor: this.machine.floor, start, end } }
+  }
+
   /** On the leader: how long the earliest pending timer has been due. */
   get timersOverdueMs(): number {
     return this.#timers.overdueMs
@@ -535,6 +580,7 @@ export class Broker {
 
   async start(): Promise<void> {
     await this.diskGuard.start()
+    this.#floorLearner.start()
     this.clocks.start()
     this.log.start()
     this.usage.refresh()
@@ -561,6 +607,7 @@ export class Broker {
     this.classic.stop()
     this.groupSpace.stop()
     this.diskGuard.stop()
+    this.#floorLearner.stop()
     this.usage.stop()
     await this.log.close()
   }
@@ -621,6 +668,7 @@ export class Broker {
   #applied(): void {
     this.#events.applied()
     this.users.applied()
+    this.#deduplicator.followLevel()
     this.brokerGroups.applied()
     this.usage.refresh()
     const effects = this.machine.takeEffects()

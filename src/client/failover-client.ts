@@ -6,8 +6,8 @@ import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
 import { openClient, type RequestOptions, type ServiceClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
-import { describeTlsFailure } from './access-failure.ts'
-import { describeError } from './error-description.ts'
+import { describeError, moreInformative } from './error-description.ts'
+import { publicError } from './error-mapping.ts'
 
 /** Errors of one address that say nothing about the others. */
 const NEXT_CODES: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT']
@@ -80,13 +80,14 @@ export class FailoverClient<Calls extends CallTypes> {
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
-        // No request leaves before the handshake, and its failure says more than a member that is down.
-        const isTlsFailure = describeTlsFailure(error) !== undefined
-        if (isTlsFailure || describeTlsFailure(last) === undefined) last = error
-        if (error.outcome === 'unknown' && !isTlsFailure) outcome = 'unknown'
+        // No request leaves before the connection and its handshake.
+        if (publicError(error).outcome === 'unknown') outcome = 'unknown'
+        last = moreInformative(last, error)
       }
     }
-    const summary = refusals === this.addresses.length ? 'every member refused' : 'no member could answer'
+    const refusers =
+      refusals === this.addresses.length ? 'every member' : `${refusals} of ${this.addresses.length} members`
+    const summary = refusals === 0 ? 'no member could answer' : `${refusers} refused`
     throw this.#nobody(summary, last, outcome, options.timeoutMs)
   }
 

@@ -2,11 +2,11 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const RETENTION_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('broker/retention/late-pointers.ts', null, [
+  ...mutantsOf('broker/machine/queue/late-pages.ts', null, [
     [
       'misses a late pointer that enters a page after it was read',
-      'if (end === pageEnd) into.set',
-      'into.set',
+      'Math.min(this.#at(at + 1), position)',
+      'this.#at(at + 1)',
     ],
   ]),
   ...mutantsOf('broker/machine/queue/load-pages.ts', null, [
@@ -23,8 +23,17 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
     ['forgets the size of summarized pages', 'messageBytes: uint64At(value, SIZE_AT)', 'messageBytes: 0'],
   ]),
   ...mutantsOf('broker/retention/retention.ts', null, [
-    ['completes an interrupted compaction as retention', 'if (view.isCompacting) {', 'if (view.level < 0) {'],
-    ['counts the copies of a compaction toward the size', ' - view.copiedBytesFrom(position) >', ' >'],
+    [
+      'completes an interrupted compaction as retention',
+      'if (view.isCompacting) return { target: rising }',
+      '',
+    ],
+    ['counts the copies of a compaction toward the size', '? view.copiedBytesFrom(position) :', '? 0 :'],
+    [
+      'exempts the copies of a compaction from any size, however low',
+      '(floor) <= configured',
+      '(floor) >= 0',
+    ],
     [
       'keeps compacted messages beyond their time',
       'if (this.#hasCompacted) await',

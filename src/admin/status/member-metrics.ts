@@ -193,6 +193,9 @@ function timeFamilies({ broker, clock }: MemberFacts): readonly Family[] {
       broker.time.skewMs,
     ),
     counter('log_time_set_back_milliseconds_total', 'How far log time was set back.', machine.setBackMs),
+    counter('scan_work_units_total', 'Work of filters, searches and listings.', broker.scheduler.unitsTotal),
+    gauge('scan_turn_units_max', 'The most scan work in one event loop turn.', broker.scheduler.turnUnitsMax),
+    gauge('scans_waiting', 'Scans that wait for a later event loop turn.', broker.scheduler.waitingCount),
     gauge('transactions_open', 'Open transactions, including parked ones.', transactions.open),
     gauge('transactions_parked', 'Open transactions that reached the check limit.', transactions.parked),
     gauge('transactions_open_bytes', 'Bytes of the half messages of open transactions.', transactions.bytes),
@@ -215,6 +218,15 @@ function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
     gauge('dedupe_window_milliseconds', 'The time span of the deduplication window.', reachMs),
     gauge('dedupe_messages', 'Messages in the deduplication window.', ids),
     counter('dedupe_conflicts_total', 'Messages that reused a message id with a different body.', conflicts),
+    {
+      type: 'counter',
+      name: `${PREFIX}dedupe_repeats_total`,
+      help: 'Sends that were acknowledged and not stored, because they repeated a stored message.',
+      samples: Object.entries(broker.repeats.counts).map(([protocol, value]) => ({
+        labels: { protocol },
+        value,
+      })),
+    },
   ]
 }
 

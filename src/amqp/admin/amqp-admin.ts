@@ -20,6 +20,7 @@ import type {
   AmqpQueue,
   AmqpSubscription,
 } from '../../rpc/generated/amqp-types.ts'
+import { backlogPlace, keyOf } from './listings.ts'
 
 export class AmqpAdmin extends HomeAdmin<AmqpCalls> {
   constructor(broker: Broker, ownGroup: string) {
@@ -33,7 +34,7 @@ type BacklogOperations = Pick<
 >
 
 function connectionOperations(
-  { machine, log }: Broker,
+  { machine, log, scheduler }: Broker,
   brokerGroup: string,
 ): Omit<Operations<AmqpCalls>, keyof BacklogOperations> {
   const connectionOf = (id: number): Connection => {
@@ -44,7 +45,7 @@ function connectionOperations(
   return {
     GetSummary: async () => ({
       brokerGroup,
-      ...(await amqpTotals(machine)),
+      ...(await amqpTotals(machine, scheduler)),
       members: describeMembers(machine.amqp.holders.values(), ({ connections }) => connections.size),
     }),
 
@@ -61,7 +62,12 @@ function connectionOperations(
         (member === '' || member === holder.fields.member)
           ? { weight: 0, key: keyOf(containerId, id) }
           : undefined
-      const { rows, total, next } = await selectPage([...machine.amqp.connections.values()], placeOf, request)
+      const { rows, total, next } = await selectPage(
+        [...machine.amqp.connections.values()],
+        placeOf,
+        request,
+        scheduler,
+      )
       return { connections: rows.map((row) => describeConnection(machine, row)), total, next }
     },
 
@@ -80,26 +86,26 @@ function connectionOperations(
   }
 }
 
-function backlogOperations({ machine, log }: Broker): BacklogOperations {
+function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperations {
   return {
     async ListQueues(request) {
-      const placeOf = ({ address, backlog }: AmqpQueue): Place | undefined =>
-        address.includes(request.contains)
-          ? { weight: request.largestBacklogFirst ? backlog : 0, key: address }
-          : undefined
-      const { rows, total, next } = await selectPage(await describeQueues(machine), placeOf, request)
+      const placeOf = (row: AmqpQueue): Place | undefined => backlogPlace(row, request)
+      const { rows, total, next } = await selectPage(
+        await describeQueues(machine, scheduler),
+        placeOf,
+        request,
+        scheduler,
+      )
       return { queues: rows, total, next }
     },
 
     async ListSubscriptions(request) {
-      const placeOf = ({ id, name, containerId, address, backlog }: AmqpSubscription): Place | undefined =>
-        [name, containerId, address].some((text) => text.includes(request.contains))
-          ? { weight: request.largestBacklogFirst ? backlog : 0, key: keyOf(name, id) }
-          : undefined
+      const placeOf = (row: AmqpSubscription): Place | undefined => backlogPlace(row, request)
       const { rows, total, next } = await selectPage(
         describeSubscriptions(machine, [...machine.amqp.subscriptions.values()]),
         placeOf,
         request,
+        scheduler,
       )
       return { subscriptions: rows, total, next }
     },
@@ -111,11 +117,6 @@ function backlogOperations({ machine, log }: Broker): BacklogOperations {
       return {}
     },
   }
-}
-
-/** Names are not unique, but the keys of a list must be. */
-function keyOf(name: string, id: number): string {
-  return `${name}\0${id}`
 }
 
 function describeConnection(view: MachineView, connection: Connection): AmqpConnection {

@@ -8,7 +8,7 @@ import { decodePerformative } from '../codec/decode.ts'
 import { HEARTBEAT } from '../codec/encode.ts'
 import { FrameReader } from '../codec/frame-reader.ts'
 import { type Open, ProtocolFault } from '../codec/performatives.ts'
-import { CONDITION, CONNECTION_ENDED, faultOf, faultOfError, NO_MEMORY } from './faults.ts'
+import { CONDITION, CONNECTION_ENDED, faultOf, faultOfError, isPassing, NO_MEMORY } from './faults.ts'
 import { FrameWriter } from './frame-writer.ts'
 import { Handshake } from './handshake.ts'
 import { checkOpen, faultOfOpen, IDLE_MS_MAX, isSole, openOf } from './open.ts'
@@ -57,8 +57,8 @@ export class Connection implements HeldConnection {
     }
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, exhausted)
-    this.#buffers = new Reservation(shared.memory.waiting(exhausted))
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, exhausted)
+    this.#buffers = new Reservation(shared.memory, shared.clock, exhausted)
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#writer = new FrameWriter(this.#output, shared.work, this.#fail)
     this.#requests = new Requests(shared, {
@@ -126,6 +126,7 @@ export class Connection implements HeldConnection {
 
   get #mayRead(): boolean {
     if (this.#cause !== undefined || this.#state === 'opening' || this.#handshake.isBusy) return false
+    if (this.#buffers.isWaiting) return false
     if (this.#requests.isFull || this.#handshake.permissions?.isSuspended === true) return false
     return !this.#output.isCongested || this.#isInputEnded
   }
@@ -138,7 +139,8 @@ export class Connection implements HeldConnection {
   }
 
   readonly #read: Task = () => {
-    const { clock, work } = this.#shared
+    const { clock, work, retries } = this.#shared
+    this.#buffers.retry()
     const endMono = clock.mono() + READ_SLICE_MS
     let needsInput = false
     try {
@@ -148,13 +150,12 @@ export class Connection implements HeldConnection {
     }
     if (needsInput && this.#isInputEnded) this.#finish('lost', true)
     if (this.#isOver) return
-    if (needsInput && !this.#memory.awaitInput(this.#frames.heldBytes)) {
-      if (this.#requests.isEmpty) return this.#abort(NO_MEMORY)
-      this.#requests.holdBack()
-    }
-    const isPaused = !needsInput || !this.#mayRead
+    const next = needsInput ? this.#memory.awaitInput(this.#frames) : 'pause'
+    if (next === 'close') return this.#abort(NO_MEMORY)
+    const isPaused = next === 'pause' || !this.#mayRead
     if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
-    if (isPaused && this.#mayRead) work.add(this.#read)
+    if (this.#buffers.isWaiting || (needsInput && isPaused)) retries.add(this.#read)
+    else if (isPaused && this.#mayRead) work.add(this.#read)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
     if (isPaused) this.#transport.pause()
@@ -256,7 +257,7 @@ export class Connection implements HeldConnection {
     this.#frames.clear()
     this.#memory.parkInput(0)
     try {
-      this.#sessions?.close(isLost)
+      this.#sessions?.close(isLost, typeof cause === 'object' && isPassing(cause))
     } finally {
       this.#requests.close()
       this.#answered()
@@ -284,7 +285,7 @@ export class Connection implements HeldConnection {
         error: cause === 'close' ? undefined : this.#writer.errorOf(cause),
       })
     }
-    this.#output.end()
+    this.#output.end(cause === NO_MEMORY)
     this.#handshake.close()
     this.#buffers.close()
     this.#memory.close()

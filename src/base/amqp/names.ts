@@ -7,7 +7,7 @@ import { sha256Hex } from '../encoding/sha256.ts'
 import { GROUP_NAME_LENGTH_MAX, NAME_BYTES_MAX, TOPIC_NAME_LENGTH_MAX } from '../limits.ts'
 import { TOPIC_NAME } from '../text/request-rules.ts'
 
-const QUEUE_GROUP_PREFIX = 'JMS_QUEUE_'
+export const QUEUE_GROUP_PREFIX = 'JMS_QUEUE_'
 const SUBSCRIPTION_GROUP_PREFIX = 'JMS_SUB_'
 const TEMPORARY_PREFIX = '$temporary/'
 const TEMPORARY_NUMBERS = /^(0|[1-9]\d{0,15})\/(0|[1-9]\d{0,15})$/
@@ -39,6 +39,11 @@ export function addressOfTopic(topic: string): string {
 /** The consumer group that reads a topic as a JMS queue. */
 export function queueGroupName(topic: string): string {
   return shortened(QUEUE_GROUP_PREFIX + topic, GROUP_NAME_LENGTH_MAX)
+}
+
+/** The inverse of `queueGroupName`, unless that has shortened the name. `undefined` for any other group. */
+export function topicOfQueueGroup(group: string): string | undefined {
+  return group.startsWith(QUEUE_GROUP_PREFIX) ? group.slice(QUEUE_GROUP_PREFIX.length) : undefined
 }
 
 /** The consumer group of a named subscription. A global one does not depend on the container id. */

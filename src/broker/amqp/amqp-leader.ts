@@ -1,5 +1,5 @@
 /** Converts the requests of a batch into operations on the leader, and proposes it. */
-import { viewOf } from '../../base/bytes.ts'
+import { shareText } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
@@ -7,17 +7,21 @@ import type { Signal } from '../../base/signal.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
-import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
+import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
+import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
+import { type Connection, type Link, ownerOf } from '../machine/amqp/amqp-rows.ts'
+import { memoryGrowthOf } from '../machine/amqp/amqp-state.ts'
 import {
   type Batch,
   type Operation,
+  type Refused,
   refusedAs,
   type Request,
   type Send,
   type StoredTransfer,
 } from '../machine/amqp/operations.ts'
 import type { Reply } from '../machine/commands.ts'
-import { keyAt } from '../machine/dedupe/message-key.ts'
+import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { type HomeLeaderOptions, requireHomeLeader } from '../mqtt/mqtt-leader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -28,22 +32,24 @@ import { Destinations, type DestinationsOptions } from './destinations.ts'
 import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-planner.ts'
 import { KeyedLocks } from './keyed-locks.ts'
 import { refusalOf } from './refusals.ts'
+import { textRefusal } from './request-texts.ts'
+import { Resends } from './resends.ts'
+import { TemporaryAllowance, type TemporaryAllowanceOptions } from './temporary-allowance.ts'
 
 /** After this many postponements a link's take waits for its turn, so that its consumer cannot starve. */
 const POSTPONED_TAKES_MAX = 3
 const NOTHING: Operation = { type: 'nothing' }
 const ENDED = refusedAs('ended', 'the connection has been ended')
-const NO_MEMORY = refusedAs(
-  'limit',
-  'AMQP connections, consumers and temporary destinations have used up their share of the memory',
-)
+const MEMORY_LIMIT = 'AMQP connections, consumers and temporary destinations have a part of the memory limit'
 
 export type AmqpLeaderOptions = HomeLeaderOptions &
   DestinationsOptions &
   BatchSendsOptions &
+  TemporaryAllowanceOptions &
   GrantPlannerOptions & {
     readonly log: Pick<ReplicatedLog, 'commitIndex' | 'waitApplied'>
-    readonly deduplicator: Pick<Deduplicator, 'proposeMixed'>
+    readonly deduplicator: Pick<Deduplicator, 'proposeMixed' | 'hasFormerKeys'>
+    readonly repeats: Pick<DroppedRepeats, 'report'>
   }
 
 /** The state of one batch's conversion. */
@@ -51,8 +57,7 @@ interface Conversion {
   readonly destinations: Destinations
   readonly sends: BatchSends
   readonly planner: GrantPlanner
-  /** Judged once, so the state can exceed its share by one batch of each member. */
-  readonly hasMemory: boolean
+  readonly batch: Batch<Request>
 }
 
 export class AmqpLeader {
@@ -61,10 +66,15 @@ export class AmqpLeader {
   readonly #members = new KeyedLocks<string>()
   /** A batch is planned against the outcome of every earlier grant of its consumer groups. */
   readonly #groups = new KeyedLocks<number>()
+  readonly #resends: Resends
   #memory = new PlannerMemory()
+  readonly #allowance: TemporaryAllowance
+  readonly #growth = new PendingGrowth()
 
   constructor(options: AmqpLeaderOptions) {
     this.#options = options
+    this.#resends = new Resends(options)
+    this.#allowance = new TemporaryAllowance(options)
   }
 
   /** Other leaders will change what this one remembers. */
@@ -75,7 +85,7 @@ export class AmqpLeader {
   /** See `AmqpStore.submit`. A refusal of one request is recorded in its place, and does not affect the others. */
   async submit(batch: Batch<Request>, signal: Signal): Promise<Submitted> {
     const { index, reply } = await this.#members.run(new Set([batch.member]), () =>
-      this.#submit(batch, signal),
+      this.#submit(batch, signal).finally(() => this.#growth.release(batch)),
     )
     return {
       index,
@@ -91,10 +101,14 @@ export class AmqpLeader {
     if (batch.operations.some(({ type }) => type === 'take')) await log.waitApplied(log.commitIndex, signal)
     const destinations = new Destinations(this.#options, signal)
     await destinations.prepare(batch.operations)
-    const { groups, postponed } = this.#scheduleTakes(batch)
+    const taking = batch.operations.flatMap(
+      (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
+    )
+    const { groups, postponed } = this.#scheduleTakes(batch, taking)
     return this.#groups.run(groups, async () => {
-      const planner = new GrantPlanner(this.#options, this.#memory, postponed)
-      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, planner))
+      const planner = new GrantPlanner(this.#options, this.#memory, taking, postponed)
+      const sends = new BatchSends(this.#options, destinations, this.#allowance, batch)
+      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, sends, planner), sends)
     })
   }
 
@@ -106,13 +120,12 @@ export class AmqpLeader {
   }
 
   /** The groups to lock, and the links whose takes are postponed because the batch's sends would wait for their lock. */
-  #scheduleTakes({ operations }: Batch<Request>): { groups: Set<number>; postponed: Set<Link> } {
-    const links = operations
-      .flatMap(
-        (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
-      )
-      // A temporary has only one reading connection, and so one member.
-      .filter(({ fields }) => fields.groupId !== 0)
+  #scheduleTakes(
+    { operations }: Batch<Request>,
+    taking: readonly Link[],
+  ): { groups: Set<number>; postponed: Set<Link> } {
+    // A temporary has only one reading connection, and so one member.
+    const links = taking.filter(({ fields }) => fields.groupId !== 0)
     const blocked = links.filter(({ fields }) => this.#groups.isHeld(fields.groupId))
     const mayPostpone =
       operations.some(({ type }) => type === 'send') &&
@@ -126,14 +139,15 @@ export class AmqpLeader {
   async #convertFirst(
     batch: Batch<Request>,
     destinations: Destinations,
+    sends: BatchSends,
     planner: GrantPlanner,
   ): Promise<Operation[]> {
-    const { view, memory } = this.#options
+    const { view } = this.#options
     const conversion = {
       destinations,
-      sends: new BatchSends(this.#options, destinations, batch),
+      sends,
       planner,
-      hasMemory: view.amqp.memoryBytes < (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX),
+      batch,
     }
     const operations: Operation[] = []
     let [bytes, endedRows] = [0, 0]
@@ -155,11 +169,34 @@ export class AmqpLeader {
     return operations
   }
 
+  #memoryRefusal(request: Request, { batch }: Conversion): Refused | undefined {
+    const growth = memoryGrowthOf(request)
+    if (growth === 0) return undefined
+    const { amqp } = this.#options.view
+    const connection = 'connection' in request ? amqp.connections.get(request.connection) : undefined
+    const owner =
+      request.type === 'open'
+        ? { user: request.user, clientId: '' }
+        : connection && ownerOf(connection.fields)
+    if (owner === undefined) return ENDED
+    // A client needs a lookup to delete a subscription.
+    const usesReserve = request.type === 'open' || request.type === 'lookup'
+    const bytesMax = this.#options.memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX
+    const capacity = bytesMax * (usesReserve ? 1 : 1 - CONNECT_RESERVE_SHARE)
+    const over = this.#growth.take(
+      batch,
+      { capacity, total: amqp.memoryBytes, growth },
+      owner,
+      amqp.holdings.memoryBytes,
+    )
+    return over && refusedAs('limit', shareText(MEMORY_LIMIT, over))
+  }
+
   /** `undefined` if the batch must end before the request. */
   #convert(request: Request, conversion: Conversion): Operation | Promise<Operation | undefined> {
     const { type } = request
-    if (!conversion.hasMemory && (type === 'open' || type === 'attach' || type === 'createTemporary'))
-      return NO_MEMORY
+    const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
+    if (refusal !== undefined) return refusal
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)
     if (type !== 'send' && type !== 'commit' && type !== 'attach' && type !== 'resolve') return request
     const connection = this.#options.view.amqp.connections.get(request.connection)
@@ -175,11 +212,15 @@ export class AmqpLeader {
   }
 
   /**
-   * Leaves out the sends whose messages were stored before, as after a client's failover. The sends of a transaction
+   * Leaves out the resends whose messages were stored before a client's failover. The sends of a transaction
    * always count, because an application repeats a transaction only if it wants them stored.
    */
-  #proposeNew(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
-    const { deduplicator, memory } = this.#options
+  async #proposeNew(
+    batch: Batch<Request>,
+    operations: readonly Operation[],
+    { identities }: BatchSends,
+  ): Promise<Applied<Reply>> {
+    const { deduplicator, memory, repeats } = this.#options
     const sends = operations.filter(isSendToTopic)
     const count = operations.reduce(
       (sum, one) => sum + (one.type === 'commit' ? one.messages.length : 0),
@@ -188,10 +229,22 @@ export class AmqpLeader {
     // The member repeats the batch, which slows its senders to the rate that the deduplication window allows.
     const throttled = count > 0 ? memory?.admit(count) : undefined
     if (throttled instanceof BrokerError) throw throttled
-    const keys = sends.map(({ message }) => keyAt(viewOf(message.stored), 0, message.topicId))
-    return deduplicator.proposeMixed(keys, (novelties) =>
-      this.#propose(batch, withoutDuplicates(operations, novelties)),
-    )
+    const keys = this.#resends.keysOf(sends, identities)
+    let novelties: readonly Novelty[] = []
+    const applied = await deduplicator.proposeMixed(keys, (found) => {
+      novelties = found
+      return this.#propose(batch, withoutDuplicates(operations, novelties))
+    })
+    const originals: MessageKey[] = []
+    for (const [at, { key }] of keys.entries()) {
+      const novelty = novelties[at]
+      if (novelty === 'repeated') break
+      if (typeof novelty !== 'object') continue
+      originals.push(novelty)
+      this.#resends.dropped(sends[at]?.connection ?? 0, key)
+    }
+    repeats.report('amqp', originals)
+    return applied
   }
 
   #propose(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
@@ -225,7 +278,7 @@ function withoutDuplicates(operations: readonly Operation[], novelties: readonly
   for (const operation of operations) {
     const novelty = isSendToTopic(operation) ? novelties[next++] : 'new'
     if (novelty === 'repeated') break
-    kept.push(novelty === 'stored' ? NOTHING : operation)
+    kept.push(novelty === 'new' ? operation : NOTHING)
   }
   return kept
 }

@@ -12,7 +12,8 @@ import {
   type Transfer,
 } from '../machine/amqp/operations.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_PRIORITY } from '../machine/index.ts'
-import type { TopicView } from '../machine/view.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import type { MachineView, TopicView } from '../machine/view.ts'
 import { type ConvertedTransfer, storeTransfer } from '../message/amqp-transfer.ts'
 import { batchIdPrefix, hex, type MemoryAdmission } from '../mqtt/mqtt-leader.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
@@ -21,8 +22,11 @@ import type { GroupSettings } from '../settings/group-settings.ts'
 import type { MessageRecall } from '../timer/recall.ts'
 import type { Destinations } from './destinations.ts'
 import { refusalOf } from './refusals.ts'
+import type { IdentityParts } from './resends.ts'
+import type { TemporaryAllowance } from './temporary-allowance.ts'
 
 export interface BatchSendsOptions {
+  readonly view: Pick<MachineView, 'level'>
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
   readonly room: Pick<RetainedBudget, 'require'>
   readonly delays: Pick<MessageRecall, 'admit'>
@@ -33,8 +37,11 @@ export interface BatchSendsOptions {
 }
 
 export class BatchSends {
+  /** For each stored message that has a JMS message id, what its identity covers. */
+  readonly identities = new Map<Uint8Array, IdentityParts>()
   readonly #options: BatchSendsOptions
   readonly #destinations: Destinations
+  readonly #allowance: TemporaryAllowance
   readonly #idPrefix: string
   #count = 0
   /** What the admitted messages add to the data that retention keeps. */
@@ -43,9 +50,15 @@ export class BatchSends {
   #hasCheckedResources = false
   #exhaustion: Refused | undefined
 
-  constructor(options: BatchSendsOptions, destinations: Destinations, batch: Batch<unknown>) {
+  constructor(
+    options: BatchSendsOptions,
+    destinations: Destinations,
+    allowance: TemporaryAllowance,
+    batch: Batch<unknown>,
+  ) {
     this.#options = options
     this.#destinations = destinations
+    this.#allowance = allowance
     this.#idPrefix = batchIdPrefix(batch)
   }
 
@@ -70,6 +83,8 @@ export class BatchSends {
             'tooLarge',
             `the stored messages of a transaction have at most ${BATCH_BYTES_MAX} bytes`,
           )
+        const excess = temporary && this.#allowance.charge(connection, temporary, stored.length)
+        if (excess !== undefined) return excess
         if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
         messages.push({ topicId: topic?.id ?? 0, temporary: temporary?.id ?? 0, queueId, stored })
@@ -77,16 +92,20 @@ export class BatchSends {
     } catch (error) {
       return refusalOf(error, { LIMIT_REACHED: 'tooLarge' })
     }
-    return delayed.length === 0 ? messages : this.#admitDelayed(delayed).then(() => messages, refusalOf)
+    return delayed.length === 0
+      ? messages
+      : this.#admitDelayed(delayed, messages).then(() => messages, refusalOf)
   }
 
   #store(
     { address, bytes }: Transfer,
     topic: TopicView | undefined,
-    { fields }: Connection,
+    { id, fields }: Connection,
   ): ConvertedTransfer {
-    const { settings, storeTime } = this.#options
-    return storeTransfer(bytes, {
+    const { view, settings, storeTime } = this.#options
+    const connection = view.level >= RESOURCES_LEVEL ? id : 0
+    const converted = storeTransfer(bytes, {
+      connection,
       topic,
       address,
       containerId: fields.containerId,
@@ -95,6 +114,9 @@ export class BatchSends {
       host: fields.peerAddress,
       delayMsMax: settings.value('messages.delayMsMax'),
     })
+    const { stored, sectionsHash } = converted
+    if (sectionsHash !== undefined) this.identities.set(stored, { connection, sectionsHash })
+    return converted
   }
 
   /** Judged once for the batch. Settlements are exempt, because consumers must be able to work off a backlog. */
@@ -111,12 +133,12 @@ export class BatchSends {
     return this.#exhaustion
   }
 
-  async #admitDelayed(messages: Uint8Array[]): Promise<void> {
+  async #admitDelayed(messages: Uint8Array[], transfers: readonly StoredTransfer[]): Promise<void> {
     const { delays, room } = this.#options
     await delays.admit({ messages })
     const timers = this.#timers + messages.length
     const bytes = messages.reduce((sum, { length }) => sum + length, this.#timerBytes)
-    room.require(timers, bytes)
+    for (const { topicId } of transfers) room.require(topicId, { timers, halves: 0, bytes })
     this.#timers = timers
     this.#timerBytes = bytes
   }

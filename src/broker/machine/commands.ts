@@ -9,6 +9,7 @@ import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PartReply } from '../../base/state-machine.ts'
+import type { NoteRepeats } from './dedupe/note-repeats.ts'
 import type {
   ClientHash,
   Delivery,
@@ -26,7 +27,7 @@ import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
-import type { Compact } from './retention/compaction.ts'
+import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { SetNameValue } from './names/name-values.ts'
 import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
@@ -50,7 +51,7 @@ export type {
 import type { ClassicCommand } from './classic/classic-commands.ts'
 export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
 
-/** Where a new group starts to read a topic. `default`: 0 if nothing was ever removed, else the end. */
+/** Where a new group starts to read a topic. `latest`: at its creation. `default`: the same, or 0 if nothing was removed. */
 export type StartPolicy =
   | { readonly from: 'default' | 'earliest' | 'latest' }
   | { readonly from: 'time'; readonly time: Millis }
@@ -87,9 +88,8 @@ export interface DeleteGroup {
 }
 
 /**
- * A group's first use of a topic: creates the group if it is missing and fixes its start positions. Idempotent. If
- * the group's start policy is a time, `timeOffsets` holds a start offset for each queue of the topic, in order;
- * otherwise it is empty.
+ * A group's first use of a topic: creates the group if it is missing and fixes its start positions. Idempotent.
+ * `timeOffsets` holds the start that the leader chose for each queue of the topic, in order (`group-start.ts`).
  */
 export interface Contact {
   readonly type: 'contact'
@@ -98,8 +98,8 @@ export interface Contact {
   readonly topicId: TopicId | null
   readonly timeOffsets: readonly QueueOffset[]
   /**
-   * In a cluster: when the consumer group started to read the topic in any broker group. If set, `timeOffsets` can
-   * accompany any policy and is an upper bound on the start of each queue.
+   * When the consumer group was first created in any broker group; 0 outside a cluster. If set, `timeOffsets` is an
+   * upper bound on the start under any policy. Otherwise it applies only to a policy that is a time.
    */
   readonly startedAt?: Millis
 }
@@ -275,6 +275,13 @@ export interface MoveUp {
   readonly items: readonly MovedItem[]
 }
 
+/** Merges the moved rows of these pages into the pages. */
+export interface MergeMoved {
+  readonly type: 'mergeMoved'
+  /** `row` is the page's value when the leader read it. It may be empty for the newest page of a queue. */
+  readonly pages: readonly { readonly queue: QueueNumber; readonly page: number; readonly row: Uint8Array }[]
+}
+
 /** Deletes the pages of a queue before page `endPage` that are no longer needed. */
 export interface DropPages {
   readonly type: 'dropPages'
@@ -348,10 +355,12 @@ export type Command =
   | Advance
   | Floor
   | Compact
+  | PassFloor
   | Trim
   | Purge
   | PurgeTimers
   | MoveUp
+  | MergeMoved
   | DropPages
   | SetGrace
   | SetLeases
@@ -360,6 +369,7 @@ export type Command =
   | AppendStaged
   | ChangeSettings
   | ReclaimGroups
+  | NoteRepeats
   | Fire
   | Recall
   | MoveTimers

@@ -14,7 +14,7 @@ import { CLASSIC_KINDS } from './classic/classic-codec.ts'
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 14
+export const NEWEST_LEVEL = 15
 
 /** Adds topics of type LITE. */
 export const LITE_LEVEL = 2
@@ -74,6 +74,9 @@ export const MQTT_LEVEL = 13
 /** Adds AMQP 1.0 (`amqp/`), and claims without a deadline. */
 export const AMQP_LEVEL = 14
 
+/** Adds the rules for finite resources and restarting clients that docs/reference/machine-formats.md lists. */
+export const RESOURCES_LEVEL = 15
+
 /** The newest version of the kinds that have more than one. */
 export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   1: 2,
@@ -87,6 +90,7 @@ export const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   28: 3,
   29: 3,
   30: 3,
+  53: 2,
   104: 3,
 }
 
@@ -112,7 +116,7 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [FORWARD_KINDS.forward]: [2],
   [FORWARD_KINDS.stopForward]: [2],
   [LITE_KINDS.openLite]: [2],
-  [LITE_KINDS.syncLite]: [2],
+  [LITE_KINDS.syncLite]: [2, RESOURCES_LEVEL],
   [LITE_KINDS.dropLite]: [2],
   [BULK_KINDS.bulkStep]: [BULK_LEVEL],
   // reclaimGroups.
@@ -133,6 +137,8 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   [CLASSIC_KINDS.setConsumeMode]: [ECOSYSTEM_LEVEL],
   [CLASSIC_KINDS.setPopped]: [ECOSYSTEM_LEVEL],
   [CLASSIC_KINDS.setQueueMapping]: [ECOSYSTEM_LEVEL],
+  // passFloor.
+  137: [RESOURCES_LEVEL],
   // compact, purge and purgeTimers.
   102: [OPERATIONS_LEVEL],
   103: [OPERATIONS_LEVEL],
@@ -143,6 +149,10 @@ const LEVELS: Readonly<Record<number, readonly number[]>> = {
   // amqpBatch and amqpMaintain.
   129: [AMQP_LEVEL],
   130: [AMQP_LEVEL],
+  // noteRepeats.
+  131: [RESOURCES_LEVEL],
+  // mergeMoved.
+  140: [RESOURCES_LEVEL],
   // moveEntries, of the ledgers.
   69: [PART_MOVES_LEVEL],
 }

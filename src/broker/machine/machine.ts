@@ -22,7 +22,7 @@ import { COMMAND_HEADER_BYTES, COMMAND_KINDS, isKnownKind } from './codec/comman
 import type { Claim, ClaimInOrder, Command, Reply } from './commands.ts'
 import { deadLetter, forwardDead } from './consume/dead-letters.ts'
 import { commandEnd, readEntryHeader } from './codec/entry-codec.ts'
-import { compact, dropPages, floor, trim } from './retention/floor.ts'
+import { compact, dropPages, floor, passFloor, trim } from './retention/floor.ts'
 import { purge, purgeTimers } from './retention/purge.ts'
 import { stateFaults } from './invariants.ts'
 import { forward, startForward, stopForward } from './forward/forward.ts'
@@ -31,6 +31,7 @@ import { dropLite, openLite, syncLite } from './lite/lite.ts'
 import { MachineAudit } from './rows/machine-audit.ts'
 import { Meta } from './rows/meta.ts'
 import type { MachineObserver } from './observer.ts'
+import { mergeMoved } from './retention/merge-moved.ts'
 import { moveUp } from './retention/move-up.ts'
 import { claimInOrder } from './fifo/ordered-claim.ts'
 import {
@@ -113,6 +114,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.retainedByPart = () => part.retainedBytes
+      state.memoryOfPart = () => part.memoryBytes
     }
     this.#savedIndex = state.appliedIndex
   }
@@ -162,8 +164,8 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     this.#observer = observer
   }
 
-  /** The sizes that follow this member's memory limit. Neither affects the replicated state. */
-  get memory(): Pick<MachineState, 'inFlightShared' | 'dedupe' | 'sends'> {
+  /** The sizes that follow this member's memory limit. None affects the replicated state. */
+  get memory(): Pick<MachineState, 'inFlightShared' | 'plan' | 'dedupe' | 'sends'> {
     return this.state
   }
 
@@ -241,7 +243,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
         replies.push(refused('BAD_REQUEST', 'the entry ends inside a command'))
         break
       }
-      replies.push(this.#applyCommand(view, at, end, position))
+      replies.push(this.applyCommand(view, at, end, position))
       at = end
     }
     removeDangling(state)
@@ -249,7 +251,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
   }
 
   /** Applies the command in `[start, end)` of an entry, or delegates it to the part that owns it. */
-  #applyCommand(entry: DataView, start: number, end: number, position: LogPosition): Reply {
+  protected applyCommand(entry: DataView, start: number, end: number, position: LogPosition): Reply {
     const { state } = this
     const kind = entry.getUint8(start)
     const body = start + COMMAND_HEADER_BYTES
@@ -333,9 +335,12 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       state.mayDangle = true
       return { type: 'done' }
     case 'advance':
+    case 'noteRepeats':
       return { type: 'done' }
     case 'floor':
       return floor(state, command)
+    case 'passFloor':
+      return passFloor(state, command)
     case 'compact':
       return compact(state, command)
     case 'purge':
@@ -346,6 +351,8 @@ function applyCommand(state: MachineState, command: Command, position: number): 
       return trim(state, command)
     case 'moveUp':
       return moveUp(state, command, position)
+    case 'mergeMoved':
+      return mergeMoved(state, command, position)
     case 'reclaimGroups':
       return reclaimGroups(state, command)
     case 'setLeases':

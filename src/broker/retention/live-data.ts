@@ -1,20 +1,24 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
-import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
+import type { QueuePlace } from '../machine/commands.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
-import type { MachineView } from '../machine/view.ts'
+import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
+import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import { LatePointers } from './late-pointers.ts'
 import { mustMove } from './message-mover.ts'
+import { carriesPage } from './page-merger.ts'
 
 /** An upper estimate of what a move writes besides the message: its part of the command, and its row. */
 const MOVE_OVERHEAD_BYTES = 64
-/** A search yields to the event loop after this many messages, because cached pages never do. */
-const SLICE_MESSAGES = 4_096
+/** The part of that estimate that a page in the log replaces. */
+const MOVED_ROW_BYTES = 32
 
 /** A range of the log that a copy would append again. */
 export interface Extent {
@@ -38,20 +42,24 @@ export interface Survey {
   readonly pointerRoom: number
   /** The pages of ledgers in these segments. */
   readonly ledgerPages: Iterable<Extent>
+  /** Leaves out the messages that groups hold below the minimum of a queue. */
+  readonly omitsStranded?: boolean
 }
 
 export class LiveData {
   readonly #options: LiveDataOptions
-  readonly #late: LatePointers
-  #visited = 0
+  readonly late: LatePointers
+  /** For each queue, an offset before which every message was sent below the floor. Searches start there. */
+  readonly #searchStarts = new WeakMap<QueueView, number>()
 
   constructor(options: LiveDataOptions) {
     this.#options = options
-    this.#late = new LatePointers(options.view, options.reader)
+    this.late = new LatePointers(options.view, options.reader)
   }
 
   /** The cost of compacting each segment. */
-  async costs({ start, segments, segmentBytes, pointerRoom, ledgerPages }: Survey): Promise<SegmentCost[]> {
+  async costs(survey: Survey): Promise<SegmentCost[]> {
+    const { start, segments, segmentBytes, pointerRoom, ledgerPages, omitsStranded = false } = survey
     const { view, log, reader } = this.#options
     const costs = Array.from({ length: segments }, () => ({ bytes: 0, newPointers: 0 }))
     const end = (): LogPosition => (start + costs.length * segmentBytes) as LogPosition
@@ -72,19 +80,50 @@ export class LiveData {
     const needed = new Map(
       Array.from(view.mqtt.filters.values(), (one) => [one.fields.queue, neededFrom(one)]),
     )
+    // For each segment, the last message whose page was counted.
+    const paged = new Map<number, QueuePlace>()
     for await (const place of this.messages(end)) {
+      await reader.pace(ITEM_UNITS)
       if (place.offset < (needed.get(place.queue) ?? 0)) continue
+      if (omitsStranded && place.offset < (view.queue(place.queue)?.minOffset ?? 0)) continue
       const pointer = await reader.readablePointer(place.queue, place.offset)
-      if (pointer === undefined || !mustMove(view, place, pointer, end())) continue
+      if (pointer === undefined) continue
       const isNew = view.movedPointer(place.queue, place.offset) === undefined
-      // A message that only its group still holds is moved by the first rise of the floor, wherever it is.
-      const isHeld = isNew && place.offset < (view.queue(place.queue)?.minOffset ?? 0)
-      add(isHeld ? { position: start, size: pointer.size } : pointer, isNew ? 1 : 0)
+      let { size } = pointer
+      if (carriesPage(view, place)) {
+        const segment = Math.floor((pointer.position - start) / segmentBytes)
+        const last = paged.get(segment)
+        const isCounted = last?.queue === place.queue && pageOf(last.offset) === pageOf(place.offset)
+        size += (isCounted ? 0 : PAGE_BYTES_MAX) - MOVED_ROW_BYTES
+        paged.set(segment, place)
+      }
+      add({ position: pointer.position, size }, isNew ? 1 : 0)
     }
     for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
     for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
     for (const { fields } of view.mqtt.held.values()) add(fields, 0)
     return costs
+  }
+
+  /** The copies of the stranded messages that are needed since `since`, if `floor` raises the floor to `end`. */
+  async strandedBytes(end: LogPosition, since: Millis): Promise<number> {
+    const { view, reader } = this.#options
+    let bytes = 0
+    for (const place of Array.from(view.stranded(since))) {
+      const pointer = await reader.readablePointer(place.queue, place.offset)
+      if (pointer !== undefined && mustMove(view, place, pointer, end))
+        bytes += pointer.size + MOVE_OVERHEAD_BYTES
+      await reader.pace(ITEM_UNITS)
+    }
+    return bytes
+  }
+
+  /** As `messages`, without the stranded messages whose bytes lie above `end`. */
+  async *messagesBelow(end: LogPosition): AsyncGenerator<QueuePlace> {
+    for await (const place of this.messages(() => end)) {
+      const pointer = await this.#options.reader.readablePointer(place.queue, place.offset)
+      if (pointer !== undefined && pointer.position < end) yield place
+    }
   }
 
   /**
@@ -93,38 +132,37 @@ export class LiveData {
    */
   async *messages(end: () => LogPosition): AsyncGenerator<QueuePlace> {
     const { view } = this.#options
-    this.#late.prune()
-    for (const queue of Array.from(view.queues(), (one) => one.queue)) {
-      for (const offsets of [this.#late.below(queue, end()), this.#sentBelow(queue, end)]) {
-        for await (const offset of offsets) {
-          yield { queue, offset }
-          await this.#pace()
-        }
+    for (const queue of Array.from(view.queues())) {
+      for (const offsets of [this.late.below(queue.queue, end()), this.#sentBelow(queue, end)]) {
+        for await (const offset of offsets) yield { queue: queue.queue, offset }
       }
     }
     for (const place of Array.from(view.stranded())) {
       yield place
-      await this.#pace()
+      await this.#options.reader.pace(ITEM_UNITS)
     }
   }
 
   /** The messages that were never moved and entered the queue when they were sent. Their positions ascend. */
-  async *#sentBelow(queue: QueueNumber, end: () => LogPosition): AsyncGenerator<QueueOffset> {
+  async *#sentBelow(source: QueueView, end: () => LogPosition): AsyncGenerator<QueueOffset> {
     const { view, reader } = this.#options
-    const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-    for (let at: number = minOffset; at < nextOffset; at++) {
+    const { queue, minOffset, nextOffset } = source
+    let start = Math.max(minOffset, this.#searchStarts.get(source) ?? 0)
+    let row: Uint8Array | undefined
+    for (let at = start; at < nextOffset; at++) {
       const offset = queueOffset(at)
-      if (view.movedPointer(queue, offset) !== undefined) continue
-      const entry = reader.cachedEntry(queue, offset) ?? (await reader.entry(queue, offset))
-      if (entry === undefined) continue
+      if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
+        this.#searchStarts.set(source, start)
+        await reader.pace(QUEUE_PAGE_POINTERS)
+        row = await reader.page(queue, offset)
+      }
+      const entry = row && view.entryInPage(row, offset)
+      if (row === undefined || entry === undefined) continue
       // A late pointer ends the search too: every message after it was sent after its bytes were stored.
       if (entry.position >= end()) return
-      if (entry.sinceSeconds === 0) yield offset
+      if (at === start && entry.position < view.floors.position) start++
+      const { position } = view.movedPointer(queue, offset) ?? view.pointerInPage(row, offset) ?? entry
+      if (entry.sinceSeconds === 0 && position === entry.position) yield offset
     }
-  }
-
-  async #pace(): Promise<void> {
-    if (++this.#visited % SLICE_MESSAGES !== 0) return
-    await new Promise<void>((resolve) => this.#options.clock.timer(0, resolve))
   }
 }

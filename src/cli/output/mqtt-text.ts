@@ -36,7 +36,12 @@ export function sessionsText({ sessions }: MqttSessionList, nowMs: number): stri
   return table(sessions, [
     { head: 'CLIENT ID', worth: 12, cell: (one) => one.clientId },
     { head: 'USER', worth: 6, cell: (one) => one.user || '-' },
-    { head: 'STATE', worth: 11, cell: (one) => `${stateText(one)} ${span(nowMs - one.sinceMs)}` },
+    {
+      head: 'STATE',
+      worth: 11,
+      cell: (one) =>
+        `${stateText(one)} ${span(nowMs - one.sinceMs)}${one.suspendedCount > 0 ? `, ${one.suspendedCount} suspended` : ''}`,
+    },
     { head: 'MEMBER', worth: 7, cell: (one) => one.member || '-' },
     { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
     { head: 'VERSION', worth: 1, cell: (one) => one.version },
@@ -68,6 +73,9 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
     ['Backlog', session.backlog],
     ['In flight', session.inFlight],
     ['Lost', session.lost],
+    ...subscriptions.map(
+      ({ filter, suspension }): Fact => ['Suspended', suspension && `${filter}: ${suspension}`],
+    ),
   ])
   if (subscriptions.length === 0) return `${facts}\n\nNo subscriptions.`
   const rows = table(subscriptions, [

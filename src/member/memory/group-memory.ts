@@ -32,6 +32,8 @@ export interface GroupMemoryOptions {
   /** The number of message ids in the deduplication window; `undefined` at a format level that needs no send quota. */
   readonly dedupeIds: () => number | undefined
   readonly setInFlightCapacity: (messages: number) => void
+  /** Called about once a second with the plan of the smallest limit. */
+  readonly setPlan?: (plan: MemoryPlan) => void
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -75,7 +77,7 @@ export class GroupMemory {
 
   /** Admits a write that adds `messages` to the deduplication window, or returns BUSY with outcome none. */
   admit(messages: number): BrokerError | null {
-    const exhausted = this.#exhaustion()
+    const exhausted = this.exhaustion()
     if (exhausted !== null) {
       this.refused.add({ reason: exhausted.message })
       return exhausted
@@ -100,7 +102,8 @@ export class GroupMemory {
     this.#peerRefusal = null
   }
 
-  #exhaustion(): BrokerError | null {
+  /** The refusal of every send while a member's memory is exhausted. */
+  exhaustion(): BrokerError | null {
     const own = this.#options.own()
     if (!own.isExhausted) return this.#peerRefusal
     this.#ownRefusal ??= exhaustedError(this.#options.ownId, own)
@@ -133,7 +136,8 @@ export class GroupMemory {
   #applyPlan(): void {
     const { dedupeIds, setInFlightCapacity, clock } = this.#options
     const plan = this.#smallestPlan()
-    setInFlightCapacity(this.#exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
+    this.#options.setPlan?.(plan)
+    setInFlightCapacity(this.exhaustion() === null ? plan.inFlightMessages : IN_FLIGHT_EXHAUSTED)
     const ids = dedupeIds()
     if (ids === undefined || !Number.isFinite(plan.dedupeIds)) this.#quota = undefined
     else if (plan.dedupeIds !== this.#quota?.bucket.idsMax) {

@@ -5,12 +5,12 @@ import { mqttTotals, sessionBacklog } from '../../admin/mqtt-totals.ts'
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { filterFault, nameFault, splitShare } from '../../base/mqtt/names.ts'
+import type { Scheduler } from '../../base/scheduler.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { HeldMessage, Session } from '../../broker/machine/mqtt/mqtt-rows.ts'
 import type { MqttView } from '../../broker/machine/mqtt/mqtt-state.ts'
 import { mqttMessageOf } from '../../broker/message/mqtt-message.ts'
 import { proposeSteps } from '../../broker/mqtt/mqtt-maintenance.ts'
-import { visitInSlices } from '../../observe/slices.ts'
 import type { ListMqttSessionsRequest, MqttCalls, MqttSession } from '../../rpc/generated/mqtt-types.ts'
 import {
   type Audience,
@@ -23,47 +23,55 @@ import {
   describeSession,
   describeSubscriptions,
   memberOf,
+  suspendedCount,
+  type SuspensionOf,
   versionOf,
 } from './descriptions.ts'
+import { visitRows } from '../../admin/visit-rows.ts'
 
 export class MqttAdmin extends HomeAdmin<MqttCalls> {
-  constructor(broker: Broker, ownGroup: string) {
-    super('MQTT', broker.log, { ...sessionOperations(broker, ownGroup), ...retainedOperations(broker) })
+  constructor(broker: Broker, ownGroup: string, suspensionOf: SuspensionOf = () => '') {
+    super('MQTT', broker.log, {
+      ...sessionOperations(broker, ownGroup, suspensionOf),
+      ...retainedOperations(broker),
+    })
   }
 }
 
 function sessionOperations(
-  { machine, log }: Broker,
+  { machine, log, scheduler }: Broker,
   brokerGroup: string,
+  suspensionOf: SuspensionOf,
 ): Omit<Operations<MqttCalls>, `${string}Retained`> {
   const { mqtt } = machine
   const describe = (session: Session): MqttSession =>
-    describeSession(mqtt, session, machine.now - machine.ledNow)
+    describeSession(mqtt, session, machine.now - machine.ledNow, suspensionOf)
   return {
     GetSummary: async () => ({
       brokerGroup,
-      ...(await mqttTotals(mqtt)),
+      ...(await mqttTotals(mqtt, scheduler)),
       members: describeMembers(mqtt.holders.values(), ({ sessions }) => sessions.size),
     }),
 
     async ListSessions(request) {
-      checkChoice('state', request.state, ['connected', 'offline'])
+      checkChoice('state', request.state, ['connected', 'offline', 'suspended'])
       checkChoice('version', request.version, ['3.1.1', '5.0'])
       checkMember(request.member, brokerGroup)
       const placeOf = (session: Session): Place | undefined =>
-        isSelected(mqtt, session, request)
+        isSelected(mqtt, session, request) &&
+        (request.state !== 'suspended' || suspendedCount(session, suspensionOf) > 0)
           ? {
               weight: request.largestBacklogFirst ? sessionBacklog(session) : 0,
               key: session.fields.clientId,
             }
           : undefined
-      const { rows, total, next } = await selectPage([...mqtt.sessions.values()], placeOf, request)
+      const { rows, total, next } = await selectPage([...mqtt.sessions.values()], placeOf, request, scheduler)
       return { sessions: rows.map(describe), total, next }
     },
 
     async GetSession({ clientId }) {
       const session = sessionOf(mqtt, clientId)
-      return { session: describe(session), subscriptions: describeSubscriptions(session) }
+      return { session: describe(session), subscriptions: describeSubscriptions(session, suspensionOf) }
     },
 
     async ListFilters(request) {
@@ -76,6 +84,7 @@ function sessionOperations(
         audiencesOf([...mqtt.filters.values()]),
         placeOf,
         request,
+        scheduler,
       )
       return { filters: rows.map(describeAudience), total, next }
     },
@@ -97,13 +106,15 @@ function retainedOperations({
   machine: { mqtt },
   log,
   reader,
+  scheduler,
 }: Broker): Pick<Operations<MqttCalls>, 'ListRetained' | 'GetRetained' | 'DeleteRetained'> {
   return {
     async ListRetained(request) {
-      const held = request.filter === '' ? [...mqtt.held.values()] : await retainedOf(mqtt, request.filter)
+      const held =
+        request.filter === '' ? [...mqtt.held.values()] : await retainedOf(mqtt, request.filter, scheduler)
       const placeOf = ({ fields }: HeldMessage): Place | undefined =>
         fields.isWill ? undefined : { weight: 0, key: fields.name }
-      const { rows, total, next } = await selectPage(held, placeOf, request)
+      const { rows, total, next } = await selectPage(held, placeOf, request, scheduler)
       return { messages: rows.map(describeRetained), total, next }
     },
 
@@ -120,7 +131,7 @@ function retainedOperations({
     },
 
     async DeleteRetained({ filter, dryRun }) {
-      const steps = (await retainedOf(mqtt, filter)).map(
+      const steps = (await retainedOf(mqtt, filter, scheduler)).map(
         ({ id }) => ({ type: 'deleteRetained', message: id }) as const,
       )
       if (!dryRun) await proposeSteps(log, steps)
@@ -136,7 +147,7 @@ function isSelected(mqtt: MqttView, session: Session, request: ListMqttSessionsR
     (clientId.includes(contains) || user.includes(contains) || address.includes(contains)) &&
     (request.user === '' || request.user === user) &&
     (member === '' || member === memberOf(mqtt, session)) &&
-    (state === '' || (state === 'offline') === (connection === 0)) &&
+    state !== (connection === 0 ? 'connected' : 'offline') &&
     (version === '' || version === versionOf(session)) &&
     (subscription === '' || session.subscriptions.has(subscription)) &&
     (!request.lostOnly || lost > 0)
@@ -152,11 +163,15 @@ function sessionOf(mqtt: MqttView, clientId: string): Session {
   )
 }
 
-async function retainedOf(mqtt: MqttView, filter: string): Promise<readonly HeldMessage[]> {
+async function retainedOf(
+  mqtt: MqttView,
+  filter: string,
+  scheduler: Scheduler,
+): Promise<readonly HeldMessage[]> {
   refuse(filterFault(filter))
   if (splitShare(filter).share !== '') refuse('a shared subscription has no retained messages')
   const found: HeldMessage[] = []
-  await visitInSlices(mqtt.retained.search(filter), (message) => {
+  await visitRows(scheduler, mqtt.retained.search(filter), (message) => {
     if (message !== undefined) found.push(message)
   })
   return found

@@ -34,6 +34,8 @@ export const CONNECT_BYTES_MAX = 128 * 1024
 export const CONNECT_MS_MAX = 10_000
 /** For this long, a CONNECT is served even if its client has closed its side and sent nothing else. */
 const ABANDONED_MS = 1_000
+/** The leader checks a will that is due this much later (`revoked-wills.ts`), and its permission can return meanwhile. */
+const LATE_WILL_MS = 5_000
 const KEEP_ALIVE_FACTOR = 1.5
 
 const OPERATOR: Fault = { reason: 'administrativeAction', text: 'an operator has closed the connection' }
@@ -78,7 +80,7 @@ export class Connection implements HeldConnection {
   constructor(transport: Transport, shared: Shared) {
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, () => this.#abort(NO_MEMORY))
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, () => this.#abort(NO_MEMORY))
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#requests = new Requests(shared, {
       answered: () => this.#answered(),
@@ -165,12 +167,10 @@ export class Connection implements HeldConnection {
       this.end(faultOfError(error))
     }
     if (this.#mayRead && this.#isInputEnded) this.#finish('lost', ABRUPT)
-    if (this.#mayRead && !this.#memory.awaitInput(this.#frames.heldBytes)) {
-      if (this.#requests.isEmpty) this.#abort(NO_MEMORY)
-      else this.#requests.holdBack()
-    }
+    const next = this.#mayRead ? this.#memory.awaitInput(this.#frames) : 'pause'
+    if (next === 'close') this.#abort(NO_MEMORY)
     if (this.#isOver) return
-    const isPaused = !this.#mayRead
+    const isPaused = next === 'pause'
     if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
@@ -288,10 +288,11 @@ export class Connection implements HeldConnection {
   #leave(ending: Ending | undefined): void {
     if (this.#established === undefined) return
     const { stream, byId } = this.#shared
-    const { connection, permissions, will } = this.#established
+    const established = this.#established
+    const { connection, permissions } = established
     this.#established = undefined
     this.#session?.outbox.close(ending !== undefined)
-    const isWillDenied = will !== undefined && permissions.willFault(will) !== undefined
+    const isWillDenied = mustDiscardWill(established, ending ?? ABRUPT)
     permissions.close()
     if (ending === undefined) return
     const operation = {
@@ -312,9 +313,19 @@ export class Connection implements HeldConnection {
     const encode = this.#session === undefined ? encodeConnectRefusal : encodeDisconnect
     const last = typeof cause === 'string' ? undefined : this.#dialect && encode(this.#dialect, cause)
     if (last !== undefined) this.#output.answer(last)
-    this.#output.end()
+    this.#output.end(cause === NO_MEMORY)
     this.#memory.close()
   }
+}
+
+/** A denied will is kept only if it is due late and the client's credentials still hold, which the leader cannot check. */
+function mustDiscardWill(
+  { will, willDueMs, permissions }: Established,
+  { sessionExpiryMs = willDueMs }: Ending,
+): boolean {
+  if (will === undefined || permissions.willFault(will) === undefined) return false
+  if (permissions.user === '' || Math.min(willDueMs, sessionExpiryMs) < LATE_WILL_MS) return true
+  return permissions.review(undefined, () => undefined) !== undefined
 }
 
 function faultOfError(error: unknown): Fault {

@@ -87,9 +87,12 @@ test('wills and retained messages take at most half of the retention size, and c
   await world.connect('willing', { will })
   const connection = await world.connect('c')
   const retain = (name: string): ReturnType<typeof publishOf> => publishOf(connection, name, body, RETAINED)
-  for (const name of 'abcdef') expect(await world.submit(retain(name))).toEqual(['done'])
+  for (const name of 'abcde') expect(await world.submit(retain(name))).toEqual(['done'])
   expect(await world.submit(retain('g'), retain('h'))).toEqual(['done', 'retentionLimit'])
-  expect(await world.submit(connectOf('new', { will }))).toEqual(['retentionLimit'])
+  expect(await world.submit(connectOf('new', { will }), connectOf('late', { will }))).toEqual([
+    'connected',
+    'retentionLimit',
+  ])
   expect(await world.submit(retain('a'), connectOf('willing', { will, force: true }))).toEqual([
     'done',
     'connected',
@@ -125,4 +128,18 @@ test('a will enters the queue that its name has when it is published', async () 
   const { machine } = sim.broker
   const counts = machine.topic('state')?.queues.map((queue) => machine.queue(queue)?.nextOffset)
   expect(counts?.filter((count) => count !== 0)).toEqual([2])
+})
+
+test('a device that retains all it can in one batch leaves memory for others, and can connect again', async () => {
+  const world = await MqttWorld.start({ memory: { admit: (): null => null, mqttBytesMax: 200_000 } })
+  const greedy = await world.connect('17', { user: 'fleet', sessionExpiryMs: 0 })
+  const names = Array.from({ length: 100 }, (_, at) => `cars/17/${at}${'/a'.repeat(9)}`)
+  expect(await world.submit(...names.map((name) => publishOf(greedy, name, 'x', RETAINED)))).toContain(
+    'memoryLimit',
+  )
+  for (const name of names.slice(-20)) await world.submit(publishOf(greedy, name, 'x', RETAINED))
+  await world.close(greedy)
+  await world.subscribe(await world.connect('service', { user: 'backend' }), 'lamps/hall')
+  const again = await world.connect('17', { user: 'fleet' })
+  expect(await world.submit(publishOf(again, 'cars/17/more', 'x', RETAINED))).toEqual(['memoryLimit'])
 })

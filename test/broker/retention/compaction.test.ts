@@ -36,6 +36,7 @@ import {
 import { SimKv } from '../../support/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 import { LiteWorld } from '../support/lite-world.ts'
+import { movedMessages } from '../support/retention-world.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const SEGMENT_MESSAGES = 800
@@ -182,12 +183,18 @@ async function compact(sim: SimBroker): Promise<number> {
   return freedBytes
 }
 
-/** Runs a whole compaction, and returns what it appended, in segments. */
+/** Runs a whole compaction, and returns the size of its commands in segments, without the unused ends of segments. */
 async function compactAndMeasure(sim: SimBroker): Promise<number> {
-  const { retained } = sim.broker.log
-  const { end } = retained.span
+  const { log } = sim.broker
+  const { propose } = log
+  let bytes = 0
+  const counting: typeof propose = (command) => {
+    bytes += command.size
+    return propose(command)
+  }
+  Object.assign(log, { propose: counting })
   await compact(sim)
-  return (retained.span.end - end) / SEGMENT_BYTES
+  return bytes / SEGMENT_BYTES
 }
 
 function crash(sim: SimBroker, options: SimBrokerOptions = {}): Promise<SimBroker> {
@@ -267,7 +274,7 @@ describe('a compaction', () => {
     const step = sim.finish(compaction.step({ ...REQUEST, target: 1 }), 100)
     await expect(step).rejects.toMatchObject({ code: 'DISK_FULL' })
     expect(sim.broker.machine.floors).toEqual({ position: 0, rising: 0 })
-    expect(sim.broker.machine.movedCount).toBe(0)
+    expect(movedMessages(sim.broker.machine)).toBe(0)
   })
 
   test('leaves a moved message to be found by id and key, in an index that is built afterwards', async () => {
@@ -280,8 +287,9 @@ describe('a compaction', () => {
     await compact(sim)
     const after = await crash(sim)
     const { machine: view, reader } = after.broker
-    expect(view.movedCount).toBe(1)
+    expect(movedMessages(view)).toBe(1)
     const index = await MessageIndex.open({
+      scheduler: sim.broker.scheduler,
       view,
       reader,
       applied: () => view.appliedIndex,
@@ -292,7 +300,7 @@ describe('a compaction', () => {
     })
     const stop = new AbortController()
     const running = index.run(stop.signal)
-    const queries = new Queries({ view, reader, index })
+    const queries = new Queries({ view, reader, index, matcher: sim.broker.matcher })
     const query = { topic: 't', key: 'key', beginMs: 0, endMs: Number.POSITIVE_INFINITY, messagesMax: 9 }
     const found = [{ topic: 't', offset: 0 }]
     expect(await after.finish(queries.byId('id', null, stop.signal))).toMatchObject(found)
@@ -327,13 +335,13 @@ describe('a compaction', () => {
     await sim.run(HOUR_MS, MINUTE_MS)
     await sim.finish(sim.admin.deleteTopic('noisy'))
     await compact(sim)
-    expect(sim.broker.machine.movedCount).toBe(20)
+    expect(movedMessages(sim.broker.machine)).toBe(20)
     await sim.run(HOUR_MS - 5 * MINUTE_MS, MINUTE_MS)
     expect(messageCount(sim, 't')).toBe(20)
     await sim.run(10 * MINUTE_MS, MINUTE_MS)
     expect(await drain(sim, 't')).toEqual(younger)
     await sim.run(HOUR_MS, MINUTE_MS)
-    expect([messageCount(sim, 't'), sim.broker.machine.movedCount]).toEqual([0, 0])
+    expect([messageCount(sim, 't'), movedMessages(sim.broker.machine)]).toEqual([0, 0])
   })
 
   test('does not make the size limit take the moved messages early', async () => {
@@ -343,7 +351,7 @@ describe('a compaction', () => {
     await fill(sim, 'noisy', 2 * SEGMENT_MESSAGES)
     await sim.finish(sim.broker.retention.purge.run('noisy'))
     await compact(sim)
-    expect(sim.broker.machine.movedCount).toBe(1.5 * SEGMENT_MESSAGES)
+    expect(movedMessages(sim.broker.machine)).toBe(1.5 * SEGMENT_MESSAGES)
     while (logBytes(sim) <= 6 * SEGMENT_BYTES) await fill(sim, 'noisy', 200)
     await sim.run(30_000, 1_000)
     expect(messageCount(sim, 't')).toBe(1.5 * SEGMENT_MESSAGES)

@@ -58,6 +58,8 @@ export class DataDirectory {
   isCorrupt = false
 
   constructor(disk = new SimDisk(), kv = new SimKv()) {
+    // The hole in `log/base` is half a segment here, which is more than the last part of the reserve.
+    disk.hasSparseFiles = true
     this.disk = disk
     this.kv = kv
   }
@@ -176,6 +178,6 @@ function withBuffers(kv: Kv): Kv {
   }
 }
 
-async function* streamOf<T>(items: readonly T[]): AsyncGenerator<T> {
+export async function* streamOf<T>(items: readonly T[]): AsyncGenerator<T> {
   yield* items
 }

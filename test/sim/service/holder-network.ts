@@ -23,8 +23,7 @@ interface Holder {
 /** What the holder of one process is built from. */
 export interface HolderParts {
   readonly member: ServiceMember
-  /** It serves the holder's reads. */
-  readonly broker: Broker
+  readonly service: Service
   /** Submits a batch to the leader's broker. */
   readonly atLeader: <Reply>(submit: (leader: Broker) => Promise<Reply>) => Promise<Reply>
   readonly options: {
@@ -32,6 +31,7 @@ export interface HolderParts {
     readonly random: () => number
     readonly clock: Clock
     readonly schedule: (run: () => void) => void
+    readonly scheduler: Broker['scheduler']
     readonly logger: Logger
   }
 }
@@ -95,7 +95,7 @@ export class HolderNetwork implements Network {
       while (!state.isPaused && unread.length > 0 && member.service === service) unread.shift()?.()
     }
     const connection = holder.accept({
-      peer: { host: '10.0.0.1', port: 1, isTls: false, certificateName: undefined },
+      peer: { host: '10.0.0.1', port: 1, isTls: true, certificateName: undefined },
       get isBlocked() {
         return state.unreadBytes > UNREAD_BYTES_MAX
       },
@@ -149,13 +149,14 @@ export class HolderNetwork implements Network {
       resets: new Set(),
       holder: this.#openHolder({
         member,
-        broker,
+        service,
         atLeader: (submit) => this.#submit(member, service, submit),
         options: {
           member: `simulated/${member.id}`,
           random: () => this.#prng.below(2 ** 48),
           clock,
           schedule: (run) => clock.timer(0, run),
+          scheduler: broker.scheduler,
           logger: this.#cluster.loggerOf(member.id),
         },
       }),

@@ -1,4 +1,5 @@
 /** The rows of AMQP, each with the layout of its table. Times named `At` are log time. */
+import type { Owner } from '../../../base/access/fair-share.ts'
 import { converted, FLAG, list, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -10,6 +11,7 @@ import {
   TABLE_AMQP_LINK,
   TABLE_AMQP_SUBSCRIPTION,
   TABLE_AMQP_TEMPORARY,
+  TABLE_DEAD_LETTER_ORIGIN,
 } from '../rows/tables.ts'
 import { RESULTS, SOURCE, TEMPORARY_KIND } from './amqp-codec.ts'
 import type { Result, Source } from './operations.ts'
@@ -54,6 +56,8 @@ export class Connection extends NumberedRow<ConnectionFields> {
   readonly holder: Holder
   readonly links = new Set<Link>()
   readonly temporaries = new Set<Temporary>()
+  /** Whether it has had a receiving link since it was opened or loaded. For the leader; `apply` must not depend on it. */
+  hasHadLink = false
 
   constructor(id: number, fields: ConnectionFields, holder: Holder) {
     super(CONNECTIONS, id, fields)
@@ -103,6 +107,17 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
     for (const { fields } of this.links) if (!fields.isLookup) return true
     return false
   }
+}
+
+/** The ended subscriptions whose dead letters a topic holds. The id of the row is that of the topic. */
+export interface DeadLetterOriginFields {
+  user: string
+  topics: readonly string[]
+}
+
+export const DEAD_LETTER_ORIGINS: NumberedTable<DeadLetterOriginFields> = {
+  number: TABLE_DEAD_LETTER_ORIGIN,
+  layout: struct<DeadLetterOriginFields>({ user: TEXT, topics: list(TEXT) }),
 }
 
 /** An unconsumed message before the cursor of a temporary queue. */
@@ -205,4 +220,9 @@ export class Link extends NumberedRow<LinkFields> {
     const { source, isLookup } = this.fields
     return !isLookup && (source.mode === 'queue' || source.mode === 'subscription')
   }
+}
+
+/** The owner of a connection with its links and temporaries, or of a subscription. */
+export function ownerOf({ user, containerId }: Pick<ConnectionFields, 'user' | 'containerId'>): Owner {
+  return { user, clientId: containerId }
 }

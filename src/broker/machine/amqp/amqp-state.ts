@@ -2,6 +2,7 @@
  * The rows of AMQP and their indexes. The `add` methods serve both `apply` and the loader, so they touch no row.
  * Rule: every map and set of rows is in the order of their ids, so `apply` may depend on that order.
  */
+import { Holdings } from '../../../base/access/fair-share.ts'
 import { isJmsGroup } from '../../../base/amqp/names.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
@@ -10,14 +11,18 @@ import { NumberedRow } from '../rows/numbered-row.ts'
 import type { RowTracker } from '../rows/rows.ts'
 import {
   type Connection,
+  type ConnectionFields,
   COUNTERS,
+  type DeadLetterOriginFields,
   Holder,
   HOLDERS,
   type Link,
+  ownerOf,
   type Subscription,
   type Temporary,
 } from './amqp-rows.ts'
-import type { Result, Source } from './operations.ts'
+import { LostConnections } from './lost-connections.ts'
+import type { Request, Result, Source } from './operations.ts'
 
 /** Estimates of the heap that a row takes. Only admission depends on them, so they are no part of the format. */
 const CONNECTION_BYTES = 1_200
@@ -28,6 +33,8 @@ const TEMPORARY_BYTES = 5_000
 const CHARACTER_BYTES = 2
 
 const NO_IDS: readonly number[] = []
+
+export type AmqpTable = 'connections' | 'links' | 'subscriptions' | 'temporaries'
 
 /** The parts of the catalog that are read here. */
 interface Topics {
@@ -45,14 +52,17 @@ export type AmqpView = Readonly<
     | 'holders'
     | 'connections'
     | 'byContainerId'
+    | 'lost'
     | 'links'
     | 'byFeed'
     | 'subscriptions'
     | 'byGroup'
+    | 'deadLetterOrigins'
     | 'temporaries'
     | 'byAddress'
     | 'byQueue'
     | 'memoryBytes'
+    | 'holdings'
     | 'hasState'
     | 'reserves'
   >
@@ -64,16 +74,27 @@ export class AmqpState {
   readonly holders = new Map<number, Holder>()
   readonly connections = new Map<number, Connection>()
   readonly byContainerId = new Map<string, Set<Connection>>()
+  readonly lost: LostConnections
   readonly links = new Map<number, Link>()
   /** See `Link.feed`. */
   readonly byFeed = new Map<number, Set<Link>>()
   readonly subscriptions = new Map<number, Subscription>()
   readonly byGroup = new Map<GroupId, Subscription>()
+  /** By the id of the dead letter topic, in no defined order. */
+  readonly deadLetterOrigins = new Map<TopicId, NumberedRow<DeadLetterOriginFields>>()
   readonly temporaries = new Map<number, Temporary>()
   readonly byAddress = new Map<string, Temporary>()
   readonly byQueue = new Map<QueueNumber, Temporary>()
   /** The estimated memory of the rows on each member, without the claims. */
   memoryBytes = 0
+  /** What each user and client holds of the limits. */
+  readonly holdings: Readonly<Record<AmqpTable | 'memoryBytes', Holdings>> = {
+    connections: new Holdings(),
+    links: new Holdings(),
+    subscriptions: new Holdings(),
+    temporaries: new Holdings(),
+    memoryBytes: new Holdings(),
+  }
   #changed = new Set<number>()
   readonly #rows: RowTracker
   readonly #topics: Topics
@@ -81,6 +102,7 @@ export class AmqpState {
 
   constructor(rows: RowTracker, topics: Topics, groups: Groups) {
     this.#rows = rows
+    this.lost = new LostConnections(rows)
     this.#topics = topics
     this.#groups = groups
   }
@@ -131,24 +153,25 @@ export class AmqpState {
     this.connections.set(connection.id, connection)
     connection.holder.connections.add(connection)
     addTo(this.byContainerId, connection.fields.containerId, connection)
-    this.memoryBytes += bytesOfConnection(connection)
+    this.#count('connections', connection, 1, bytesOfConnection(connection.fields))
   }
 
   removeConnection(connection: Connection): void {
     this.connections.delete(connection.id)
     connection.holder.connections.delete(connection)
     removeFrom(this.byContainerId, connection.fields.containerId, connection)
-    this.memoryBytes -= bytesOfConnection(connection)
+    this.#count('connections', connection, -1, bytesOfConnection(connection.fields))
     this.#changed.add(connection.id)
     this.#rows.remove(connection)
   }
 
   addLink(link: Link): void {
     this.links.set(link.id, link)
+    link.connection.hasHadLink = true
     link.connection.links.add(link)
     addTo(this.byFeed, link.feed, link)
     this.#targetOf(link)?.links.add(link)
-    this.memoryBytes += LINK_BYTES + bytesOfSource(link.fields.source)
+    this.#count('links', link.connection, 1, LINK_BYTES + bytesOfSource(link.fields.source))
   }
 
   removeLink(link: Link): void {
@@ -156,7 +179,7 @@ export class AmqpState {
     link.connection.links.delete(link)
     removeFrom(this.byFeed, link.feed, link)
     this.#targetOf(link)?.links.delete(link)
-    this.memoryBytes -= LINK_BYTES + bytesOfSource(link.fields.source)
+    this.#count('links', link.connection, -1, LINK_BYTES + bytesOfSource(link.fields.source))
     this.#changed.add(link.id)
     this.#rows.remove(link)
   }
@@ -164,7 +187,12 @@ export class AmqpState {
   addSubscription(subscription: Subscription): void {
     this.subscriptions.set(subscription.id, subscription)
     this.byGroup.set(subscription.fields.groupId, subscription)
-    this.memoryBytes += SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source)
+    this.#count(
+      'subscriptions',
+      subscription,
+      1,
+      SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source),
+    )
   }
 
   /** Also removes its links. */
@@ -172,8 +200,20 @@ export class AmqpState {
     for (const link of subscription.links) this.removeLink(link)
     this.subscriptions.delete(subscription.id)
     this.byGroup.delete(subscription.fields.groupId)
-    this.memoryBytes -= SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source)
+    this.#count(
+      'subscriptions',
+      subscription,
+      -1,
+      SUBSCRIPTION_BYTES + bytesOfSource(subscription.fields.source),
+    )
     this.#rows.remove(subscription)
+  }
+
+  /** Call it when a topic is deleted. */
+  removeDeadLetterOrigin(topicId: TopicId): void {
+    const origin = this.deadLetterOrigins.get(topicId)
+    this.deadLetterOrigins.delete(topicId)
+    if (origin !== undefined) this.#rows.remove(origin)
   }
 
   addTemporary(temporary: Temporary): void {
@@ -181,7 +221,7 @@ export class AmqpState {
     this.byAddress.set(temporary.fields.address, temporary)
     this.byQueue.set(temporary.fields.queue, temporary)
     temporary.connection.temporaries.add(temporary)
-    this.memoryBytes += TEMPORARY_BYTES
+    this.#count('temporaries', temporary.connection, 1, TEMPORARY_BYTES)
   }
 
   /** Also removes its links. */
@@ -191,7 +231,7 @@ export class AmqpState {
     this.byAddress.delete(temporary.fields.address)
     this.byQueue.delete(temporary.fields.queue)
     temporary.connection.temporaries.delete(temporary)
-    this.memoryBytes -= TEMPORARY_BYTES
+    this.#count('temporaries', temporary.connection, -1, TEMPORARY_BYTES)
     this.#rows.remove(temporary)
   }
 
@@ -210,6 +250,13 @@ export class AmqpState {
     this.#rows.touch(temporary)
   }
 
+  #count(table: AmqpTable, { fields }: Connection | Subscription, sign: number, bytes: number): void {
+    const owner = ownerOf(fields)
+    this.memoryBytes += sign * bytes
+    this.holdings[table].add(owner, sign)
+    this.holdings.memoryBytes.add(owner, sign * bytes)
+  }
+
   #targetOf({ fields }: Link): Temporary | Subscription | undefined {
     return this.temporaries.get(fields.temporary) ?? this.subscriptions.get(fields.subscription)
   }
@@ -221,7 +268,21 @@ export class AmqpState {
   }
 }
 
-function bytesOfConnection({ fields: { containerId, user, peerAddress } }: Connection): number {
+/** The memory that a request can add. The source of a lookup is not known yet. */
+export function memoryGrowthOf(request: Request): number {
+  if (request.type === 'open') return bytesOfConnection(request)
+  if (request.type === 'createTemporary') return TEMPORARY_BYTES
+  if (request.type === 'lookup') return LINK_BYTES
+  if (request.type !== 'attach') return 0
+  const bytes = bytesOfSource(request.source)
+  return LINK_BYTES + bytes + (request.source.subscription === undefined ? 0 : SUBSCRIPTION_BYTES + bytes)
+}
+
+function bytesOfConnection({
+  containerId,
+  user,
+  peerAddress,
+}: Pick<ConnectionFields, 'containerId' | 'user' | 'peerAddress'>): number {
   return CONNECTION_BYTES + CHARACTER_BYTES * (containerId.length + user.length + peerAddress.length)
 }
 

@@ -1,13 +1,14 @@
 /** Durable and shared subscriptions (Jakarta Messaging 3.1, section 8.3). */
-import { AMQP_SUBSCRIPTIONS_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { subscriptionGroupName } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { deleteGroup } from '../catalog/catalog-commands.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, Subscription, SUBSCRIPTIONS } from './amqp-rows.ts'
+import { keepOrigin, originRefusal } from './dead-letter-origins.ts'
 import { readingGroup } from './jms-groups.ts'
 import { type Refused, refusedAs, type Source, type SubscriptionKey } from './operations.ts'
+import { tableRefusal } from './table-limits.ts'
 
 export const BEING_CHANGED = refusedAs(
   'unavailable',
@@ -23,7 +24,12 @@ export function subscribe(
   topic: Topic,
 ): Subscription | Refused {
   const known = findSubscription(state, connection, key)
-  if (known === undefined) return limitRefusal(state) ?? create(state, connection, source, key, topic)
+  if (known === undefined)
+    return (
+      limitRefusal(state, connection) ??
+      originRefusal(state, connection, key) ??
+      create(state, connection, source, key, topic)
+    )
   if (!(known instanceof Subscription)) return known
   const { isShared, selector, noLocal } = known.fields.source
   if (isShared !== source.isShared)
@@ -64,6 +70,7 @@ export function isDeletable({ bulk, groups }: MachineState, { fields }: Subscrip
 /** Deletes it with its links and its group. The dead letters stay. Rule: it `isDeletable`. */
 export function endSubscription(state: MachineState, subscription: Subscription): void {
   state.amqp.removeSubscription(subscription)
+  keepOrigin(state, subscription)
   const group = state.groups.byId.get(subscription.fields.groupId)
   if (group !== undefined) deleteGroup(state, { type: 'deleteGroup', name: group.name })
 }
@@ -75,12 +82,10 @@ export function readsItsTopic(
   return groups.byId.get(fields.groupId)?.topics.includes(fields.topicId) === true
 }
 
-function limitRefusal({ amqp, topics }: MachineState): Refused | undefined {
-  if (amqp.subscriptions.size >= AMQP_SUBSCRIPTIONS_MAX)
-    return refusedAs(
-      'limit',
-      `a cluster has at most ${AMQP_SUBSCRIPTIONS_MAX} durable and shared subscriptions`,
-    )
+function limitRefusal(state: MachineState, { fields }: Connection): Refused | undefined {
+  const { topics } = state
+  const refusal = tableRefusal(state, 'subscriptions', fields)
+  if (refusal !== undefined) return refusal
   // Each subscription can leave a dead letter topic behind.
   return topics.byId.size >= TOPICS_MAX ? refusedAs('limit', 'there are too many topics') : undefined
 }

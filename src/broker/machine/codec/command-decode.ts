@@ -16,6 +16,7 @@ import {
 } from '../catalog/catalog-codec.ts'
 import { BytesError, type Reader } from '../../../base/bytes.ts'
 import { UnknownVersionError } from '../../../base/state-machine.ts'
+import { REPEATED_IDENTITIES } from '../dedupe/note-repeats.ts'
 import { CLIENT_HASH_BYTES, COMMAND_KINDS, MOVED_ITEM_BYTES, REQUEST_KEY_BYTES } from './command-encode.ts'
 import type { Claim, ClaimInOrder, ClaimPart, Command, Contact, DeadLetter } from '../commands.ts'
 import type { Delivery, MoveUp, Receipt } from '../commands.ts'
@@ -116,6 +117,8 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       return { type: 'advance' }
     case COMMAND_KINDS.floor:
       return { type: 'floor', rising: readPosition(body), position: readPosition(body) }
+    case COMMAND_KINDS.passFloor:
+      return { type: 'passFloor', position: readPosition(body) }
     case COMMAND_KINDS.compact:
       return { type: 'compact', position: readPosition(body) }
     case COMMAND_KINDS.trim:
@@ -126,6 +129,8 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       }
     case COMMAND_KINDS.moveUp:
       return readMoveUp(body)
+    case COMMAND_KINDS.noteRepeats:
+      return { type: 'noteRepeats', originals: REPEATED_IDENTITIES.read(body) }
     case COMMAND_KINDS.reclaimGroups:
       return {
         type: 'reclaimGroups',
@@ -144,6 +149,15 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
       return { type: 'setLeases', ttlMs: body.uint32(), names: readList(body, 2, (item) => item.text16()) }
     case COMMAND_KINDS.setGrace:
       return { type: 'setGrace', reviewedPausedMs: body.uint64(), endsAt: body.uint64() }
+    case COMMAND_KINDS.mergeMoved:
+      return {
+        type: 'mergeMoved',
+        pages: readList(body, 16, (item) => ({
+          queue: item.uint32(),
+          page: item.uint64(),
+          row: item.bytes32(),
+        })),
+      }
     case COMMAND_KINDS.dropPages:
       return { type: 'dropPages', queue: body.uint32(), endPage: body.uint64() }
     case COMMAND_KINDS.fire:
@@ -165,7 +179,7 @@ function readCommand(kind: number, version: number, body: Reader, level: number)
     default:
       return (
         readConsume(kind, body) ??
-        readLite(kind, body) ??
+        readLite(kind, version, body) ??
         readForward(kind, body) ??
         readAccess(kind, body, policyTermsAt(level)) ??
         readCluster(kind, body) ??

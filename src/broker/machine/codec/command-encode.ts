@@ -55,6 +55,8 @@
  * 116 and 120          staged batches: see `staged-codec.ts`
  * 127 and 128          MQTT: see `mqtt-codec.ts`
  * 129 and 130          AMQP: see `amqp-codec.ts`
+ * 131 noteRepeats      see `note-repeats.ts`
+ * 140 mergeMoved       list of: u32 queue, u64 page number, u32 length, the value of the page row
  *
  * delivery: u32 group id, u32 queue, u64 offset, u32 attempt (`delivery-number.ts`). receipt: a delivery, u64 deadline.
  * A receipt in `release` counts only if its deadline still matches the claim's. Message types and permissions have the
@@ -94,6 +96,7 @@ import type {
 } from '../commands.ts'
 import type { ConsumeCommand } from '../consume/consume-commands.ts'
 import { CONSUME_KINDS, isConsumeCommand, writeConsume } from '../consume/consume-codec.ts'
+import { REPEATED_IDENTITIES } from '../dedupe/note-repeats.ts'
 import { FORWARD_KINDS, isForwardCommand, writeForward } from '../forward/forward-codec.ts'
 import type { ForwardCommand } from '../forward/forward-commands.ts'
 import { writeOrder } from '../catalog/group-policy.ts'
@@ -142,6 +145,7 @@ export const COMMAND_KINDS = {
   floor: 15,
   trim: 16,
   moveUp: 17,
+  mergeMoved: 140,
   dropPages: 18,
   activate: 19,
   updateTopic: 20,
@@ -156,6 +160,7 @@ export const COMMAND_KINDS = {
   moveTransactions: 36,
   setGrace: 58,
   reclaimGroups: 90,
+  noteRepeats: 131,
   setLeases: 94,
   ...CONSUME_KINDS,
   ...LITE_KINDS,
@@ -170,6 +175,7 @@ export const COMMAND_KINDS = {
   ...MQTT_KINDS,
   ...AMQP_KINDS,
   compact: 102,
+  passFloor: 137,
   purge: 103,
   purgeTimers: 104,
 } as const satisfies Record<Command['type'], number>
@@ -196,6 +202,7 @@ export function isKnownVersion(kind: number, version: number): boolean {
 function versionOf(command: Command): number {
   if (command.type === 'activate') return command.level
   if (command.type === 'contact') return command.startedAt === undefined ? COMMAND_VERSION : 2
+  if (command.type === 'syncLite') return command.newPositions === undefined ? COMMAND_VERSION : 2
   if (command.type === 'changeInvisible') return command.suspend === true ? 2 : COMMAND_VERSION
   if (command.type === 'release' && command.counts === true) return 3
   if (command.type === 'release') return hasDeadlines(command) ? 2 : COMMAND_VERSION
@@ -392,12 +399,16 @@ function writeBody(
       into.uint64(command.rising).uint64(command.position)
       return
     case 'compact':
+    case 'passFloor':
       into.uint64(command.position)
       return
     case 'trim':
     case 'purge':
       into.uint32(command.queues.length)
       for (const { queue, minOffset } of command.queues) into.uint32(queue).uint64(minOffset)
+      return
+    case 'noteRepeats':
+      REPEATED_IDENTITIES.write(into, command.originals)
       return
     case 'reclaimGroups':
       into.uint64(command.idleMs).uint32(command.groupIds.length)
@@ -419,6 +430,10 @@ function writeBody(
       return
     case 'setGrace':
       into.uint64(command.reviewedPausedMs).uint64(command.endsAt)
+      return
+    case 'mergeMoved':
+      into.uint32(command.pages.length)
+      for (const { queue, page, row } of command.pages) into.uint32(queue).uint64(page).bytes32(row)
       return
     case 'dropPages':
       into.uint32(command.queue).uint64(command.endPage)

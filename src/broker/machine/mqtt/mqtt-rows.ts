@@ -1,16 +1,20 @@
 /** The rows of MQTT, each with the layout of its table. Times named `At` are log time. */
+import type { Owner } from '../../../base/access/fair-share.ts'
 import {
   choice,
   converted,
   FLAG,
+  type Layout,
   list,
   NUMBER,
   optional,
   struct,
   TEXT,
+  TRAILING_FLAG,
 } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
+import type { StoredHeader } from '../queue/stored-message.ts'
 import { NumberedRow, type NumberedTable } from '../rows/numbered-row.ts'
 import {
   TABLE_MQTT_CLUSTER,
@@ -76,6 +80,30 @@ export class Holder extends NumberedRow<HolderFields<Result>> {
 export const EVICTIONS = ['none', 'takeover', 'operator'] as const
 export type Eviction = (typeof EVICTIONS)[number]
 
+/** The identity in the stored header of a publish. Identity B is its fingerprint (`fingerprintOf`). */
+export type PublishIdentity = Pick<StoredHeader, 'identityA' | 'identityB'>
+
+type Receipt = readonly [packetId: number, identity: PublishIdentity | undefined]
+
+const HAS_IDENTITY = 0x1_0000
+
+/** A varint packet id. If `HAS_IDENTITY` is added to it, u32 identity A and B follow. */
+const RECEIPT: Layout<Receipt> = {
+  write: (into, [packetId, identity]) => {
+    if (identity === undefined) into.varint(packetId)
+    else
+      into
+        .varint(packetId + HAS_IDENTITY)
+        .uint32(identity.identityA)
+        .uint32(identity.identityB)
+  },
+  read: (from) => {
+    const head = from.varint()
+    if (head < HAS_IDENTITY) return [head, undefined]
+    return [head - HAS_IDENTITY, { identityA: from.uint32(), identityB: from.uint32() }]
+  },
+}
+
 export interface SessionFields {
   readonly clientId: string
   user: string
@@ -93,10 +121,13 @@ export interface SessionFields {
   will: number
   /** The led time at which the last connection ended. */
   offlineSince: number
-  readonly receipts: Set<number>
+  /** By packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
+  readonly receipts: Map<number, PublishIdentity | undefined>
   /** By packet id, in the order in which they were sent. */
   readonly deliveries: Map<number, Delivery>
   lost: number
+  /** The user may not publish the will at present. */
+  isWillDenied: boolean
 }
 
 export const SESSIONS: NumberedTable<SessionFields> = {
@@ -114,10 +145,10 @@ export const SESSIONS: NumberedTable<SessionFields> = {
     willDelayMs: NUMBER,
     will: NUMBER,
     offlineSince: NUMBER,
-    receipts: converted<Set<number>, readonly number[]>(
-      list(NUMBER),
-      (set) => [...set],
-      (ids) => new Set(ids),
+    receipts: converted<SessionFields['receipts'], readonly Receipt[]>(
+      list(RECEIPT),
+      (map) => [...map],
+      (all) => new Map(all),
     ),
     deliveries: converted<Map<number, Delivery>, readonly Delivery[]>(
       list(DELIVERY),
@@ -125,6 +156,7 @@ export const SESSIONS: NumberedTable<SessionFields> = {
       (all) => new Map(all.map((one) => [one.packetId, one])),
     ),
     lost: NUMBER,
+    isWillDenied: TRAILING_FLAG,
   }),
 }
 
@@ -149,6 +181,8 @@ export class Filter extends NumberedRow<FilterFields> {
   /** Those that are not shared. */
   readonly subscriptions = new Set<Subscription>()
   readonly shares: Share[] = []
+  /** The subscription whose session holds the filter: the oldest that is not shared, or else that of the oldest share. */
+  charged: Subscription | undefined = undefined
 
   constructor(id: number, fields: FilterFields, queue: Queue) {
     super(FILTERS, id, fields)
@@ -206,6 +240,8 @@ export interface SubscriptionFields {
   /** Those of `assigned` that another connection may have sent. They are skipped if their QoS is 0. */
   reassigned: number[]
   window: number
+  /** The share assigns nothing to this member. See `Suspend`. */
+  isSuspended: boolean
 }
 
 export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
@@ -222,6 +258,7 @@ export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
     assigned: list(NUMBER),
     reassigned: list(NUMBER),
     window: NUMBER,
+    isSuspended: TRAILING_FLAG,
   }),
 }
 
@@ -259,8 +296,8 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
   }
 }
 
-/** A message in the log, and what is needed to publish it. */
-export interface HeldFields {
+/** A message in the log, and what is needed to publish it. Its owner is its publisher, from `RESOURCES_LEVEL` on. */
+export interface HeldFields extends Owner {
   readonly isWill: boolean
   readonly name: string
   /** A will is also retained when it is published. */
@@ -278,23 +315,30 @@ export interface HeldFields {
   readonly isEmpty: boolean
 }
 
+const HELD_FIELDS = {
+  isWill: FLAG,
+  name: TEXT,
+  isRetained: FLAG,
+  expiryMs: optional(NUMBER),
+  topicId: NUMBER,
+  queueHash: NUMBER,
+  publishedAt: NUMBER,
+  position: NUMBER,
+  size: NUMBER,
+  tagHash: NUMBER,
+  messageType: NUMBER,
+  orderHash: NUMBER,
+  isEmpty: FLAG,
+}
+const NO_TEXT: Layout<string> = { write: () => undefined, read: () => '' }
+
 export const HELD: NumberedTable<HeldFields> = {
   number: TABLE_MQTT_HELD,
-  layout: struct<HeldFields>({
-    isWill: FLAG,
-    name: TEXT,
-    isRetained: FLAG,
-    expiryMs: optional(NUMBER),
-    topicId: NUMBER,
-    queueHash: NUMBER,
-    publishedAt: NUMBER,
-    position: NUMBER,
-    size: NUMBER,
-    tagHash: NUMBER,
-    messageType: NUMBER,
-    orderHash: NUMBER,
-    isEmpty: FLAG,
-  }),
+  layout: struct<HeldFields>({ ...HELD_FIELDS, user: NO_TEXT, clientId: NO_TEXT }),
+  second: {
+    layout: struct<HeldFields>({ ...HELD_FIELDS, user: TEXT, clientId: TEXT }),
+    isNeeded: ({ user, clientId }) => user !== '' || clientId !== '',
+  },
 }
 
 /** A will or a retained message. Rule: the rising floor never passes it. */

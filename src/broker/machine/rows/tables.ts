@@ -40,6 +40,8 @@
  *    95 send page          u64 page number                      128 messages of the deduplication window
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
+ *   116 lost connection   u64 id                               see `lost-connections.ts`
+ *   126 dead letter origin u64 topic id                        see `dead-letter-origins.ts`
  *
  * Every value starts with a u8 version.
  */
@@ -103,6 +105,8 @@ export const TABLE_AMQP_CONNECTION = 112
 export const TABLE_AMQP_SUBSCRIPTION = 113
 export const TABLE_AMQP_TEMPORARY = 114
 export const TABLE_AMQP_LINK = 115
+export const TABLE_AMQP_LOST = 116
+export const TABLE_DEAD_LETTER_ORIGIN = 126
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1
@@ -141,6 +145,8 @@ export const GROUP_ATTRIBUTES_VERSION = 3
 export const GROUP_TAGGED_VERSION = 4
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
+/** The version of a page that holds the position of a moved message. */
+export const PAGE_MOVED_VERSION = 3
 /** The version of a FIFO group's claim row, which holds its lane and its place in the lane. */
 export const CLAIM_LANE_VERSION = 2
 
@@ -156,13 +162,15 @@ export const TIMER_WIDE_QUEUE_VERSION = 3
 export const PULL_OFFSET_RESET_VERSION = 2
 /** The version of the row of a classic group that pops a topic or is told to. */
 export const CLASSIC_POP_VERSION = 2
+/** See `NumberedTable.second`. */
+export const NUMBERED_SECOND_VERSION = 2
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_SET_BACK_VERSION,
   [TABLE_TOPIC]: TOPIC_TAGGED_VERSION,
   [TABLE_GROUP]: GROUP_TAGGED_VERSION,
-  [TABLE_PAGE]: PAGE_ORDER_VERSION,
+  [TABLE_PAGE]: PAGE_MOVED_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,
@@ -170,6 +178,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
   [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,
+  [TABLE_MQTT_HELD]: NUMBERED_SECOND_VERSION,
 }
 
 /** Reads the version of a value. Throws `UnknownVersionError` for one that is not known. */

@@ -91,11 +91,13 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'deadLetter':
         return this.#deadLetter(command.groupId, command.queue, command.items)
       case 'redriveSelected':
+      case 'passFloor':
       case 'compact':
       case 'purge':
       case 'purgeTimers':
       case 'moveTransactions':
       case 'reclaimGroups':
+      case 'noteRepeats':
       case 'setLeases':
       case 'setNameValue':
       case 'changeSettings':
@@ -130,6 +132,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'floor':
       case 'trim':
       case 'moveUp':
+      case 'mergeMoved':
       case 'dropPages':
       case 'openLite':
       case 'syncLite':

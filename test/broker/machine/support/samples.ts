@@ -163,6 +163,7 @@ export const SAMPLES: readonly Command[] = [
   { type: 'floor', rising: FAR as LogPosition, position: 0 as LogPosition },
   { type: 'trim', queues: [] },
   { type: 'trim', queues: [{ queue: 3, minOffset: offset(FAR) }] },
+  { type: 'passFloor', position: 4_096 as LogPosition },
   { type: 'compact', position: 4_096 as LogPosition },
   { type: 'purge', queues: [{ queue: 3, minOffset: offset(FAR) }] },
   { type: 'moveUp', items: [] },
@@ -175,7 +176,21 @@ export const SAMPLES: readonly Command[] = [
       stored: Buffer.from(storedMessage(id)),
     })),
   },
+  {
+    type: 'mergeMoved',
+    pages: [
+      { queue: 1, page: 0, row: Buffer.alloc(0) },
+      { queue: 4, page: FAR, row: Buffer.of(1, 2) },
+    ],
+  },
   { type: 'dropPages', queue: 4, endPage: FAR },
+  {
+    type: 'noteRepeats',
+    originals: [
+      { identityA: 0xffff_ffff, identityB: 1 },
+      { identityA: undefined, identityB: 2 },
+    ],
+  },
   { type: 'reclaimGroups', idleMs: 0, groupIds: [1, 2, 3, 4, 5, 0xffff_ffff] },
   {
     type: 'changeSettings',
@@ -271,6 +286,18 @@ export const SAMPLES: readonly Command[] = [
     version: FAR,
     start: null,
     queues: [],
+  },
+  {
+    type: 'syncLite',
+    request: Buffer.from(requestKey(4)),
+    groupId: 1,
+    topicId: 2,
+    client: Buffer.from(clientHash(2)),
+    action: 'add',
+    version: 0,
+    start: null,
+    queues: [1, 2],
+    newPositions: [{ queue: 2, offset: FAR as QueueOffset }],
   },
   ...(
     [{ from: 'min' }, { from: 'max' }, { from: 'offset', value: FAR }, { from: 'tail', value: 3 }] as const
