@@ -73,5 +73,8 @@ test('a leader without followers refuses a flood in bounded memory, and stores e
 
 /** The stream was refused by a connection that ends: surely nothing of it was done. Nothing else may fail. */
 function isSentAway(error: unknown): boolean {
-  return error instanceof BrokerError && error.message.endsWith('Stream refused by server')
+  // The library words the same reset differently if it arrives while the body is being written.
+  return (
+    error instanceof BrokerError && /(Stream refused by server|NGHTTP2_REFUSED_STREAM)$/.test(error.message)
+  )
 }

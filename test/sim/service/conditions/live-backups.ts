@@ -149,7 +149,9 @@ export class LiveBackups implements Condition {
     const answer = await cluster.scheduler.resumed(() =>
       cluster.callOn(service, () =>
         copyCommitted(member, after, now, write).catch((error: unknown) =>
-          after && error instanceof BrokerError && error.code === 'ILLEGAL_OPERATION' ? error : Promise.reject(error),
+          after && error instanceof BrokerError && error.code === 'ILLEGAL_OPERATION'
+            ? error
+            : Promise.reject(error),
         ),
       ),
     )
