@@ -81,15 +81,29 @@ function decide(
     }
   }
   if (origin === undefined || isNamed) return isAllowed ? 'allowed' : 'unmatched'
-  if (
-    depth === DERIVATIONS_MAX ||
-    origin.topics.some((name) => decideTopic(policy, action, name, depth) === 'denied')
-  )
-    return 'denied'
+  if (depth === DERIVATIONS_MAX || isOriginDenied(policy, action, resource, origin, depth)) return 'denied'
   const isListing = action === 'List' || (action === 'Get' && group === undefined)
   const isReached =
     !origin.isJms || isAmongDerived || isListing || (isAllowed && mayUseOrigin(policy, action, origin, depth))
   return isAllowed && isReached ? 'allowed' : 'unmatched'
+}
+
+/** Whether a `Deny` on the topics of a group extends to a name that derives from it. */
+function isOriginDenied(
+  policy: Policy,
+  action: Action,
+  { name = '' }: Resource,
+  { isJms, topics }: Origin,
+  depth: number,
+): boolean {
+  // A classic consumer sends to its own retries and dead letters as a part of consuming.
+  const inherited = action === 'Pub' && !isJms ? 'Sub' : action
+  const isDenied = (topic: string | undefined): boolean =>
+    decideTopic(policy, inherited, topic, depth) === 'denied'
+  if (isJms || !name.startsWith(RETRY_PREFIX)) return topics.some(isDenied)
+  if (name.includes('+')) return isDenied(name.slice(name.indexOf('+') + 1))
+  // All topics of a classic group share one retry topic, which a consumer of any of them must read.
+  return topics.length > 0 && topics.every(isDenied)
 }
 
 /** Only the owner of a subscription sends to or consumes what derives from it. Every action needs access to its topics. */

@@ -91,3 +91,17 @@ test('dead letters of an unknown origin need every topic', () => {
     true,
   ])
 })
+
+test.each<[string, string, Permission, boolean]>([
+  ['a consumer that may not send returns a message', '!Pub Topic:a', onTopic('%RETRY%g', 'Pub'), true],
+  ['it also gives up on one', '!Pub Topic:a', onTopic('%DLQ%g', 'Pub'), true],
+  ['a classic consumer of one topic keeps its retries', '!All Topic:b', onTopic('%RETRY%g', 'Sub'), true],
+  ['a user who may read no topic gets none', '!All Topic:a,!All Topic:b', onTopic('%RETRY%g', 'Sub'), false],
+  ['the retries of an allowed topic are open', '!All Topic:b', onTopic('%RETRY%g+a', 'Sub'), true],
+  ['the retries of a denied topic are closed', '!All Topic:b', onTopic('%RETRY%g+b', 'Sub'), false],
+  ['the dead letters are closed', '!All Topic:b', onTopic('%DLQ%g', 'Sub'), false],
+])('in a group with two topics, %s', (_, denials, permission, isAllowed) => {
+  const entries = ['All Group:*', ...denials.split(',')].map(entryOf)
+  const origin = { isJms: false, topics: ['a', 'b'], owner: '' }
+  expect(grants(entries, 'main', permission, { user: 'u', findOrigin: () => origin })).toBe(isAllowed)
+})
