@@ -17,6 +17,8 @@ export const MQTT_RETAINED_MAX = 1 << 18
 export const MQTT_RECEIPTS_MAX = 1 << 20
 /** Unacknowledged publishes of a connection, in each direction. */
 export const MQTT_IN_FLIGHT_MAX = 256
+/** The unfinished deliveries of a session, including those of suspended subscriptions. */
+export const MQTT_UNFINISHED_MAX = 1_024
 /** A member's connections end when the log has had no batch of it for this much led time. */
 export const HOLDER_LEASE_MS = 10_000
 

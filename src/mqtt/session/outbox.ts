@@ -1,5 +1,6 @@
 /** Sends one connection the messages of its subscriptions, merged in the order of the log. */
 import type { Delivery, Qos } from '../../broker/machine/mqtt/operations.ts'
+import { unfinishedMaxAt } from '../../broker/machine/mqtt/subscriptions.ts'
 import type { StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
 import { encodePublishHead } from '../codec/encode.ts'
 import type { AckPacket } from '../codec/packets.ts'
@@ -57,7 +58,8 @@ export class Outbox {
   }
 
   /** The unfinished deliveries of an earlier connection go first. Call it after `subscribed`. */
-  resume(deliveries: readonly Delivery[]): void {
+  resume(deliveries: readonly Delivery[], level: number): void {
+    this.#window.unfinishedMax = unfinishedMaxAt(level)
     const readers = new Map(Array.from(this.#readers.values(), (reader) => [reader.id, reader]))
     for (const delivery of deliveries) this.#window.resume(delivery, readers.get(delivery.subscription))
     if (deliveries.length > 0) this.wake()

@@ -32,6 +32,8 @@ export interface Outgoing {
 
 export class SendWindow {
   readonly size: number
+  /** How many deliveries the log stores for the session, including the suspended ones. */
+  unfinishedMax = MQTT_IN_FLIGHT_MAX
   readonly #host: SessionHost
   readonly #progress: Progress
   readonly #byPacketId = new Map<number, Outgoing>()
@@ -52,7 +54,7 @@ export class SendWindow {
 
   /** Only messages that wait for a report may queue up; their reports are then made together. */
   get hasRoom(): boolean {
-    if (this.#byPacketId.size >= MQTT_IN_FLIGHT_MAX) return false
+    if (this.#byPacketId.size >= this.unfinishedMax) return false
     const count = Math.max(this.#byPacketId.size - this.#suspended.length, this.#waiting.length)
     return count < this.size && this.#waiting[0]?.isHeldBack !== false
   }

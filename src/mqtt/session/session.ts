@@ -40,7 +40,7 @@ export class Session {
   resume(stored: StoredSession): void {
     const { subscriptions, deliveries } = stored
     for (const subscription of subscriptions) this.outbox.subscribed(subscription)
-    this.outbox.resume(deliveries)
+    this.outbox.resume(deliveries, stored.level)
     this.outbox.authorize()
     this.#inbox.resume(stored)
     if (subscriptions.length > 0) this.refresh()

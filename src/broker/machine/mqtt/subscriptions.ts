@@ -14,9 +14,11 @@ import {
   MQTT_SHARE_MEMBERS_MAX,
   MQTT_SHARE_WINDOW_MAX,
   MQTT_SUBSCRIPTIONS_MAX,
+  MQTT_UNFINISHED_MAX,
 } from '../../../base/mqtt/mqtt-limits.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
 import { chargedOwner } from '../lease/owners.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
@@ -92,7 +94,7 @@ export function endSubscription(state: MachineState, subscription: Subscription)
 /** A cursor never moves back or past the end of its feed. */
 export function progress(state: MachineState, session: Session, operation: Progress): Result {
   const { deliveries } = session.fields
-  if (exceedsInFlight(session, operation)) return refusedAs('malformed')
+  if (exceedsInFlight(session, operation, unfinishedMaxAt(state.level))) return refusedAs('malformed')
   state.mqtt.deliveries -= deliveries.size
   for (const packetId of operation.finished) deliveries.delete(packetId)
   for (const delivery of operation.deliveries) deliveries.set(delivery.packetId, delivery)
@@ -111,12 +113,17 @@ export function progress(state: MachineState, session: Session, operation: Progr
   return DONE
 }
 
-function exceedsInFlight({ fields }: Session, { finished, deliveries }: Progress): boolean {
-  if (fields.deliveries.size + deliveries.length <= MQTT_IN_FLIGHT_MAX) return false
+/** How many deliveries a session can store at a format level. */
+export function unfinishedMaxAt(level: number): number {
+  return level >= RESOURCES_LEVEL ? MQTT_UNFINISHED_MAX : MQTT_IN_FLIGHT_MAX
+}
+
+function exceedsInFlight({ fields }: Session, { finished, deliveries }: Progress, countMax: number): boolean {
+  if (fields.deliveries.size + deliveries.length <= countMax) return false
   const packetIds = new Set(fields.deliveries.keys())
   for (const packetId of finished) packetIds.delete(packetId)
   for (const { packetId } of deliveries) packetIds.add(packetId)
-  return packetIds.size > MQTT_IN_FLIGHT_MAX
+  return packetIds.size > countMax
 }
 
 /** Call it before `trim` raises the minimum of a light queue. Moves the cursors below it, and counts the losses. */
