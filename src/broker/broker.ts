@@ -503,6 +503,7 @@ export class Broker {
       logger,
     })
     this.classic = new ClassicBroker({
+      repeats: this.repeats,
       resets,
       leases: this.leases,
       writePermission: this.writePermission,

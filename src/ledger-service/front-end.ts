@@ -30,6 +30,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
       if (refusal !== null) throw refusal
     },
     room: broker.room,
+    repeats: broker.repeats,
   })
   broker.retention.moveLedgersBy(new EntryMover(shared))
   const quotas = new AppendQuotas(core.quotas, access)

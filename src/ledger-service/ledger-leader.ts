@@ -3,6 +3,7 @@ import { unreachable } from '../base/assert.ts'
 import type { LogIndex, Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { LEDGER_POINTER_BYTES } from '../base/limits.ts'
+import type { DroppedRepeats } from '../broker/dedupe/dropped-repeats.ts'
 import type { RetainedBudget } from '../broker/retention/retained-budget.ts'
 import type { EncodedCommand } from '../broker/machine/index.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
@@ -22,6 +23,7 @@ export interface LedgerLeaderOptions {
   readonly requireSpace: () => void
   /** Throws LIMIT_REACHED when the limit on retained data is reached. */
   readonly room: Pick<RetainedBudget, 'admitEntries'>
+  readonly repeats: Pick<DroppedRepeats, 'counts'>
 }
 
 const NO_STAMP = 0 as Millis
@@ -81,6 +83,7 @@ export class LedgerLeader {
 
   async #propose(command: EncodedCommand): Promise<LedgerAnswer> {
     const { index, reply } = await this.#replyTo(command)
+    if (reply.type === 'appended' && reply.repeated) this.#options.repeats.counts.ledger += reply.count
     return answerOf(index, reply)
   }
 

@@ -40,6 +40,7 @@ class Case {
         term: () => broker.log.role.term,
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
+        repeats: broker.repeats,
       }),
       cluster: {
         leaderPlace: () => (broker.log.leading ? 'here' : 'nobody'),
@@ -288,6 +289,7 @@ describe('changing', () => {
     expect(await one.unary('Append', first)).toMatchObject({ firstIndex: 1, repeated: false })
     expect(await codeOf(one.unary('Append', { ...first, idempotencyKey: 'other' }))).toBe('LIMIT_REACHED')
     expect(await one.unary('Append', first)).toMatchObject({ firstIndex: 1, repeated: true })
+    expect(one.sim.broker.repeats.counts.ledger).toBe(1)
     expect(one.sim.ledgers.ledger('l')?.entries).toBe(1)
   })
 

@@ -5,6 +5,7 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import type { Scheduler } from '../../base/scheduler.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { OffsetOperations } from '../consume/offset-operations.ts'
+import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import type { WritePermission } from '../groups/write-permission.ts'
 import type { LeaderOperations } from '../leader-port.ts'
 import type { Leases } from '../lease/leases.ts'
@@ -32,6 +33,7 @@ export interface ClassicContext {
   readonly writePermission: Pick<WritePermission, 'requireForClassic'>
   readonly operations: Pick<LeaderOperations, 'endTransaction' | 'receive'>
   readonly reads: Pick<OffsetOperations, 'pull'>
+  readonly repeats: Pick<DroppedRepeats, 'report'>
   readonly resets: RecentResets
   readonly delays: MessageRecall
   readonly room: RetainedBudget

@@ -4,6 +4,8 @@ import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { holdsOldMessages } from '../machine/catalog/topics.ts'
 import type { SentMessage } from '../machine/commands.ts'
+import type { MessageKey } from '../machine/dedupe/message-key.ts'
+import { keysOf } from '../machine/dedupe/send-command.ts'
 import {
   encodeCommand,
   encodeSendToQueue,
@@ -51,12 +53,13 @@ export async function sendClassic(
 
 /** See `ClassicOperations.sendStaged`. Other commands enter the log between the parts. */
 export async function sendStaged(
-  { view, log, names, space, writePermission }: ClassicContext,
+  { view, log, names, space, writePermission, repeats }: ClassicContext,
   request: StagedSendRequest,
 ): Promise<StagedSendResult> {
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
   const queueId = queueIdOf(view, topic, request.queueId)
   const pointers: Uint8Array[] = []
+  const keysByPart: MessageKey[][] = []
   const isForMqtt = (stored: Uint8Array): boolean =>
     view.level >= MQTT_LEVEL && nameInTopic(stored, topic.name, (name) => view.topic(name)) !== undefined
   let firstHeader: Uint8Array | undefined
@@ -68,12 +71,16 @@ export async function sendStaged(
     firstHeader ??= messages.subarray(0, STORED_HEADER_BYTES)
     const { reply } = await log.propose(encodeCommand({ type: 'stageMessages', messages }))
     pointers.push(stagedPointers(messages, expectReply(reply, 'staged').position, isForMqtt))
+    keysByPart.push(keysOf(encodeSendToQueue(topic.id, queueId, { ...part, messages: [messages] })) ?? [])
   }
   assert(firstHeader !== undefined, 'a staged batch has a part')
   const append = { topicId: topic.id, queueId, firstHeader, pointers: Buffer.concat(pointers) }
   const { reply } = await log.propose(encodeCommand({ type: 'appendStaged', ...append }))
   const [first] = expectReply(reply, 'sent').messages
   assert(first !== undefined, 'a staged batch has a result')
+  // The deduplicator has reported the first message, which stands for the batch.
+  keysByPart[0]?.shift()
+  if (first.repeated) for (const keys of keysByPart) repeats.report('remoting', keys)
   return { ...first, queue: queueNumberOf(topic, first.queueId) }
 }
 

@@ -7,7 +7,14 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 export type SendProtocol = 'grpc' | 'remoting' | 'mqtt' | 'amqp'
 
 export class DroppedRepeats {
-  readonly counts: Record<SendProtocol, number> = { grpc: 0, remoting: 0, mqtt: 0, amqp: 0 }
+  /** Ledger entries have no traces, so their leader only counts. */
+  readonly counts: Record<SendProtocol | 'ledger', number> = {
+    grpc: 0,
+    remoting: 0,
+    mqtt: 0,
+    amqp: 0,
+    ledger: 0,
+  }
   readonly #log: Pick<ReplicatedLog, 'propose'>
 
   constructor(log: Pick<ReplicatedLog, 'propose'>) {

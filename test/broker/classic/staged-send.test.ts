@@ -68,6 +68,7 @@ test('an interrupted batch leaves nothing, and a new leader stores its retries o
     await sim.run(1_000)
     expect(await sendStaged()).toMatchObject({ offset: 0, repeated })
   }
+  expect(sim.broker.repeats.counts.remoting).toBe(IDS.length)
   expect(await storedIds()).toEqual(IDS)
   expect(sim.broker.machine.faults()).toEqual([])
 })

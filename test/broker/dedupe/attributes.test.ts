@@ -41,7 +41,7 @@ test('a send with a known id and body is dropped only if its attributes are equa
   expect(
     await isDropped(sim, { bornTimestamp: time, queueId: 3, traceContext: 'x' }, { b: '2', a: '1' }),
   ).toBe(true)
-  expect(sim.broker.repeats.counts).toEqual({ grpc: 1, remoting: 0, mqtt: 0, amqp: 0 })
+  expect(sim.broker.repeats.counts).toEqual({ grpc: 1, remoting: 0, mqtt: 0, amqp: 0, ledger: 0 })
 })
 
 test('a send from level 14 is recognized after the activation', async () => {

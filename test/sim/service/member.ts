@@ -302,6 +302,7 @@ export class ServiceMember {
         term: () => broker.log.role.term,
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
+        repeats: broker.repeats,
       }),
       clock: process.clock,
       disk: states.disk,
