@@ -34,7 +34,7 @@ interface ConsumerPlan extends Plan {
 const PRODUCERS: readonly Plan[] = [
   { name: 'producer-1', isSole: true, isSteady: true },
   { name: 'producer-2', isSole: true },
-  { name: 'producer-3' },
+  { name: 'producer-3', isSole: true },
 ]
 const CONSUMERS: readonly ConsumerPlan[] = [
   { name: 'mover-1', source: 'inputs', isTransacted: true, isSole: true, isSteady: true },

@@ -85,6 +85,8 @@ export class BatchSends {
           )
         const excess = temporary && this.#allowance.charge(connection, temporary, stored.length)
         if (excess !== undefined) return excess
+        if (topic !== undefined && converted.replyTo !== undefined)
+          this.#allowance.noteRequest(topic.name, converted.replyTo)
         if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
         messages.push({ topicId: topic?.id ?? 0, temporary: temporary?.id ?? 0, queueId, stored })

@@ -1,7 +1,7 @@
 /**
  * Decides which AMQP sends can be resends. AMQP marks none, and an application may send one message twice, as a worker does
  * that returns a job to its queue. The key of a message therefore covers its connection, and a send is looked up only under
- * the other connections of its client that may have been lost.
+ * the lost connections of its client. A sole connection, as that of Qpid JMS, opens only after its predecessor has ended.
  */
 import { viewOf } from '../../base/bytes.ts'
 import type { Deduplicator, MixedSend } from '../dedupe/deduplicator.ts'
@@ -11,8 +11,6 @@ import { keyAt, type MessageKey } from '../machine/dedupe/message-key.ts'
 import type { MachineView } from '../machine/view.ts'
 import { amqpPartOf } from '../message/amqp-part.ts'
 
-/** For this long after a connection opens, an older one of its client may be lost without the broker knowing. */
-export const UNNOTICED_LOSS_MS = 30_000
 /** A container id with more open connections is not searched. */
 const CONTAINER_CONNECTIONS_MAX = 16
 /** Further resends of one connection are stored. */
@@ -87,19 +85,11 @@ interface Sender {
   readonly keys: Set<number>
 }
 
-function senderOf({ amqp, now }: MachineView, connection: Connection): Sender {
-  const { containerId, user, openedAt } = connection.fields
-  const open = amqp.byContainerId.get(containerId) ?? new Set<Connection>()
+function senderOf({ amqp }: MachineView, connection: Connection): Sender {
+  const open = amqp.byContainerId.get(connection.fields.containerId) ?? new Set<Connection>()
   if (open.size > CONTAINER_CONNECTIONS_MAX) return { lost: [], receives: true, keys: new Set() }
-  const lost = amqp.lost.ofSameClient(connection)
-  let receives = false
-  for (const { id, fields, hasHadLink } of open) {
-    receives ||= hasHadLink
-    // The original can reach the leader after its resend, so the older connection also looks at the newer one.
-    const isRecent = now - Math.max(openedAt, fields.openedAt) < UNNOTICED_LOSS_MS
-    if (id !== connection.id && fields.user === user && isRecent) lost.push(id)
-  }
-  return { lost, receives, keys: new Set() }
+  const receives = [...open].some(({ hasHadLink }) => hasHadLink)
+  return { lost: amqp.lost.ofSameClient(connection), receives, keys: new Set() }
 }
 
 /** A JMS client gives every send a new message id, also that of a received message. Qpid JMS always asks to be sole. */

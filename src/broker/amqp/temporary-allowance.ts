@@ -2,7 +2,7 @@
  * Bounds the bytes that users write to the log through temporaries, which need no permission. These bytes stay until
  * retention deletes them, and shorten the retention of every topic.
  *
- * A user with Pub on a topic can write to the log anyway, and so can ask for replies: its quotas are its bound. All other
+ * A user with Pub on a topic can write to the log anyway, and so can ask the readers of that topic for replies. All other
  * sends share a small part of the retention size in each retention period. Only the leader counts, so a new one starts anew.
  */
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
@@ -13,10 +13,11 @@ import type { GroupSettings } from '../settings/group-settings.ts'
 import type { May } from './destinations.ts'
 
 export const TEMPORARY_ALLOWANCE_SHARE = 0.01
+const REQUEST_TOPICS_MAX = 64
 const HOUR_MS = 3_600_000
 
 export interface TemporaryAllowanceOptions {
-  readonly view: Pick<MachineView, 'floors' | 'now'>
+  readonly view: Pick<MachineView, 'amqp' | 'floors' | 'now'>
   readonly settings: Pick<GroupSettings, 'value'>
   readonly retentionBytes: () => number
   readonly may: May
@@ -31,21 +32,33 @@ interface Period {
 
 export class TemporaryAllowance {
   readonly #options: TemporaryAllowanceOptions
+  /** The latest topics with a request whose reply address is a temporary of the connection. */
+  readonly #requestTopics = new WeakMap<Connection, Set<string>>()
   #period: Period | undefined
 
   constructor(options: TemporaryAllowanceOptions) {
     this.#options = options
   }
 
+  noteRequest(topic: string, replyTo: string): void {
+    const reader = this.#options.view.amqp.byAddress.get(replyTo)?.connection
+    if (reader === undefined) return
+    const topics = this.#requestTopics.get(reader) ?? new Set<string>()
+    topics.delete(topic)
+    const [oldest = ''] = topics
+    if (topics.size === REQUEST_TOPICS_MAX) topics.delete(oldest)
+    this.#requestTopics.set(reader, topics.add(topic))
+  }
+
   /** Charges a message to the user who sends it, or returns the refusal. */
   charge(
     { fields: sender }: Connection,
-    { connection: { fields: reader } }: Temporary,
+    { connection: reader }: Temporary,
     bytes: number,
   ): Refused | undefined {
     const { may, retentionBytes } = this.#options
-    if (sender.user === '' || may(sender, 'Pub') || (may(sender, 'Sub') && may(reader, 'Pub')))
-      return undefined
+    if (sender.user === '' || may(sender, 'Pub')) return undefined
+    for (const topic of this.#requestTopics.get(reader) ?? []) if (may(sender, 'Sub', topic)) return undefined
     const period = this.#currentPeriod()
     const capacity = Math.floor(retentionBytes() * TEMPORARY_ALLOWANCE_SHARE)
     const owner = { user: sender.user, clientId: '' }

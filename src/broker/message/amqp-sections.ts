@@ -29,6 +29,7 @@ export interface Properties {
   readonly userId?: Uint8Array | undefined
   readonly to?: string | undefined
   readonly subject?: string | undefined
+  readonly replyTo?: string | undefined
   readonly correlationId?: Value | undefined
   readonly expiresAtMs?: number | undefined
   readonly createdAtMs?: number | undefined
@@ -219,7 +220,7 @@ function readProperties(fields: AmqpReader): Properties {
   const userId = fields.binary()
   const to = fields.text()
   const subject = fields.text()
-  fields.text() // reply-to
+  const replyTo = fields.text()
   const correlationId = fields.value()
   fields.textBytes() // content-type
   fields.textBytes() // content-encoding
@@ -228,7 +229,18 @@ function readProperties(fields: AmqpReader): Properties {
   const groupId = fields.text()
   const groupSequence = fields.uint()
   fields.text() // reply-to-group-id
-  return { messageId, userId, to, subject, correlationId, expiresAtMs, createdAtMs, groupId, groupSequence }
+  return {
+    messageId,
+    userId,
+    to,
+    subject,
+    replyTo,
+    correlationId,
+    expiresAtMs,
+    createdAtMs,
+    groupId,
+    groupSequence,
+  }
 }
 
 function readApplicationProperties(entries: AmqpReader | undefined): Map<string, Value> {

@@ -4,12 +4,12 @@ import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { hash64 } from '../../base/encoding/hash64.ts'
 import { encoded } from '../../base/encoding/layout.ts'
+import { sha256Hex } from '../../base/encoding/sha256.ts'
 import { WIRE_BYTES } from '../../base/encoding/wire.ts'
 import { WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_ID_BYTES_MAX, MESSAGE_PROPERTIES_COUNT_MAX, NAME_BYTES_MAX } from '../../base/limits.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
-import { messageGroupFault } from '../../base/text/request-rules.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
 import { tagHash } from '../filter/tag-filter.ts'
 import {
@@ -56,12 +56,15 @@ export interface ConvertedTransfer {
   readonly messageType: number
   /** 0 to 255. */
   readonly priority: number
+  readonly replyTo: string | undefined
   /** The lower half of the hash of the group id, which chooses the queue as for other FIFO messages. */
   readonly groupHash: number | undefined
   /** The hash of all sections but the body in identity B. `undefined` without a JMS message id, so for no resend. */
   readonly sectionsHash: number | undefined
 }
 
+/** With the user's properties, a longer group id could exceed the properties of a classic record. */
+const COPIED_GROUP_BYTES_MAX = 8 * 1024
 const JMS_MESSAGE_ID = new RegExp(`^ID:[ -~]{1,${MESSAGE_ID_BYTES_MAX - 3}}$`)
 const TAG = new RegExp(`^(?!\\s*$)[^|\\p{Cc}]{1,${NAME_BYTES_MAX}}$`, 'u')
 
@@ -77,8 +80,6 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   const sections = readSections(bytes)
   const { header, head, bodyPrefix, body, footer, properties } = sections
   const { groupId = '', subject = '', messageId, createdAtMs = 0 } = properties
-  const groupFault = groupId === '' ? undefined : messageGroupFault(groupId)
-  if (groupFault !== undefined) throw new BrokerError('BAD_REQUEST', groupFault)
   const dueMs = dueMsOf(sections, context)
   const messageType = typeOf(dueMs !== undefined, groupId !== '', topic)
   const priority = header.priority ?? DEFAULT_PRIORITY
@@ -95,7 +96,7 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   system.bytes(SYSTEM.messageId, id).message(SYSTEM.bornTimestamp, writeMillis(nested.clear(), bornMs))
   system.text(SYSTEM.bornHost, context.host)
   if (dueMs !== undefined) system.message(SYSTEM.deliveryTimestamp, writeMillis(nested.clear(), dueMs))
-  if (groupId !== '') system.text(SYSTEM.messageGroup, groupId)
+  if (groupId !== '') system.text(SYSTEM.messageGroup, messageGroupOf(groupId))
   if (messageType === MESSAGE_TYPE_PRIORITY) system.number(SYSTEM.priority, priority)
 
   out.clear().message(MESSAGE.topic, nested.clear().text(2, topic?.name ?? ''))
@@ -137,9 +138,17 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
     stored,
     messageType,
     priority,
+    replyTo: properties.replyTo,
     groupHash: hash === undefined ? hash : Number(hash & 0xffff_ffffn),
     sectionsHash: isJmsId ? sectionsHash : undefined,
   }
+}
+
+/** The message group that other protocols see. The bytes 1 and 2 separate the properties of a classic record. */
+function messageGroupOf(groupId: string): string {
+  const bytes = utf8(groupId)
+  const fits = bytes.length <= COPIED_GROUP_BYTES_MAX && !bytes.includes(1) && !bytes.includes(2)
+  return fits ? groupId : sha256Hex(bytes)
 }
 
 function dueMsOf(

@@ -1,7 +1,7 @@
 /** How the leader admits, converts and deduplicates the requests of a batch. */
 import { expect, test, vi } from 'vitest'
 import { describeQueues } from '../../../src/admin/amqp-totals.ts'
-import { logIndex } from '../../../src/base/brand.ts'
+import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { proposeSteps } from '../../../src/broker/amqp/amqp-maintenance.ts'
@@ -135,9 +135,8 @@ test('a resent message is stored once, from any member and under a new leader', 
   const world = await AmqpWorld.start()
   const other = world.member('g/2')
   const [one, two] = [await world.open({ containerId: 'c' }), await other.open({ containerId: 'c' })]
-  await world.submit(resolveOf(one, 'q'))
-  const both = Promise.all([world.propose([sendOf(one, WITH_ID)]), other.propose([sendOf(two, WITH_ID)])])
-  expect(await world.sim.finish(both)).toEqual([[{ type: 'done' }], [{ type: 'done' }]])
+  await world.submit(sendOf(one, WITH_ID), { type: 'close', connection: one, isLost: true })
+  await other.send(two, [WITH_ID])
   world.sim.crash(new Prng(1))
   world.sim = await SimBroker.start({ after: world.sim })
   await world.send(await world.open({ containerId: 'c' }), [WITH_ID, 'other'])
@@ -145,7 +144,8 @@ test('a resent message is stored once, from any member and under a new leader', 
 })
 
 test('a second copy in one batch is stored if the first is refused', async () => {
-  const world = await AmqpWorld.start()
+  // Only below level 15 do two open connections have the same keys.
+  const world = await AmqpWorld.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => 14 } })
   const [old, fresh] = [await world.open({ containerId: 'c' }), await world.open({ containerId: 'c' })]
   const close = { type: 'close', connection: old, isLost: true } as const
   expect(await world.outcomes(close, sendOf(old, WITH_ID), sendOf(fresh, WITH_ID))).toEqual([
@@ -300,22 +300,25 @@ test('a user that creates all the temporaries it can leaves memory for another',
   expect(await world.outcomes(create(await world.open({ user: 'app' })))).toEqual(['created'])
 })
 
-test('sends to temporaries are bounded in each retention period, except the replies to a user who may send', async () => {
+test('sends to temporaries are bounded in each retention period, except replies to requests', async () => {
   const world = await AmqpWorld.start({
     retention: { hours: 0.001, bytes: 1_000_000, awayBytes: 0 },
     segmentBytes: 1 << 17,
   })
-  world.sim.broker.amqpMay = ({ user }, action) => user === action
+  world.sim.broker.amqpMay = ({ user }, action, topic) =>
+    action === 'Create' || (user === action && topic !== 'other')
   const [nobody, requester, responder] = [
     await world.open({ user: 'nobody' }),
     await world.open({ user: 'Pub' }),
     await world.open({ user: 'Sub' }),
   ]
-  const accepted = async (sender: number, connection: number): Promise<number> => {
+  const accepted = async (sender: number, connection: number, requestTopic?: string): Promise<number> => {
     const { address } = resultAs(
       (await world.submit({ type: 'createTemporary', connection, kind: 'topic' }))[0],
       'created',
     )
+    if (requestTopic !== undefined)
+      await world.send(connection, [{ body: '', reply_to: address }], requestTopic)
     const outcomes = await world.outcomes(
       ...Array.from({ length: 5 }, () => sendOf(sender, 'x'.repeat(4_000), address)),
     )
@@ -323,12 +326,15 @@ test('sends to temporaries are bounded in each retention period, except the repl
   }
   expect(await accepted(nobody, nobody)).toBe(2)
   expect([await accepted(nobody, requester), await accepted(responder, responder)]).toEqual([0, 0])
-  expect([await accepted(responder, requester), await accepted(requester, responder)]).toEqual([5, 5])
+  expect([await accepted(responder, requester), await accepted(responder, requester, 'other')]).toEqual([
+    0, 0,
+  ])
+  expect([await accepted(responder, requester, 'q'), await accepted(requester, responder)]).toEqual([5, 5])
   await world.sim.run(4_000, 100)
   expect(await accepted(nobody, nobody)).toBe(2)
 })
 
-test('names and message groups that break the shared rules do not reach the log', async () => {
+test('names that break the shared rules do not reach the log', async () => {
   const world = await AmqpWorld.start()
   const { connection } = await world.attach()
   const long = 'n'.repeat(30_000)
@@ -338,9 +344,6 @@ test('names and message groups that break the shared rules do not reach the log'
     { type: 'lookup', connection, subscription },
     attachOf(connection, { mode: 'subscription', subscription }),
     attachOf(connection, { address: `$temporary/${long}` }),
-    ...['g'.repeat(64), ' ', 'a\u0002TAGS\u0001b'].map((group) =>
-      sendOf(connection, { body: 'x', group_id: group }),
-    ),
   ]
   const propose = vi.spyOn(world.sim.broker.log, 'propose')
   expect(await world.outcomes(...requests)).toEqual(requests.map(() => like(/^invalid/)))

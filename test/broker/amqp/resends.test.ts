@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { DEDUPE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { UNNOTICED_LOSS_MS } from '../../../src/broker/amqp/resends.ts'
 import { LOST_PER_CLIENT_MAX } from '../../../src/broker/machine/amqp/lost-connections.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
@@ -64,10 +63,9 @@ test.each([
   expect(await stored(world, connection, message)).toBe(count)
 })
 
-test('connections of one container that stay open together do not repeat each other', async () => {
+test('connections of one container that are open together do not repeat each other', async () => {
   const world = await AmqpWorld.start()
   const pool = [await world.open({ containerId: 'c' }), await world.open({ containerId: 'c' })]
-  await stay(world, UNNOTICED_LOSS_MS)
   for (const connection of pool) expect(await stored(world, connection, JOB)).toBe(1)
 })
 

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import rhea, { type Message as AmqpMessage } from 'rhea'
 import { describe, expect, test } from 'vitest'
 import { millis } from '../../../src/base/brand.ts'
+import { sha256Hex } from '../../../src/base/encoding/sha256.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { messageGroupFault } from '../../../src/base/text/request-rules.ts'
@@ -19,6 +20,7 @@ import {
 } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { TopicView } from '../../../src/broker/machine/view.ts'
+import { selectorFieldsOf } from '../../../src/broker/message/amqp-fields.ts'
 import { outgoingOf } from '../../../src/broker/message/amqp-outgoing.ts'
 import { senderOf } from '../../../src/broker/message/amqp-part.ts'
 import { destinationOf } from '../../../src/broker/message/amqp-sections.ts'
@@ -202,6 +204,21 @@ describe('the stored header', () => {
     const { stored, groupHash } = storeTransfer(encode({ group_id: 'g' }), CONTEXT)
     expect(readStoredHeader(stored)).toMatchObject({ messageType: MESSAGE_TYPE_FIFO, hash })
     expect(groupHash).toBe(Number(BigInt.asUintN(32, hash)))
+  })
+
+  test.each([
+    ['is long', 'g'.repeat(8_192), false],
+    ['is blank', ' \t', false],
+    ['would displace classic properties', 'g'.repeat(8_193), true],
+    ['would add a classic property', 'a\u0002TAGS\u0001b', true],
+  ])('a group id that %s is kept for AMQP and is safe for other protocols', (_, id, isHashed) => {
+    const { stored } = storeTransfer(encode({ group_id: id }), CONTEXT)
+    const { headerBytes, systemStart, systemLength } = readStoredHeader(stored) ?? expect.fail()
+    const system = Buffer.from(stored)
+      .subarray(headerBytes + systemStart)
+      .subarray(0, systemLength)
+    expect(system.includes(isHashed ? sha256Hex(Buffer.from(id)) : id)).toBe(true)
+    expect(selectorFieldsOf(stored).get('JMSXGroupID')).toBe(id)
   })
 
   test('the priority is 4 by default, and is the type of the message only in a PRIORITY topic', () => {

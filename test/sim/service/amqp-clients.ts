@@ -132,7 +132,7 @@ export class AmqpClients {
     const repeats = !cluster.settings.faults.has('clockStepOfAll')
     let pending: string | undefined
     while (isSending())
-      await withConnection(this.#context, { containerId: name }, async (session) => {
+      await withConnection(this.#context, { containerId: name, ...SOLE }, async (session) => {
         const link = await session.sender(INPUT)
         while (isSending() && link.detached === undefined) {
           const key =
