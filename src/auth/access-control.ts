@@ -8,12 +8,14 @@ import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { ForwardedCaller } from '../rpc/service.ts'
 import type { AuditLog } from './audit-log.ts'
+import { type Catalog, CreationShares } from './creation-shares.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText, lists } from './permission.ts'
 import { Principal, type Realm } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
 import { isProofOf, secretProof } from './secret-proof.ts'
 import { CLOCK_SKEW_MS_MAX } from './signed-time.ts'
+import { WritePacer } from './write-pacer.ts'
 
 /** A user from a file of this member. */
 export interface LocalUser {
@@ -33,6 +35,8 @@ export interface AccessSettings {
 
 export interface AccessControlOptions extends Realm {
   readonly directory: UserDirectory
+  /** Absent where there are no topics. */
+  readonly catalog?: Catalog | undefined
   /** Whether this member knows a leader and has applied what the group had committed a moment ago. */
   readonly isCurrent: () => boolean
   readonly clock: Clock
@@ -60,6 +64,8 @@ const STALE_SIGNATURE = `the signed time differs from this member's clock by mor
 export class AccessControl {
   readonly clock: Clock
   readonly audit: AuditLog
+  readonly pacer: WritePacer
+  readonly #creations: CreationShares | undefined
   readonly #options: AccessControlOptions
   /** Verified in place of a missing secret, so that an unknown user costs as much time as a known one. */
   readonly #decoySecret = randomBytes(24).toString('base64')
@@ -75,6 +81,8 @@ export class AccessControl {
     this.#options = options
     this.clock = options.clock
     this.audit = options.audit
+    this.pacer = new WritePacer(options.clock)
+    this.#creations = options.catalog && new CreationShares(options.catalog, options.clock)
     this.#directoryVersion = options.directory.version
     this.configure(options.settings)
   }
@@ -207,6 +215,19 @@ export class AccessControl {
       return principal.isOf(user) ? principal : new Principal(user, secret, principal.host, this.#options)
     }
     return new AccessRefusal('unauthenticated', REVOKED, principal.name)
+  }
+
+  /** The user whose shares limit a caller. Empty for a super user, who must be able to work on a full member. */
+  chargedUser(principal: Principal | undefined): string {
+    return this.#mode === 'enforce' && principal?.isSuper === false ? principal.name : ''
+  }
+
+  /** As `may` for a Create permission, and within the user's share of the topics or consumer groups. */
+  mayAutoCreate(principal: Principal | undefined, permission: Permission): boolean {
+    if (!this.may(principal, permission)) return false
+    if (principal === undefined || this.chargedUser(principal) === '') return true
+    const { type, name = '' } = permission.resource
+    return this.#creations?.hasRoom(principal, type === 'Group' ? type : 'Topic', name) ?? true
   }
 
   /** Whether a caller has a permission under the current users, however long ago it was authenticated. */

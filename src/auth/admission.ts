@@ -7,7 +7,7 @@ import { failureOfRefusal, MethodGate } from './method-gate.ts'
 import { AccessRefusal } from './refusal.ts'
 import type { AccessRules } from './rule.ts'
 
-/** For `RpcServerOptions.admit`. It only refuses early: `guard` makes the full decision whatever this one was. */
+/** For `RpcServerOptions.admit`. It applies the share of connections, and `guard` makes the full access decision. */
 export function admission(methods: readonly Method[], rules: AccessRules, control: AccessControl): Admit {
   const gates = new Map(
     methods.map((method) => [
@@ -15,12 +15,15 @@ export function admission(methods: readonly Method[], rules: AccessRules, contro
       { method, gate: new MethodGate(control, method.path, rules.get(method.path)) },
     ]),
   )
-  return (context, path) => {
+  return (context, path, assign) => {
     const known = control.mode === 'off' ? undefined : gates.get(path)
     if (known === undefined || known.gate.rule?.requires === 'open') return 'anonymous'
     const { method, gate } = known
     const caller = authenticateCall(control, context)
-    if (!(caller instanceof AccessRefusal)) return 'authenticated'
+    if (!(caller instanceof AccessRefusal)) {
+      const excess = assign?.(control.chargedUser(caller))
+      return excess === undefined ? 'authenticated' : new RequestRefused('busy', excess)
+    }
     if (control.mode === 'log') return 'anonymous'
     // Only the guard can put this refusal into a response. Until then, the call has the budgets of an anonymous one.
     if (gate.rule?.refusal !== undefined && !('notTaken' in method)) return 'anonymous'

@@ -42,6 +42,11 @@ export class Principal {
     return { user: this.name, address: this.host, proof: secretProof(this.#user, this.#secret) }
   }
 
+  /** Whether any entry allows Pub or Sub. */
+  get mayPubOrSub(): boolean {
+    return this.isSuper || this.#entries.some(allowsPubOrSub)
+  }
+
   /** A super user has every permission. */
   may(permission: Permission): boolean {
     return this.isSuper || grants(this.#entries, this.#cluster, permission, this.#derivations)
@@ -56,4 +61,8 @@ export class Principal {
   isOf(user: User): boolean {
     return user === this.#user
   }
+}
+
+function allowsPubOrSub({ decision, actions }: PolicyEntry): boolean {
+  return decision === 'Allow' && (actions.includes('Pub') || actions.includes('Sub'))
 }

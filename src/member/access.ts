@@ -3,6 +3,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { AccessControl, type AccessSettings, type LocalUser } from '../auth/access-control.ts'
 import { AuditLog } from '../auth/audit-log.ts'
+import type { Catalog } from '../auth/creation-shares.ts'
 import { Freshness, type ReadBarrier } from '../auth/freshness.ts'
 import { onSome, onTopic } from '../auth/permission.ts'
 import { Principal } from '../auth/principal.ts'
@@ -73,6 +74,7 @@ export interface MemberAccessOptions {
   readonly config: BrokerConfig
   readonly directory: UserDirectory
   readonly findOrigin?: FindOrigin
+  readonly catalog?: Catalog
   readonly barrier: ReadBarrier
   readonly clock: Clock
   readonly logger: Logger
@@ -94,6 +96,7 @@ export class MemberAccess {
       isCurrent: () => this.#freshness.isCurrent,
       cluster: config.cluster,
       findOrigin: options.findOrigin,
+      catalog: options.catalog,
       clock,
       audit: setup.audit,
       settings: this.#settings(),
@@ -115,10 +118,9 @@ export class MemberAccess {
   /** Whether a client that any member has authenticated has a permission on a topic, or without one on any topic. */
   mayUseTopic(user: string, peerAddress: string, action: Action, topic: string | undefined): boolean {
     const principal = this.control.principalOf(user, hostOf(peerAddress))
-    return (
-      principal instanceof Principal &&
-      principal.may(topic === undefined ? onSome('Topic', action) : onTopic(topic, action))
-    )
+    if (!(principal instanceof Principal)) return false
+    const permission = topic === undefined ? onSome('Topic', action) : onTopic(topic, action)
+    return action === 'Create' ? this.control.mayAutoCreate(principal, permission) : principal.may(permission)
   }
 
   /** The security notes that `status` shows. */

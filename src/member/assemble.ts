@@ -15,6 +15,7 @@ import { planMemory } from '../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { groupOrigin } from '../broker/access/group-origin.ts'
 import { Broker, type BrokerEvents } from '../broker/broker.ts'
+import { catalogOf } from '../broker/catalog/auto-creation.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { sentCount } from '../broker/machine/index.ts'
 import type { BrokerConfig } from '../config/config.ts'
@@ -223,6 +224,7 @@ export async function assemble(
     config,
     directory: machine.users,
     findOrigin: (group) => groupOrigin(machine, group),
+    catalog: (type, name) => catalogOf(machine, type, name),
     barrier,
     clock,
     logger: logger.child({ part: 'access' }),

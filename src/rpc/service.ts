@@ -94,7 +94,10 @@ export interface CallContext {
 export type Admission = 'authenticated' | 'anonymous' | GrpcFailure
 
 /** Runs on the request headers, before any of the body is buffered. The handler gets the same `context` object. */
-export type Admit = (context: CallContext, path: string) => Admission
+export type Admit = (context: CallContext, path: string, assign?: Assign) => Admission
+
+/** Charges a connection that has not authenticated yet to a user. Returns the refusal beyond that user's share. */
+export type Assign = (user: string) => string | undefined
 
 /** One request, one response. */
 export type UnaryMethod = (context: CallContext, request: Buffer) => Promise<Uint8Array>

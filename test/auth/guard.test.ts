@@ -141,6 +141,9 @@ test('admission refuses an unknown caller at the headers, only when enforcing', 
   world.put('ann')
   const admit = admission([echo], new Map([[path, PUB]]), world.control)
   expect(admit(world.call('ann'), path)).toBe('authenticated')
+  expect(admit(world.call('ann'), path, (user) => `no share for ${user}`)).toMatchObject({
+    message: 'no share for ann',
+  })
   expect(admit(world.call('ann', 'wrong'), path)).toMatchObject({ code: GrpcCode.UNAUTHENTICATED })
   world.control.configure({ mode: 'log' })
   expect(admit(world.call('ann', 'wrong'), path)).toBe('anonymous')

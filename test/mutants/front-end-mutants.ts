@@ -174,11 +174,7 @@ export const FRONT_END_MUTANTS = [
     ['does not verify the body of a Remoting request', '.update(values).update(body)', '.update(values)'],
   ]),
   ...mutantsOf('remoting/server/access.ts', null, [
-    [
-      'lets a user without Create create names',
-      'resource.type === type && !this.may(',
-      'resource.type !== type && !this.may(',
-    ],
+    ['lets a user without Create create names', 'resource.type === type &&', 'resource.type !== type &&'],
     [
       'delivers a long poll after a revocation',
       'current : this.#control.authorize(current, this.#needs))',

@@ -17,6 +17,7 @@ const allowed = (): undefined => undefined
 export const AMQP_ALLOW_ALL: Permissions = {
   user: '',
   isSuspended: false,
+  pace: () => undefined,
   targetFault: allowed,
   admit: allowed,
   sourceFault: allowed,

@@ -16,6 +16,7 @@ export const ALLOW_ALL: Permissions = {
   user: '',
   isSuspended: false,
   admit: allowed,
+  pace: () => undefined,
   willFault: allowed,
   subscribeFault: allowed,
   review: allowed,

@@ -29,6 +29,10 @@ export class ClientPermissions implements Permissions {
     return this.#access.isSuspended
   }
 
+  pace(bytes: number): void {
+    this.#access.pace(bytes)
+  }
+
   targetFault(address: string): Fault | undefined {
     return faultOf(this.#access.check('amqp/attach', toSend(address)))
   }

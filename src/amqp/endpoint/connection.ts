@@ -62,6 +62,7 @@ export class Connection implements HeldConnection {
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#writer = new FrameWriter(this.#output, shared.work, this.#fail)
     this.#requests = new Requests(shared, {
+      submitted: (bytes) => this.#handshake.permissions?.pace(bytes),
       answered: () => this.#answered(),
       ended: () => this.#abort(CONNECTION_ENDED),
       failed: (error) => this.#abort(faultOfError(error)),

@@ -29,8 +29,10 @@ export type SaslStep =
 export interface Permissions {
   /** Empty without access control. */
   readonly user: string
-  /** The member may have missed a revocation. Meanwhile nothing is read from the client or delivered to it. */
+  /** The member may have missed a revocation, or the user is being paced. Meanwhile nothing is read or delivered. */
   readonly isSuspended: boolean
+  /** Charges the estimated size of a request to the rate of a user who has neither Pub nor Sub. */
+  pace(bytes: number): void
   /** Checks the target of a sending client. */
   targetFault(address: string): Fault | undefined
   /** Checks one message, and charges the quotas. */

@@ -10,6 +10,8 @@ const REQUEST_BYTES = 256
 const SETTLEMENT_BYTES = 64
 
 export interface RequestsHost {
+  /** A request of this estimated size goes to the log. */
+  submitted(bytes: number): void
   /** A request has its result. */
   answered(): void
   /** The log has ended the connection, or the outcome of a request is unknown. No later request may be answered. */
@@ -49,6 +51,8 @@ export class Requests {
     const bytes = bytesOf(request)
     // A link can end while its connection remains, and the `close` of an ended connection has nothing left to do.
     const expectsEnded = request?.type === 'take' || request?.type === 'detach' || request?.type === 'close'
+    // `TemporaryAllowance` bounds the bytes of messages.
+    if (request !== undefined) this.#host.submitted(bytes - messageBytesOf(request))
     this.#count++
     this.#bytes += bytes
     const settle = (result: Result): void => this.#settle(bytes, expectsEnded, result, done)
@@ -99,6 +103,11 @@ export class Requests {
 
 export function bytesOfMessage({ address, bytes }: Transfer): number {
   return REQUEST_BYTES + address.length + bytes.length
+}
+
+function messageBytesOf(request: Request): number {
+  if (request.type === 'send') return request.message.bytes.length
+  return request.type === 'commit' ? request.messages.reduce((sum, { bytes }) => sum + bytes.length, 0) : 0
 }
 
 function bytesOf(request: Request | undefined): number {

@@ -4,7 +4,7 @@
  */
 import { type AccessControl, CURRENT_WAIT_MS_MAX } from '../../auth/access-control.ts'
 import type { Permission } from '../../auth/permission.ts'
-import type { Principal } from '../../auth/principal.ts'
+import { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { Aborter } from '../../base/signal.ts'
 import type { ClientConnection } from '../quotas/quota.ts'
@@ -71,7 +71,18 @@ export class ClientAccess implements ClientConnection {
   }
 
   get isSuspended(): boolean {
-    return this.#context.access.isBehind
+    return this.#context.access.isBehind || this.#isPaced
+  }
+
+  /** Whether the user has exceeded the rate of `WritePacer`. */
+  get #isPaced(): boolean {
+    const caller = this.#current()
+    return caller instanceof Principal && this.#context.access.pacer.mustWait(caller)
+  }
+
+  pace(bytes: number): void {
+    const { mode, pacer } = this.#context.access
+    if (mode === 'enforce' && this.#caller instanceof Principal) pacer.charge(this.#caller, bytes)
   }
 
   check(method: string, needs: readonly Permission[]): AccessFault | undefined {

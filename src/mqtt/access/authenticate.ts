@@ -1,6 +1,6 @@
 /** Who an MQTT client is: the user of its password, or a device that its certificate names. */
 import { mqttCredentials } from '../../auth/mqtt-password.ts'
-import type { Principal } from '../../auth/principal.ts'
+import { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import type { MqttConfig } from '../../config/config.ts'
 import { type AccessContext, identifyClient } from '../../core/holder/client-access.ts'
@@ -14,6 +14,8 @@ export interface AuthenticatorOptions extends PermissionsContext {
   readonly config: { readonly mqtt?: Pick<MqttConfig, 'certificateUser'> | undefined }
 }
 
+/** The estimated size of a connect and its close in the log. */
+const CONNECT_BYTES = 512
 const OTHER_CLIENT_ID = new AccessRefusal(
   'unauthenticated',
   'without a password, the client id must be the common name of the client certificate',
@@ -34,6 +36,14 @@ export function authenticator(options: AuthenticatorOptions): Authenticate {
         : OTHER_CLIENT_ID
     }
     const caller = await identifyClient(access, { address: client.host, method: 'mqtt/CONNECT' }, identify)
+    if (caller instanceof Principal && access.mode === 'enforce') {
+      if (access.pacer.mustWait(caller))
+        return {
+          reason: 'busy',
+          text: `user "${caller.name}" has neither Pub nor Sub, and exceeds its request rate`,
+        }
+      access.pacer.charge(caller, CONNECT_BYTES + clientId.length)
+    }
     if (!(caller instanceof AccessRefusal))
       return new ClientPermissions(options, { ...client, hasSecret: deviceUser === undefined }, caller)
     if (caller.reason === 'unavailable') return { reason: 'unavailable', text: caller.message }

@@ -35,6 +35,10 @@ export class ClientPermissions implements Permissions {
     return this.#access.isSuspended
   }
 
+  pace(bytes: number): void {
+    this.#access.pace(bytes)
+  }
+
   admit(name: string, { payload, properties }: Content): Fault | undefined {
     const { quotas, broker } = this.#context
     const fault = this.#access.checkPublish('mqtt/PUBLISH', name, this.#toPublish)

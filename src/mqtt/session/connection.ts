@@ -83,6 +83,7 @@ export class Connection implements HeldConnection {
     this.#memory = new ConnectionMemory(shared.memory, shared.clock, () => this.#abort(NO_MEMORY))
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#requests = new Requests(shared, {
+      submitted: (bytes) => this.#established?.permissions.pace(bytes),
       answered: () => this.#answered(),
       failed: (error) => this.#abort(faultOfError(error)),
     })

@@ -13,8 +13,10 @@ export type Authenticate = (
 export interface Permissions {
   /** The owner of the session; empty without access control. */
   readonly user: string
-  /** The member may have missed a revocation. Meanwhile nothing is read from the client or delivered to it. */
+  /** The member may have missed a revocation, or the user is being paced. Meanwhile nothing is read or delivered. */
   readonly isSuspended: boolean
+  /** Charges the estimated size of a request to the rate of a user who has neither Pub nor Sub. */
+  pace(bytes: number): void
   /** Also charges the quotas. */
   admit(name: string, content: Content): Fault | undefined
   willFault(name: string): Fault | undefined

@@ -15,6 +15,8 @@ const OPERATION_BYTES = 256
 const STORED_FORMS = 4
 
 export interface RequestsHost {
+  /** A request of this estimated size goes to the log. */
+  submitted(bytes: number): void
   /** A request has its result. */
   answered(): void
   /** The connection must close without another answer. */
@@ -56,6 +58,7 @@ export class Requests {
     if (this.isCancelled) return done(ENDED)
     const { stream, memory } = this.#shared
     const bytes = bytesOf(operation)
+    if (operation !== undefined) this.#host.submitted(bytes)
     this.#count++
     this.#bytes += bytes
     const settle = (result: Result): void => this.#settle(bytes, result, done)

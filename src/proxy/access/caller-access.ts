@@ -96,7 +96,7 @@ export class CallerAccess {
     const isConfined =
       create === undefined
         ? WITH_RECEIPT_HANDLES.has(head.method)
-        : !this.#control.may(caller.principal, create(request))
+        : !this.#control.mayAutoCreate(caller.principal, create(request))
     return isConfined ? { ...head, isConfined } : head
   }
 }

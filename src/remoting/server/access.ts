@@ -48,13 +48,15 @@ export class Caller {
     return this.#control.mode === 'enforce'
   }
 
-  /** Whether the caller lacks Create on what the request could create: its groups, or else its topics. */
+  /** Whether the caller lacks Create or a share for what the request could create: its groups, or else its topics. */
   get isConfined(): boolean {
     const needs = this.#needs
     if (needs === 'superUser') return false
     const type = needs.some(({ resource }) => resource.type === 'Group') ? 'Group' : 'Topic'
     return needs.some(
-      ({ resource }) => resource.type === type && !this.may({ actions: ['Create'], resource }),
+      ({ resource }) =>
+        resource.type === type &&
+        !this.#control.mayAutoCreate(this.principal, { actions: ['Create'], resource }),
     )
   }
 

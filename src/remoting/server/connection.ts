@@ -52,7 +52,7 @@ export interface ConnectionHost {
 }
 
 /** The limits of the port that accepted the connection. */
-export type PortGate = Pick<AcceptedConnection, 'admitRequest' | 'authenticated' | 'received'>
+export type PortGate = Pick<AcceptedConnection, 'admitRequest' | 'assign' | 'authenticated' | 'received'>
 
 let lastId = 0
 

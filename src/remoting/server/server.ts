@@ -273,6 +273,8 @@ export class RemotingServer implements ConnectionHost {
     const { access } = this.#options
     if (access === undefined || access.mode === 'off') return undefined
     const caller = Caller.of(access, command, connection.peer.host, connection.principal)
+    const excess = connection.gate.assign(access.chargedUser(caller.principal))
+    if (excess !== undefined) throw new BrokerError('BUSY', excess)
     if (caller.principal !== undefined) connection.authenticated(caller.principal)
     return caller
   }

@@ -2,6 +2,7 @@
 import type { AccessControl } from '../../auth/access-control.ts'
 import { onGroup, type Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
+import { Holdings, overShare, type Owner } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Command, Connection, EntryCall, PeerAddress } from '../api.ts'
@@ -48,6 +49,8 @@ export type Registrant = Pick<EntryCall, 'connection' | 'principal'>
 type Library = Pick<Command, 'language' | 'version'>
 
 interface Session {
+  /** The user of its first request, who is charged for its registrations. */
+  readonly owner: Owner
   readonly connection: Connection
   readonly library: Library
   readonly connectedMono: number
@@ -75,6 +78,7 @@ export class Registrations {
   readonly #byConsumerGroup = new Map<string, Set<Session>>()
   // Rule: the sum of the lengths of all producer groups, topics and consumers in `#sessions`.
   #length = 0
+  readonly #holdings = new Holdings()
 
   constructor(options: RegistrationsOptions) {
     this.#options = options
@@ -90,7 +94,7 @@ export class Registrations {
     }
     for (const data of heartbeat.consumerDataSet) this.#addConsumer(session, data)
     for (const { groupName } of heartbeat.producerDataSet) {
-      if (!this.#admits(session.producers, groupName)) throw limitReached()
+      if (!this.#admits(session, session.producers, groupName)) throw limitReached()
       session.producers.set(groupName, session.heardMono)
     }
   }
@@ -99,9 +103,9 @@ export class Registrations {
   noteSend(call: Registrant, library: Library, producerGroup: string, topic: string): void {
     const session = this.#touch(call, library)
     if (session === undefined) return
-    if (this.#admits(session.producers, producerGroup))
+    if (this.#admits(session, session.producers, producerGroup))
       session.producers.set(producerGroup, session.heardMono)
-    if (this.#admits(session.topics, topic)) session.topics.add(topic)
+    if (this.#admits(session, session.topics, topic)) session.topics.add(topic)
   }
 
   /** A client can only unregister what its own connection registered. */
@@ -183,21 +187,23 @@ export class Registrations {
     return this.#options.access?.mayReceive(principal, ...needs) ?? true
   }
 
-  #userOf({ principal }: Session): string | undefined {
+  #userOf({ principal }: Pick<Session, 'principal'>): string | undefined {
     return this.#options.access?.mode === 'enforce' ? principal?.name : undefined
   }
 
   #touch({ connection, principal }: Registrant, library: Library): Session | undefined {
     if (connection.isClosed) return undefined
-    const session = this.#sessions.get(connection) ?? this.#open(connection, library)
+    const session =
+      this.#sessions.get(connection) ?? this.#open(connection, library, this.#userOf({ principal }))
     session.heardMono = this.#options.clock.mono()
     session.principal = principal
     return session
   }
 
-  #open(connection: Connection, { language, version }: Library): Session {
+  #open(connection: Connection, { language, version }: Library, user = ''): Session {
     const mono = this.#options.clock.mono()
     const session: Session = {
+      owner: { user, clientId: '' },
       connection,
       library: { language: language.slice(0, NAME_LENGTH_MAX), version },
       connectedMono: mono,
@@ -219,29 +225,39 @@ export class Registrations {
       this.#removeConsumer(session, group)
       this.onDisconnect?.(group, idOf(session))
     }
-    for (const name of [...session.producers.keys(), ...session.topics]) this.#length -= name.length
+    for (const name of [...session.producers.keys(), ...session.topics]) this.#charge(session, -name.length)
   }
 
   /** Whether `names` has or may get the name. A new one is counted, so the caller must add it. */
-  #admits(names: ReadonlySet<string> | ReadonlyMap<string, unknown>, name: string): boolean {
+  #admits(
+    session: Session,
+    names: ReadonlySet<string> | ReadonlyMap<string, unknown>,
+    name: string,
+  ): boolean {
     if (names.has(name)) return true
     if (names.size >= GROUPS_PER_CONNECTION_MAX || name.length > NAME_LENGTH_MAX) return false
-    if (this.#length + name.length > REGISTERED_LENGTH_MAX) return false
-    this.#length += name.length
+    return this.#charge(session, name.length)
+  }
+
+  /** False if the growth exceeds the limit or the user's share. A release always succeeds. */
+  #charge({ owner }: Session, growth: number): boolean {
+    const demand = { capacity: REGISTERED_LENGTH_MAX, total: this.#length, growth }
+    if (growth > 0 && overShare(demand, owner, this.#holdings) !== undefined) return false
+    this.#length += growth
+    this.#holdings.add(owner, growth)
     return true
   }
 
   #removeProducer(session: Session, group: string): void {
-    if (session.producers.delete(group)) this.#length -= group.length
+    if (session.producers.delete(group)) this.#charge(session, -group.length)
   }
 
   #addConsumer(session: Session, data: ConsumerData): void {
     const group = data.groupName
     const known = session.consumers.get(group)
-    const length = this.#length + lengthOf(data) - (known === undefined ? 0 : lengthOf(known.data))
+    const growth = lengthOf(data) - (known === undefined ? 0 : lengthOf(known.data))
     const isFull = known === undefined && session.consumers.size >= GROUPS_PER_CONNECTION_MAX
-    if (isFull || length > REGISTERED_LENGTH_MAX) throw limitReached()
-    this.#length = length
+    if (isFull || !this.#charge(session, growth)) throw limitReached()
     session.consumers.set(group, { data, heardMono: session.heardMono })
     if (known !== undefined) return
     this.#byConsumerGroup.set(group, (this.#byConsumerGroup.get(group) ?? new Set<Session>()).add(session))
@@ -250,7 +266,7 @@ export class Registrations {
   #removeConsumer(session: Session, group: string): void {
     const known = session.consumers.get(group)
     if (known === undefined) return
-    this.#length -= lengthOf(known.data)
+    this.#charge(session, -lengthOf(known.data))
     session.consumers.delete(group)
     const sessions = this.#byConsumerGroup.get(group)
     sessions?.delete(session)
@@ -269,7 +285,7 @@ function lengthOf({ groupName, subscriptionDataSet }: ConsumerData): number {
 }
 
 function limitReached(): BrokerError {
-  const limits = `${GROUPS_PER_CONNECTION_MAX} groups per connection or ${REGISTERED_LENGTH_MAX} characters per member`
+  const limits = `${GROUPS_PER_CONNECTION_MAX} groups per connection or ${REGISTERED_LENGTH_MAX} characters per member, of which each user has a share`
   return new BrokerError('LIMIT_REACHED', `the client's registrations exceed the limit of ${limits}`)
 }
 

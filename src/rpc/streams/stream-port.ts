@@ -153,7 +153,7 @@ export class StreamPort<Reader extends StreamReader> {
         const text = isExcluded ? `this port requires ${only}` : gate.admitRequest(false)
         return text === undefined ? undefined : { type: 'forbidden', text }
       },
-      assign: (user) => (user === '' || gate.socket.destroyed ? undefined : limit.assign(gate.socket, user)),
+      assign: gate.assign,
       authenticated: () => gate.authenticated(),
     }
   }

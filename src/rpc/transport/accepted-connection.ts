@@ -1,5 +1,6 @@
 /** One accepted socket, from the accept until it closes: which calls it may make, and under which budgets. */
 import type { Socket } from 'node:net'
+import type { ConnectionLimit } from '../limits/connection-limit.ts'
 import {
   type BudgetedConnection,
   type ConnectionBudget,
@@ -7,7 +8,7 @@ import {
   OPEN_REQUEST_BYTES_MAX,
   type UnauthenticatedConnections,
 } from '../limits/unauthenticated.ts'
-import { type Admit, type CallContext, GrpcCode, GrpcFailure } from '../service.ts'
+import { type Admit, type Assign, type CallContext, GrpcCode, GrpcFailure } from '../service.ts'
 import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
 import type { TlsMode } from './port-gate.ts'
 import { RequestRefused } from './request-refused.ts'
@@ -18,6 +19,8 @@ export interface AdmissionPolicy {
   readonly admit: Admit | undefined
   readonly isEnforcing: () => boolean
   readonly tlsMode: () => TlsMode
+  /** `undefined` for connections beyond the limit, which hold no slot. */
+  readonly limit: Pick<ConnectionLimit, 'assign'> | undefined
   readonly unauthenticated: UnauthenticatedConnections
 }
 
@@ -72,7 +75,7 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
 
   admit(context: CallContext, path: string): GrpcFailure | RestrictedCall | undefined {
     if (this.#budget?.countCall() === false) return tooManyCalls()
-    const admission = this.#tlsRefusal ?? this.#policy.admit?.(context, path) ?? 'anonymous'
+    const admission = this.#tlsRefusal ?? this.#policy.admit?.(context, path, this.assign) ?? 'anonymous'
     if (typeof admission !== 'string') return admission
     if (admission === 'authenticated') this.#isAuthenticated = true
     if (this.#budget !== undefined) this.review()
@@ -86,6 +89,12 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
     if (isOpen && this.#budget?.beginOpenCall() === true) this.#budget.endOpenCall()
     return undefined
   }
+
+  /** A refused connection keeps the budgets of an unauthenticated one, so it yields its slot to a new client. */
+  readonly assign: Assign = (user) =>
+    user === '' || this.#isAuthenticated || this.socket.destroyed
+      ? undefined
+      : this.#policy.limit?.assign(this.socket, user)
 
   /** A request of a protocol other than gRPC had valid credentials. */
   authenticated(): void {

@@ -67,10 +67,15 @@ export class Acceptor {
     this.#policy = {
       admit,
       isEnforcing,
+      limit: options.limit,
       tlsMode: () => this.#tls?.mode ?? defaultMode,
       unauthenticated: new UnauthenticatedConnections(clock, logger),
     }
-    this.#overflowPolicy = { ...this.#policy, unauthenticated: new UnauthenticatedConnections(clock, logger) }
+    this.#overflowPolicy = {
+      ...this.#policy,
+      limit: undefined,
+      unauthenticated: new UnauthenticatedConnections(clock, logger),
+    }
     const keepAlive = { keepAlive: true, keepAliveInitialDelay: options.keepAliveMs }
     this.#listener = createServer({ noDelay: true, ...keepAlive }, (socket) => this.#admit(socket))
   }

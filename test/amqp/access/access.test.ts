@@ -13,6 +13,7 @@ import type { Source } from '../../../src/broker/machine/amqp/operations.ts'
 import { Quotas, type QuotasOptions } from '../../../src/core/quotas/quotas.ts'
 import { World } from '../../auth/support/world.ts'
 import { QuietLogger, settle } from '../../support/manual-clock.ts'
+import { admitting, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 
 const SCRAM = 'SCRAM-SHA-256'
 const DENIED = 'amqp:unauthorized-access'
@@ -298,4 +299,15 @@ describe('quotas', () => {
     first.close()
     expect(second.admit('a', 1)).toBeUndefined()
   })
+})
+
+test('the attaches of a user without Pub or Sub wait for their rate', async () => {
+  const scene = new Scene()
+  const permissions = await scene.connect()
+  const amqp = await SimEndpoint.start()
+  const session = await amqp.session({ at: amqp.addHolder({ authenticate: admitting(permissions) }) })
+  for (let count = 0; count < 100 && !permissions.isSuspended; count++) await session.sender(TEMPORARY)
+  expect(permissions.isSuspended).toBe(true)
+  scene.world.clock.advance(2_000)
+  expect((await session.sender(TEMPORARY)).condition).toBe('amqp:not-found')
 })

@@ -22,6 +22,8 @@ export class World implements UserDirectory {
   hasEverHadUsers: boolean
   isCurrent = true
   version = 0
+  /** The topics or groups of a catalog with room for 34. */
+  readonly catalog: { name: string }[] = []
   readonly #users = new Map<string, User>()
 
   constructor(
@@ -37,6 +39,7 @@ export class World implements UserDirectory {
       directory: this,
       isCurrent: () => this.isCurrent,
       cluster: 'main',
+      catalog: () => ({ capacity: 34, total: this.catalog.length, items: this.catalog }),
       clock,
       audit,
       settings,

@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { type AccessSettings, CURRENT_WAIT_MS_MAX } from '../../../src/auth/access-control.ts'
+import { MQTT_IN_FLIGHT_MAX } from '../../../src/base/mqtt/mqtt-limits.ts'
 import { revokedWillsJob } from '../../../src/mqtt/access/revoked-wills.ts'
 import { Quotas, type QuotasOptions } from '../../../src/core/quotas/quotas.ts'
 import { authenticator } from '../../../src/mqtt/access/authenticate.ts'
@@ -296,6 +297,42 @@ describe('revocation', () => {
     expect(suspensions()).toEqual([expect.stringContaining('news'), ''])
     world.put('fleet', [OWN, 'Sub Topic:news'])
     expect(await device.receive(3)).toEqual(['own', 'in flight', 'backlog'])
+  })
+
+  test('a suspended subscription with a full window does not block the others', async () => {
+    const { mqtt, world, observer } = await start()
+    const options = as('fleet', '17', PERSISTENT)
+    world.put('fleet', [OWN, 'Sub Topic:news'])
+    const first = await mqtt.connect(options)
+    first.acknowledges = false
+    for (const filter of ['news/#', 'cars/17/#']) await first.subscribe(filter, { qos: 2 })
+    const news = Array.from({ length: MQTT_IN_FLIGHT_MAX }, (_, at) => String(at))
+    for (const text of news) await observer.publish('news/a', text)
+    await first.receive(news.length)
+    await first.disconnect()
+    world.put('fleet', [OWN])
+    const device = await mqtt.connect(options)
+    await observer.publish('cars/17/a', 'own', { qos: 2 })
+    expect(await device.receive(1)).toEqual(['own'])
+    world.put('fleet', [OWN, 'Sub Topic:news'])
+    expect(await device.receive(news.length + 1)).toEqual(['own', ...news])
+  })
+
+  test('the requests and connects of a user without Pub or Sub are paced', async () => {
+    const { mqtt, world, codeOf } = await start()
+    world.put('nobody', [])
+    for (const user of ['fleet', 'nobody']) {
+      const client = await mqtt.connect(as(user, user))
+      client.send({
+        cmd: 'unsubscribe',
+        messageId: 1,
+        unsubscriptions: Array.from({ length: 200 }, () => 'a'),
+      })
+      await client.next('unsuback')
+    }
+    expect([await codeOf(as('fleet', '1')), await codeOf(as('nobody', '2'))]).toEqual([0, REASON.busy])
+    await mqtt.run(4_000, 100)
+    expect(await codeOf(as('nobody', '2'))).toBe(0)
   })
 
   test('a share serves its other members while one is suspended, and keeps its backlog if it has none', async () => {

@@ -199,6 +199,20 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     expect(seen.map(({ connection }) => connection === seen[0]?.connection)).toEqual([true, true, false])
   })
 
+  test('one user leaves a connection for another', async () => {
+    const { server } = await start({
+      connectionsMax: 16,
+      admit: (context, _, assign) => {
+        const excess = assign?.(context.metadata('user') ?? '')
+        return excess === undefined ? 'authenticated' : new RequestRefused('busy', excess)
+      },
+    })
+    const callAs = (user: string): Promise<Result> => call(sessionTo(server), '/t/Unary', { user })
+    for (let count = 0; count < 15; count++) expect((await callAs('a')).code).toBe(status.OK)
+    expect((await callAs('a')).message).toContain('share')
+    expect((await callAs('b')).code).toBe(status.OK)
+  })
+
   test('open calls are small and few until the connection authenticates', async () => {
     const { server, seen, budget } = await start()
     const session = sessionTo(server)
