@@ -66,14 +66,14 @@ export class FailoverClient<Calls extends CallTypes> {
   ): Promise<T> {
     let last: BrokerError | undefined
     let outcome: Outcome = 'none'
-    let refusals = 0
+    const refusals: BrokerError[] = []
     for (let tried = 0; tried < this.addresses.length; tried++) {
       const at = (this.#preferred + tried) % this.addresses.length
       const address = this.addresses[at] ?? ''
       try {
         const answer = await attempt(this.#client(address))
         const fault = faultOf(answer)
-        if (fault?.outcome === 'none') refusals++
+        if (fault?.outcome === 'none') refusals.push(fault)
         if (fault !== undefined) throw fault
         this.#preferred = at
         return answer
@@ -85,15 +85,22 @@ export class FailoverClient<Calls extends CallTypes> {
         last = moreInformative(last, error)
       }
     }
-    const refusers =
-      refusals === this.addresses.length ? 'every member' : `${refusals} of ${this.addresses.length} members`
-    const summary = refusals === 0 ? 'no member could answer' : `${refusers} refused`
-    throw this.#nobody(summary, last, outcome, options.timeoutMs)
+    throw this.#nobody(refusals, last, outcome, options.timeoutMs)
   }
 
   /** Rule: the outcome is unknown once that of any attempt was: an earlier one may still take effect. */
-  #nobody(summary: string, last: BrokerError | undefined, outcome: Outcome, waitedMs: number): BrokerError {
-    const why = `${summary} (asked ${this.addresses.join(', ')}): ${last === undefined ? '' : describeError(last, waitedMs)}`
+  #nobody(
+    refusals: readonly BrokerError[],
+    last: BrokerError | undefined,
+    outcome: Outcome,
+    waitedMs: number,
+  ): BrokerError {
+    const count = this.addresses.length
+    const refusers = refusals.length === count ? 'every member' : `${refusals.length} of ${count} members`
+    const summary = refusals.length === 0 ? 'no member could answer' : `${refusers} refused`
+    // A full disk and a member that is catching up have the same status code, so neither reason can be preferred.
+    const reasons = new Set(refusals.concat(last ?? []).map((error) => describeError(error, waitedMs)))
+    const why = `${summary} (asked ${this.addresses.join(', ')}): ${[...reasons].join('; another member: ')}`
     return new BrokerError(last?.code ?? 'CLOSED', why, { outcome, cause: last })
   }
 

@@ -114,3 +114,11 @@ test('a call that every member refuses in its answer is not reported as unanswer
     )
   }
 })
+
+test('the refusal of one member does not hide the reason of the others', async () => {
+  const faultOf = ({ by }: { readonly by: string }): BrokerError =>
+    new BrokerError('CLOSED', by === 'c' ? 'catching up' : 'the disk is full', { outcome: 'none' })
+  await expect(clientOf(new Map()).client.call('Ask', { what: 'x' }, ONCE, faultOf)).rejects.toThrow(
+    '(asked a, b, c): the disk is full; another member: catching up',
+  )
+})
