@@ -105,12 +105,16 @@ function memberFindings(
     ? refusedAdvice(member, members, quorum, cli)
     : `see ${runbook('member-reports-a-problem')}`
   // Members cannot know how this user starts the CLI, and older ones assume a checkout.
-  const found = state.problems
-    .filter((problem) => !UPGRADE_PENDING.test(problem))
-    .map((problem) => ({
-      reason: `${who}: ${problem.replaceAll(/npm run cli --|dledger-cli/g, cli)}`,
-      advice: isRejoinReason(problem) && !isRefused ? `see ${runbook('restored-group')}` : advice,
-    }))
+  const problems = state.problems.map((problem) => problem.replaceAll(/npm run cli --|dledger-cli/g, cli))
+  // A leader lists the remedy for full disks among its problems.
+  const remedyIndex = problems.findIndex((problem) => problem.startsWith('to free disk space:'))
+  const found = problems.flatMap((problem, index): Finding[] => {
+    if (index === remedyIndex || UPGRADE_PENDING.test(problem)) return []
+    const reason = `${who}: ${problem}`
+    if (isRejoinReason(problem) && !isRefused) return [{ reason, advice: `see ${runbook('restored-group')}` }]
+    const remedy = problem.includes('sends are refused') ? problems[remedyIndex] : undefined
+    return [{ reason, advice: remedy ?? advice }]
+  })
   if (isRefused) return found.length > 0 ? found : [{ reason: `${who} is refused by its group`, advice }]
   const isCutOff = quorum.brokenLinks.some(({ from, to }) =>
     [member.id, quorum.leaderId].every((id) => id === from || id === to),

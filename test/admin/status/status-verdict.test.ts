@@ -36,6 +36,13 @@ describe('healthy', () => {
     expect(judge(up(1, { sendRefusal: 'no memory' }), up(2), up(3)).verdict).toBe('refusing sends')
   })
 
+  test('the remedy for full disks is advice, and not a cause', () => {
+    const problems = ['sends are refused', 'to free disk space: purge']
+    const { reasons, advice } = judge(up(1, { problems }), up(2), up(3))
+    expect(reasons).toEqual([expect.stringContaining('sends are refused')])
+    expect(advice[0]).toBe('to free disk space: purge')
+  })
+
   test('a learner counts for nothing that has to do with votes', () => {
     const members = [1, 2, 3, 4].map((id) => {
       const role = id === 4 ? 'learner' : 'voter'
