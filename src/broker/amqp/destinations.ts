@@ -170,7 +170,16 @@ export class Destinations {
       )
     const isEnabled = settings.createsAmqpTopics
     const isConfined = fields.user !== '' && !may(fields, 'Create', name)
-    return autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(view), isLookUp: true })
+    const { own } = view.brokerGroups
+    const createOptions = `--type MIXED --queues 1${own === undefined ? '' : ` --broker-groups ${own.name}`}`
+    return autoTopicRefusal({
+      name,
+      isEnabled,
+      isConfined,
+      isDraining: isDraining(view),
+      isLookUp: true,
+      createOptions,
+    })
   }
 }
 

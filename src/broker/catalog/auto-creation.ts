@@ -25,6 +25,8 @@ export interface TopicUse {
   readonly isDraining: boolean
   /** The request only asks for the topic's route, without which a consumer cannot start. */
   readonly isLookUp?: boolean
+  /** The options of `topic create` without which the client could not use the topic. */
+  readonly createOptions?: string
 }
 
 /** TOPIC_NOT_FOUND with the reason, or `undefined` if the topic is to be created. Confirm its absence before throwing it. */
@@ -34,13 +36,15 @@ export function autoTopicRefusal({
   isConfined,
   isDraining,
   isLookUp = false,
+  createOptions = '',
 }: TopicUse): BrokerError | undefined {
   // Clients send traces without being asked to, and RocketMQ always has their topic.
   if (name === TRACE_TOPIC && !isDraining) return undefined
   // A group's messages create its retry and dead-letter topics, but a consumer may wait for dead letters earlier.
   const isDerived = name.startsWith(RETRY_PREFIX) || (name.startsWith(DEAD_LETTER_PREFIX) && !isLookUp)
-  if (!isEnabled || isDraining || isDerived) return new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-  return isConfined ? new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${topicMissing(name)}`) : undefined
+  const text = `${topicMissing(name)} ${createOptions}`.trimEnd()
+  if (!isEnabled || isDraining || isDerived) return new BrokerError('TOPIC_NOT_FOUND', text)
+  return isConfined ? new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${text}`) : undefined
 }
 
 /** The queues of an automatic topic whose client asks for a number. Otherwise it has the defaults of `topic create`. */

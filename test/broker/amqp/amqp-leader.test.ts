@@ -7,6 +7,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { proposeSteps } from '../../../src/broker/amqp/amqp-maintenance.ts'
 import type { Request } from '../../../src/broker/machine/amqp/operations.ts'
 import {
+  encodeCommand,
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
   PERMISSION_READ,
@@ -25,6 +26,7 @@ import {
   takeOf,
   transferOf,
 } from '../support/amqp-world.ts'
+import { knownGroup } from '../machine/support/cluster.ts'
 
 const WITH_ID = { body: 'once', message_id: 'ID:1' }
 const resolveOf = (connection: number, address: string): Request => ({ type: 'resolve', connection, address })
@@ -53,6 +55,16 @@ test('a missing topic is created as MIXED with one queue, if the setting and the
   expect(broker.machine.topic('a|2Eb')).toMatchObject({ messageType: TOPIC_TYPE_MIXED, queueCount: 1 })
   await world.setAutoCreate(false)
   expect(await world.outcomes(attachOf(connection))).toEqual([like(/^notFound: .*topic create q/)])
+})
+
+test('the remedy for a missing destination creates a topic that AMQP clients can use', async () => {
+  const world = await AmqpWorld.start()
+  const connection = await world.open()
+  await world.setAutoCreate(false)
+  expect(await world.outcomes(attachOf(connection))).toEqual([like(/create q --type MIXED --queues 1$/)])
+  const join = encodeCommand({ type: 'setBrokerGroup', group: knownGroup('a'), isOwn: true })
+  await world.sim.finish(world.sim.broker.log.propose(join))
+  expect(await world.outcomes(attachOf(connection))).toEqual([like(/--queues 1 --broker-groups a$/)])
 })
 
 test('a refused request names its cause, and does not affect the others', async () => {
