@@ -96,7 +96,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   )
 
   expect(await declined('topic', 'delete', 'prices')).toMatch(
-    /2 messages, 0 delayed[^]*audit of shop \(durable, backlog 2\)/,
+    /2 messages, 0 delayed[^]*audit of shop \(durable, backlog 2, 0 in flight\)/,
   )
   expect(
     await declined('group', 'reset', 'JMS_QUEUE_orders|2Ein', '--topic', 'orders|2Ein', '--latest'),

@@ -98,8 +98,8 @@ async function subscriptionsOf(
   return list?.subscriptions.filter(({ group }) => groups.includes(group)) ?? []
 }
 
-function subscriptionText({ name, containerId, durable, backlog }: AmqpSubscription): string {
-  return `${name}${containerId && ` of ${containerId}`} (${durable ? 'durable' : 'shared'}, backlog ${backlog})`
+function subscriptionText({ name, containerId, durable, backlog, inFlight }: AmqpSubscription): string {
+  return `${name}${containerId && ` of ${containerId}`} (${durable ? 'durable' : 'shared'}, backlog ${backlog}, ${inFlight} in flight)`
 }
 
 function listed(title: string, names: readonly string[]): string[] {
