@@ -9,6 +9,7 @@ import { actionWords, selectorText } from '../../base/access/access-text.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { groupOrigin } from '../../broker/access/group-origin.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { policyLevelOf } from '../../broker/machine/access/policy-levels.ts'
 import { encodeCommand } from '../../broker/machine/index.ts'
@@ -33,7 +34,7 @@ const CHANGE = leaderCall('access/change', json<ChangeRequest>(), INDEX_JSON)
 const PAGE_ENTRIES = POLICY_ENTRIES_PER_USER_MAX
 
 export interface AccessAdminOptions {
-  readonly view: Pick<MachineView, 'users' | 'level'>
+  readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'propose'>
   readonly calls: Calls
   /** Resolves once this member has applied everything that was acknowledged before the call. */
@@ -72,13 +73,23 @@ export class AccessAdmin {
   }
 
   /** Throws USER_NOT_FOUND. */
-  async getUser(name: string): Promise<UserDetail> {
+  async getUser(name: string, originsOf: readonly string[] = []): Promise<UserDetail> {
     await this.#options.caughtUp()
     const user = this.#user(name)
     return {
       user: this.#summary(user),
       entries: user.entries.map(entryText),
       cluster: this.#options.clusterName(),
+      origins: [...new Set(originsOf)].flatMap((group) => {
+        const origin = groupOrigin(this.#options.view, group)
+        if (origin === undefined) return []
+        return {
+          group,
+          jms: origin.isJms,
+          topics: origin.topics.map((topic) => topic ?? ''),
+          owner: origin.owner,
+        }
+      }),
     }
   }
 

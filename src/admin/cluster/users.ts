@@ -87,8 +87,13 @@ export async function deletePolicy(
 }
 
 export async function getUser(cluster: GroupClients, request: GetUserRequest): Promise<UserDetail> {
-  const { name } = request
-  const answers = await readGroups(cluster, request, (on) => on.access('GetUser', { name }), ABSENT)
+  const { name, originsOf } = request
+  const answers = await readGroups(
+    cluster,
+    request,
+    (on) => on.access('GetUser', { name, originsOf }),
+    ABSENT,
+  )
   const { parts, absent } = answers
   const warnings = [
     ...differences(`user "${name}"`, parts, ({ user, entries }) => [
@@ -97,7 +102,8 @@ export async function getUser(cluster: GroupClients, request: GetUserRequest): P
     ]),
     ...(absent.length === 0 ? [] : [`user "${name}" does not exist in ${namesOf(absent)}`]),
   ]
-  return { ...parts[0].value, coverage: coverageOf(answers, warnings) }
+  const origins = parts.flatMap(({ value }) => value.origins)
+  return { ...parts[0].value, origins, coverage: coverageOf(answers, warnings) }
 }
 
 export async function listUsers(cluster: GroupClients, request: ListUsersRequest): Promise<UserList> {

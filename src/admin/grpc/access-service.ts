@@ -10,7 +10,7 @@ export function accessMethods(access: AccessAdmin): readonly Method[] {
     CreateUser: (_context, request) => access.change({ ...request, change: 'createUser' }),
     UpdateUser: (_context, request) => access.change({ ...request, change: 'updateUser' }),
     DeleteUser: (_context, request) => access.change({ ...request, change: 'deleteUser' }),
-    GetUser: (_context, { name }) => access.getUser(name),
+    GetUser: (_context, { name, originsOf }) => access.getUser(name, originsOf),
     ListUsers: async () => ({ users: await access.listUsers() }),
     SetPolicy: (_context, request) => access.change({ ...request, change: 'setPolicy' }),
     DeletePolicy: (_context, request) => access.change({ ...request, change: 'deletePolicy' }),

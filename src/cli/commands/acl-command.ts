@@ -14,7 +14,7 @@ import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { policiesText } from '../output/access-tables.ts'
 import { note, say } from '../output/terminal.ts'
-import { explainDecision } from './acl-explanation.ts'
+import { explainWithOrigins } from './acl-explanation.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli acl set shop 'Topic:orders*' --actions Pub                  let a producer send
@@ -161,7 +161,12 @@ async function check(user: string, resource: string, options: CheckOptions): Pro
     throw new UsageError(
       `an entry of this user has ${CLIENT_ID_VARIABLE}: give the client's id with --client-id`,
     )
-  const { allowed, reason, entries } = explainDecision(detail, permission, options.sourceIp)
+  const { allowed, reason, entries } = await explainWithOrigins(
+    detail,
+    permission,
+    options.sourceIp,
+    async (originsOf) => (await callAccess(options, 'GetUser', { name: user, originsOf })).origins,
+  )
   if (!allowed) process.exitCode = EXIT.failed
   if (options.json === true) return say(JSON.stringify({ allowed, reason, entries }))
   say(`${permissionText(permission)} is ${allowed ? 'allowed' : 'denied'} for "${user}": ${reason}.`)

@@ -160,5 +160,5 @@ async function list(options: CommonOptions): Promise<void> {
 
 async function describe(name: string, options: CommonOptions): Promise<void> {
   const detail = await callAccess(options, 'GetUser', { name })
-  say(options.json === true ? JSON.stringify(detail) : userText(detail))
+  say(options.json === true ? JSON.stringify({ ...detail, origins: undefined }) : userText(detail))
 }

@@ -83,6 +83,8 @@ export interface DeleteUserRequest {
 
 export interface GetUserRequest {
   readonly name: string
+  /** Consumer groups whose origins the response is to include. */
+  readonly originsOf: readonly string[]
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }
@@ -111,8 +113,21 @@ export interface UserDetail {
   readonly entries: readonly AclEntry[]
   /** The cluster name against which this member matches `Cluster:NAME`. */
   readonly cluster: string
+  /** For `origins_of`: one from each broker group that knows the consumer group. */
+  readonly origins: readonly GroupOrigin[]
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+}
+
+/** What a consumer group derives from, which takes part in decisions on it, its dead letters and its retries. */
+export interface GroupOrigin {
+  readonly group: string
+  /** The group is a JMS queue or subscription. */
+  readonly jms: boolean
+  /** The topics that it reads. An empty name stands for a topic that is no longer known. */
+  readonly topics: readonly string[]
+  /** The user of a JMS subscription. */
+  readonly owner: string
 }
 
 export interface UserList {

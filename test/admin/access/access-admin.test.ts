@@ -58,6 +58,14 @@ function set(user: string, resources: readonly string[], sourceIps: readonly str
   return { change: 'setPolicy', user, entries, requestId: '' }
 }
 
+test('a user is described with the origins of the requested consumer groups', async () => {
+  const { admin, change } = await start()
+  await change(create('ann'))
+  expect((await admin.getUser('ann', ['JMS_QUEUE_q', 'unknown'])).origins).toEqual([
+    { group: 'JMS_QUEUE_q', jms: true, topics: ['q'], owner: '' },
+  ])
+})
+
 describe('changes', () => {
   test('a deletion that is forwarded twice succeeds, and a new request for it does not', async () => {
     const { change } = await start()

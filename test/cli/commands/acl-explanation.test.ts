@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { onCluster, onTopic } from '../../../src/auth/permission.ts'
-import { explainDecision } from '../../../src/cli/commands/acl-explanation.ts'
+import { explainDecision, explainWithOrigins } from '../../../src/cli/commands/acl-explanation.ts'
 import type { AclEntry, UserDetail, UserSummary } from '../../../src/rpc/generated/access-types.ts'
 
 function entry(resource: string, more: Partial<AclEntry> = {}): AclEntry {
@@ -17,7 +17,7 @@ function detail(entries: readonly AclEntry[], more: Partial<UserSummary> = {}): 
     entryCount: 0,
     ...times,
   }
-  return { user: { ...user, ...more }, entries, cluster: 'main' }
+  return { user: { ...user, ...more }, entries, cluster: 'main', origins: [] }
 }
 
 test('the explanation names the entries that decide', () => {
@@ -57,4 +57,30 @@ test('entries do not apply to a super user or a disabled one', () => {
   expect(explainDecision(detail([entry('*')], { enabled: false }), onCluster('Get'), undefined).allowed).toBe(
     false,
   )
+})
+
+test('the owner and the topics of a consumer group decide on its dead letters', async () => {
+  const origins = [
+    { group: 'JMS_SUB_1', jms: false, topics: [], owner: '' },
+    { group: 'JMS_SUB_1', jms: true, topics: ['a'], owner: 'bob' },
+    { group: 'JMS_SUB_2', jms: true, topics: ['a'], owner: 'ann' },
+    { group: 'g', jms: false, topics: ['a'], owner: '' },
+    { group: 'h', jms: false, topics: ['%DLQ%g'], owner: '' },
+  ]
+  const isAllowed = async (name: string, more: Partial<AclEntry> = {}): Promise<boolean> => {
+    const user = detail([entry('Group:*'), entry('Topic:a', more)])
+    const explanation = await explainWithOrigins(
+      user,
+      onTopic(`%DLQ%${name}`, 'Sub'),
+      undefined,
+      async (groups) => origins.filter(({ group }) => groups.includes(group)),
+    )
+    return explanation.allowed
+  }
+  expect(await isAllowed('JMS_SUB_1')).toBe(false)
+  expect(await isAllowed('JMS_SUB_2')).toBe(true)
+  expect(await isAllowed('h')).toBe(true)
+  expect(await isAllowed('h', { decision: 'Deny' })).toBe(false)
+  expect(await isAllowed('unknown', { decision: 'Deny' })).toBe(true)
+  await expect(isAllowed('JMS_SUB_2', { sourceIps: ['10.0.0.0/8'] })).rejects.toThrow('--source-ip')
 })
