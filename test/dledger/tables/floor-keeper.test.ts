@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { logPosition } from '../../../src/base/brand.ts'
+import { refusePartial } from '../../../src/dledger/log/partial-marker.ts'
 import { SimDiskError } from '../../support/sim-disk.ts'
 import { type SimMember, SimGroup, TINY } from '../../support/sim-group.ts'
 
@@ -150,4 +152,26 @@ test('segments that a state held go when it is released, without a further entry
   await frozen?.release()
   await group.run(200)
   expect(segmentCount(member)).toBe(before - 2)
+})
+
+test('a member that deletes segments ahead of its floor is no source until it has that floor, also after a crash', async () => {
+  const group = await SimGroup.start(3, 1, TINY)
+  await fill(group, 40)
+  await group.converge()
+  const leader = await group.leader()
+  const [slow] = group.members.filter((member) => member !== leader)
+  if (slow === undefined) throw new Error('there are others')
+  group.isolate(slow, true)
+  await raise(group, 2 * SEGMENT)
+  slow.server?.retained.releaseBelow(logPosition(2 * SEGMENT))
+  await group.run(200)
+  group.crash(slow)
+  await group.startMember(slow)
+  await group.run(2_000)
+  expect([slow.server?.retained.span.start, slow.machine.floor]).toEqual([2 * SEGMENT, 0])
+  await expect(slow.server?.states.freeze()).rejects.toThrow('lacks messages')
+  group.isolate(slow, false)
+  await group.converge()
+  await group.run(2_000)
+  await expect(refusePartial(slow.disk)).resolves.toBeUndefined()
 })
