@@ -4,12 +4,19 @@
 export interface SegmentCost {
   /** Written to the disk. */
   bytes: number
+  /** The part of `bytes` for queued messages, which the state records as copies. */
+  queuedBytes: number
   /** Messages that are moved for the first time. Each takes memory from then on. */
   newPointers: number
 }
 
 /** Why no later segment was considered. */
-export type CompactionLimit = 'newestSegment' | 'laggingMember' | 'diskSpace' | 'movedMessages'
+export type CompactionLimit =
+  | 'newestSegment'
+  | 'laggingMember'
+  | 'diskSpace'
+  | 'movedMessages'
+  | 'retentionSize'
 
 export interface PlanRequest {
   /** From the oldest segment on. */

@@ -7,10 +7,11 @@
  */
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { RetentionConfig } from '../../config/config.ts'
 import { OPERATIONS_LEVEL } from '../machine/levels.ts'
 import { trimFilters } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
-import { type CompactionLimit, planSegments } from './compaction-plan.ts'
+import { type CompactionLimit, planSegments, type SegmentCost } from './compaction-plan.ts'
 import type { FloorRaiser, FloorRaiserOptions } from './floor-raiser.ts'
 import { movedRowsExhausted } from './message-mover.ts'
 
@@ -19,8 +20,7 @@ const DELETION_MS_MAX = 60_000
 
 export interface CompactionOptions extends Pick<FloorRaiserOptions, 'view' | 'log' | 'retained' | 'room'> {
   readonly raiser: FloorRaiser
-  /** Whether the log is kept for members that lag. */
-  readonly waitsForMembers: () => boolean
+  readonly config: RetentionConfig
 }
 
 export interface CompactionRequest {
@@ -55,9 +55,10 @@ export class Compaction {
     const floor = raiser.start
     const { end, limit } = this.#bound(request)
     const costs = await raiser.costs(end, { pointerRoom: this.#pointerRoom })
+    const fitting = this.#segmentsWithinSize(floor, costs)
     const { segments, ...plan } = planSegments({
-      costs,
-      limit,
+      costs: costs.slice(0, fitting),
+      limit: fitting < costs.length ? 'retentionSize' : limit,
       segmentBytes,
       roomBytes: (await room()).bytes,
       pointerRoom: this.#pointerRoom,
@@ -92,7 +93,7 @@ export class Compaction {
     await this.#awaitDeletion()
   }
 
-  /** Throws unless the segment may be compacted, and its copies fit the memory. */
+  /** Throws unless the segment may be compacted, and its copies fit the memory and the retention size. */
   async #admit(request: CompactionRequest, end: LogPosition): Promise<void> {
     const bound = this.#bound(request)
     if (end > bound.end) {
@@ -107,9 +108,27 @@ export class Compaction {
         'the oldest segment is not compacted, because it is still being written',
       )
     }
-    const { view, raiser } = this.#options
-    if (!Number.isFinite(view.movedRoom)) return
-    if (((await raiser.costs(end))[0]?.newPointers ?? 0) > view.movedRoom) throw movedRowsExhausted(view)
+    const { view, raiser, config } = this.#options
+    if (!Number.isFinite(view.movedRoom) && config.bytes === undefined) return
+    const { start } = raiser
+    const costs = await raiser.costs(end)
+    if ((costs[0]?.newPointers ?? 0) > view.movedRoom) throw movedRowsExhausted(view)
+    if (this.#segmentsWithinSize(start, costs) === costs.length) return
+    const message =
+      'the copies would exceed retention.bytes, and retention would delete their messages: raise that size, or purge a topic with old messages'
+    throw new BrokerError('LIMIT_REACHED', message)
+  }
+
+  /** How many segments from `start` on can be compacted before the copies in the log count toward the retention size. */
+  #segmentsWithinSize(start: number, costs: readonly SegmentCost[]): number {
+    const { view, retained, config } = this.#options
+    let addedBytes = 0
+    for (const [at, { queuedBytes }] of costs.entries()) {
+      addedBytes += queuedBytes
+      const earlierBytes = view.copiedBytesFrom(start + (at + 1) * retained.span.segmentBytes)
+      if (queuedBytes > 0 && earlierBytes + addedBytes > (config.bytes ?? Number.POSITIVE_INFINITY)) return at
+    }
+    return costs.length
   }
 
   async #begin(): Promise<void> {
@@ -126,11 +145,11 @@ export class Compaction {
 
   /** The end of the last segment that may be compacted. */
   #bound({ ignoreLagging }: CompactionRequest): { readonly end: number; readonly limit: CompactionLimit } {
-    const { retained, waitsForMembers } = this.#options
+    const { retained, config } = this.#options
     const { segmentBytes } = retained.span
     const lastStart = (end: number): number => (Math.ceil(end / segmentBytes) - 1) * segmentBytes
     const [newest, shared] = [lastStart(retained.appliedEnd), lastStart(retained.sharedEnd)]
-    const isHeld = shared < newest && !ignoreLagging && waitsForMembers()
+    const isHeld = shared < newest && !ignoreLagging && config.awayBytes > 0
     return isHeld ? { end: shared, limit: 'laggingMember' } : { end: newest, limit: 'newestSegment' }
   }
 

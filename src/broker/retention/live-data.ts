@@ -61,7 +61,7 @@ export class LiveData {
   async costs(survey: Survey): Promise<SegmentCost[]> {
     const { start, segments, segmentBytes, pointerRoom, ledgerPages, omitsStranded = false } = survey
     const { view, log, reader } = this.#options
-    const costs = Array.from({ length: segments }, () => ({ bytes: 0, newPointers: 0 }))
+    const costs = Array.from({ length: segments }, () => ({ bytes: 0, queuedBytes: 0, newPointers: 0 }))
     const end = (): LogPosition => (start + costs.length * segmentBytes) as LogPosition
     // The new pointers in all segments but the last.
     let pointers = 0
@@ -99,6 +99,7 @@ export class LiveData {
       }
       add({ position: pointer.position, size }, isNew ? 1 : 0)
     }
+    for (const cost of costs) cost.queuedBytes = cost.bytes
     for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
     for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
     for (const { fields } of view.mqtt.held.values()) add(fields, 0)

@@ -79,8 +79,7 @@ export class Retention {
     const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#exclusively(work)
     this.purge = new TopicPurge({ ...options, exclusively })
     this.#raiser = new FloorRaiser({ ...options, exclusively, ledgers: () => this.#ledgers })
-    const waitsForMembers = (): boolean => options.config.awayBytes > 0
-    this.compaction = new Compaction({ ...options, raiser: this.#raiser, waitsForMembers })
+    this.compaction = new Compaction({ ...options, raiser: this.#raiser })
     const phrase = 'retention failed'
     this.#rounds = new LeaderJob({
       name: 'retention',
@@ -185,7 +184,7 @@ export class Retention {
     const trimmer = new QueueTrimmer(view, log, reader, logger)
     await this.#exclusively(() => new TransactionMover(view, log, reader).expireParked(since, logger))
     try {
-      await this.#raiseFloor(since)
+      await this.#raiseFloor(trimmer, since)
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
       await this.#exclusively(async () => {
@@ -197,13 +196,15 @@ export class Retention {
     }
   }
 
-  async #raiseFloor(since: Millis): Promise<void> {
+  /** The target can lie beyond an unfinished rise, because expiry reduces the copies for which that rise lacks room. */
+  async #raiseFloor(trimmer: QueueTrimmer, since: Millis): Promise<void> {
     const { view } = this.#options
     const { target, expiry } = await this.#exclusively(
       async (): Promise<{ target: LogPosition; expiry?: Expiry }> => {
         const { position: floor, rising } = view.floors
+        const position = await this.#target(rising)
+        if (view.isCompacting && position > rising) await trimmer.trim(await this.#markAt(position), since)
         if (view.isCompacting) return { target: rising }
-        const position = rising > floor ? rising : await this.#target(floor)
         if (position <= floor) return { target: floor }
         const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
         return { target: position, expiry: { mark: await this.#markAt(position), since, budget } }

@@ -39,6 +39,8 @@ const LIMITS: Readonly<Record<string, string>> = {
     'a member lacks the later segments. Wait for it, or add --ignore-lagging; it then needs a state transfer',
   diskSpace:
     'a disk has no room for the live data of the next segment. Free some space on it, or purge a topic with old messages',
+  retentionSize:
+    'the copies would exceed retention.bytes, and retention would delete their messages. Raise that size, or purge a topic with old messages',
   movedMessages:
     'the moved messages would not fit the memory. Upgrade every member, which ends this limit, or purge a topic with old messages',
 }

@@ -3,7 +3,7 @@ import { type PlanRequest, planSegments } from '../../../src/broker/retention/co
 
 /** Segments of 800 bytes with this much live data, in messages of 100 bytes. */
 function plan(live: readonly number[], changes: Partial<PlanRequest> = {}): ReturnType<typeof planSegments> {
-  const costs = live.map((bytes) => ({ bytes, newPointers: bytes / 100 }))
+  const costs = live.map((bytes) => ({ bytes, queuedBytes: bytes, newPointers: bytes / 100 }))
   const room = { roomBytes: 800, pointerRoom: 100 }
   return planSegments({ costs, limit: 'newestSegment', segmentBytes: 800, ...room, ...changes })
 }

@@ -1,7 +1,7 @@
 /** Retention on a disk that cannot hold a second copy of the live data. */
 import { expect, test } from 'vitest'
 import { logPosition } from '../../../src/base/brand.ts'
-import { delayed, LONG_TICKS } from '../../support/sim-broker.ts'
+import { delayed, LONG_TICKS, message } from '../../support/sim-broker.ts'
 import { numbered, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 const RESERVE_BYTES = 2 * SEGMENT_BYTES
@@ -113,4 +113,58 @@ test('a lower retention frees a full disk that holds mostly the copies of a comp
   const { start, end } = world.sim.broker.log.retained.span
   expect(end - start).toBeLessThanOrEqual(4 * SEGMENT_BYTES)
   expectFreed(world)
+})
+
+test.each(['floor', 'compact'] as const)(
+  'a lower retention frees a full disk on which an unfinished %s command has no room for its copies',
+  async (type) => {
+    const world = await RetentionWorld.start(OPTIONS)
+    const bodies = numbered('late', 6).map((body) => body.padEnd(10_000))
+    const enqueue = await world.sendLate('delayed', bodies)
+    await fillTo(world, 2)
+    await enqueue()
+    await world.sim.run(2_000, 1_000)
+    await fillTo(world, 2 * SEGMENTS)
+    await world.restart(LOWERED)
+    const rising = logPosition(SEGMENT_BYTES)
+    await world.propose(
+      type === 'floor' ? { type, rising, position: logPosition(0) } : { type, position: rising },
+    )
+    world.sim.disk.hasSparseFiles = true
+    leaveFree(world, 50_000)
+    await world.retain()
+    await world.retain()
+    expectFreed(world)
+  },
+)
+
+test('a compaction stops before its copies would make retention delete messages', async () => {
+  const world = await RetentionWorld.start({
+    ...OPTIONS,
+    segmentBytes: 4 * SEGMENT_BYTES,
+    retention: { ...LOWERED.retention, bytes: 32 * SEGMENT_BYTES },
+  })
+  const { sim, machine } = world
+  const { retention, log } = sim.broker
+  const request = { ignoreLagging: true }
+  const limits: string[] = []
+  for (const round of ['first', 'second']) {
+    for (const body of numbered(round, 54))
+      await world.send([message('t', body.padEnd(40_000), '', sim.broker.storeTime())])
+    await fillTo(world, log.retained.span.end / SEGMENT_BYTES + 8)
+    await sim.finish(retention.purge.run('fill'))
+    await sim.finish(retention.deleteExpired())
+    expect(machine.queue(1)?.minOffset).toBe(0)
+    const { target, limit } = await sim.finish(retention.compaction.plan(request))
+    limits.push(limit)
+    while ((await sim.finish(retention.compaction.step({ ...request, target }))) < target);
+  }
+  await world.retain()
+  expect([machine.queue(1)?.minOffset, limits]).toEqual([0, ['newestSegment', 'retentionSize']])
+  const compactAll = async (): Promise<void> => {
+    for (;;) await sim.finish(retention.compaction.step({ ...request, target: Infinity }))
+  }
+  await expect(compactAll()).rejects.toThrow('retention.bytes')
+  await world.retain()
+  expect(machine.queue(1)?.minOffset).toBe(0)
 })
