@@ -114,7 +114,7 @@ const log = section({
   segmentBytes: size(64 * MIB, 4096 * MIB)
     .default(DEFAULTS.log.segmentBytes)
     .describe(
-      'The size of a log segment. At startup, a member reads the newest segment and the index files of the others.',
+      'The size of a log segment, which cannot change once the log exists. At startup, a member reads the newest segment and the index files of the others.',
     ),
   diskReserveBytes: size(0)
     .default(DEFAULTS.log.diskReserveBytes)
