@@ -382,6 +382,43 @@ test('a directory of format level 14 opens with its AMQP state, and its log give
   await closed(storage)
 })
 
+test('a directory of format level 15 opens with its merged pages, receipts and owners, and its log gives the same digest', async () => {
+  useFolder('folder-16')
+  const storage = await opened([1])
+  const { machine, kv } = storage
+  const { amqp, mqtt } = machine
+  expect([storage.rebuilds.tableCount, machine.level, machine.faults()]).toEqual([0, 15, []])
+  const sensor = mqtt.byClientId.get('sensor')
+  expect([...(sensor?.fields.receipts ?? [])]).toEqual([
+    [5, undefined],
+    [6, { identityA: 3_161_504_153, identityB: 1_344_434_737 }],
+  ])
+  expect(sensor?.fields.isWillDenied).toBe(true)
+  expect(sensor?.subscriptions.get('$share/workers/house/#')?.fields.isSuspended).toBe(true)
+  expect(mqtt.retained.get('house/state')?.fields).toMatchObject({ user: '', clientId: '' })
+  expect(mqtt.retained.get('house/door')?.fields).toMatchObject({ user: 'ann', clientId: 'sensor' })
+  expect([...amqp.connections.values()].map((one) => amqp.lost.ofSameClient(one))).toEqual([[2]])
+  expect([...amqp.deadLetterOrigins.values()]).toMatchObject([
+    { fields: { user: 'ann', topics: ['jobs|2Ein'] } },
+  ])
+  const lite = machine.liteTopic(machine.topic('visits')?.id ?? 0, 'guest')
+  expect(machine.consumer(machine.group('hosts')?.id ?? 0, lite?.queue ?? 0)?.cursor).toBe(1)
+
+  // Offsets 0 and 1 are trimmed and in flight. Offsets 0, 2 and 128 were moved before `passFloor`.
+  const queue = machine.topic('paged')?.queues[0] ?? 0
+  expect([machine.floor, machine.queue(queue)?.minOffset]).toEqual([6144, 2])
+  expect(machine.consumer(machine.group('holding')?.id ?? 0, queue)?.inFlight).toBe(2)
+  expect([...machine.movedRows(queue)]).toMatchObject([{ offset: 0, position: 49_931 }])
+  const fullPage = await kv.get(machine.pageKey(queue, queueOffset(2)))
+  expect(fullPage && machine.pointerInPage(fullPage, queueOffset(2))?.position).toBe(49_985)
+  expect(machine.pointerInMemory(queue, queueOffset(128))?.position).toBe(50_039)
+
+  const written = { index: 241, digest: '700169891768accd' }
+  expect(machine.digests().applied).toEqual(written)
+  await expectReplay(storage, written)
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
   // The refusal has released the directory and its tables.
