@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest'
 import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
+import { OWNER_HELD_PER_FREE } from '../../../src/base/access/fair-share.ts'
+import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../../src/base/limits.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import { RetainedBudget } from '../../../src/broker/retention/retained-budget.ts'
 import { delayed, half, SimBroker } from '../../support/sim-broker.ts'
+import { Harness, START_MS } from '../machine/support/harness.ts'
+import { sendOf, storedMessage } from '../machine/support/messages.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const RETENTION = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
@@ -55,4 +60,25 @@ test('a topic that delays all it can leaves room for another', async () => {
   expect((await sendAll(sim, to('greedy'))).refusal).toMatchObject({ code: 'LIMIT_REACHED' })
   expect((await sendAll(sim, to('other'))).stored.length).toBeGreaterThan(3)
   expect(retainedHolder(sim.broker.machine)).toBe('topic "greedy"')
+})
+
+test.each([
+  ['timers', 'timers', TIMERS_MAX, DELAY],
+  ['open transactions', 'halves', OPEN_TRANSACTIONS_MAX, TRANSACTION],
+  ['bytes of open transactions', 'bytes', OPEN_TRANSACTION_BYTES_MAX, TRANSACTION],
+])('only the %s of a topic itself count against its share', (_what, unit, capacity, messageType) => {
+  const harness = new Harness()
+  const { machine } = harness
+  const typed = { messageType, value: messageType === DELAY ? START_MS + 60_000 : 0 }
+  const messages = Array.from({ length: 100 }, (_, id) => storedMessage(id, 'held', typed))
+  for (const name of ['holder', 'other'])
+    harness.one({ type: 'createTopic', name, messageType, queueCount: 1 })
+  harness.one(sendOf(1, messages))
+  const free = capacity - (unit === 'bytes' ? machine.transactionCounts.bytes : messages.length)
+  // The growth is the whole share of a topic that holds nothing.
+  const share = Math.floor((free * OWNER_HELD_PER_FREE) / (OWNER_HELD_PER_FREE + 1))
+  const growth = { timers: 0, halves: messageType === DELAY ? 0 : 1, bytes: 1, [unit]: share }
+  const budget = new RetainedBudget(machine, () => Number.POSITIVE_INFINITY)
+  expect(() => budget.require(1, growth)).toThrow(`${capacity}`)
+  expect(() => budget.require(2, growth)).not.toThrow()
 })

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { connectOf, EXPIRY_MS, MqttScene, progressOf, publication } from '../support/mqtt-scene.ts'
 
 const WILL = publication('state', 'offline', { isRetained: true })
@@ -168,6 +169,16 @@ describe('a will', () => {
     scene.maintain(outdated)
     scene.close(successor)
     expect(scene.queued()).toEqual(['replacement'])
+  })
+
+  test('is published although the previous will of its session was denied', () => {
+    scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+    const connection = scene.connect('c', { will: WILL })
+    const { id, fields } = scene.session('c')
+    scene.maintain({ type: 'denyWill', session: id, will: fields.will, isDenied: true })
+    scene.close(connection)
+    scene.close(scene.connect('c', { will: publication('state', 'allowed') }))
+    expect(scene.queued()).toEqual(['allowed'])
   })
 
   test('reaches subscribers after its topic was deleted', () => {

@@ -80,3 +80,13 @@ test('a dead letter that was planned before its message moved is not taken for a
   scene.one({ type: 'deadLetter', groupId: 1, queue: 1, items: [{ offset, ...before }] })
   expect([scene.machine.inFlightInAll, scene.machine.losses().size]).toEqual([1, 0])
 })
+
+test('a message that moves again before the deletion of its row is drained has one write of that row', () => {
+  const scene = start()
+  scene.one(move(scene, 5))
+  scene.drain()
+  scene.one(merge(scene, 5))
+  scene.one(move(scene, 5))
+  // The harness refuses a drain that repeats a key.
+  expect(scene.reload().movedCount).toBe(1)
+})
