@@ -325,7 +325,12 @@ test('a directory of format level 13 opens with its MQTT state, and its log give
   expect([storage.rebuilds.tableCount, machine.level, machine.faults()]).toEqual([0, 13, []])
   expect(mqtt.cluster.fields).toMatchObject({ isElected: true, sources: [{ name: 'broker-b', end: 3 }] })
   const [sensor, reader] = mqtt.sessions.values()
-  expect(sensor?.fields).toMatchObject({ clientId: 'sensor', user: 'ann', will: 4, receipts: new Set([5]) })
+  expect(sensor?.fields).toMatchObject({
+    clientId: 'sensor',
+    user: 'ann',
+    will: 4,
+    receipts: new Map([[5, undefined]]),
+  })
   expect(sensor?.subscriptions.get('$share/workers/house/#')?.fields.assigned).toEqual([1, 0])
   expect(reader?.fields.deliveries.get(3)).toMatchObject({ stage: 'awaitsPubrec', source: 1 })
   expect(reader?.subscriptions.get('house/+')?.fields).toMatchObject({
