@@ -115,7 +115,7 @@ export class Compaction {
     if ((costs[0]?.newPointers ?? 0) > view.movedRoom) throw movedRowsExhausted(view)
     if (this.#segmentsWithinSize(start, costs) === costs.length) return
     const message =
-      'the copies would exceed retention.bytes, and retention would delete their messages: raise that size, or purge a topic with old messages'
+      'the copies would exceed retention.bytes, and retention would delete their messages on a full disk: raise that size, or purge a topic with old messages'
     throw new BrokerError('LIMIT_REACHED', message)
   }
 

@@ -312,8 +312,8 @@ export class Retention {
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const configured = config.bytes ?? Number.POSITIVE_INFINITY
     // Copies do not count, because they would push other messages out of the log early. They do if those of compactions
-    // alone exceed the size: otherwise no lower size could free a disk that they fill.
-    const exemptsCopies = view.copiedBytesFrom(floor) <= configured
+    // alone exceed the size and the disks are full: otherwise no lower size could free them.
+    const exemptsCopies = view.copiedBytesFrom(floor) <= configured || this.#options.hasSpace()
     const bytesMax = this.#bytesMax(configured, exemptsCopies)
     const exceedsRetention = async (position: number): Promise<boolean> => {
       if (end - position - (exemptsCopies ? view.copiedBytesFrom(position) : 0) > bytesMax) return true

@@ -108,7 +108,11 @@ test('a lower retention frees a full disk that holds mostly the copies of a comp
   const request = { ignoreLagging: true, target: SEGMENTS * SEGMENT_BYTES }
   while ((await sim.finish(sim.broker.retention.compaction.step(request))) < request.target);
   await world.restart({ ...OPTIONS, retention: { ...LOWERED.retention, bytes: 4 * SEGMENT_BYTES } })
+  // While there is space the copies stay, because version 0.2 wrote any amount of them.
+  await world.retain()
+  expect(world.sim.broker.machine.floor).toBe(request.target)
   leaveFree(world, RESERVE_BYTES - 1)
+  await world.retain()
   await world.retain()
   const { start, end } = world.sim.broker.log.retained.span
   expect(end - start).toBeLessThanOrEqual(4 * SEGMENT_BYTES)
