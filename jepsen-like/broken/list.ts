@@ -246,7 +246,7 @@ export const BROKEN: readonly Broken[] = [
     bug: 'after a restart, retention takes parked FIFO messages for abandoned',
     mutants: changes([
       'broker/machine/rows/load-rows.ts',
-      'if (lane.open.length === 0) lane.freeSince = state.ledNow',
+      'if (lane.open.length === 0) lane.freeSince = state.timeWithLeader',
       '',
     ]),
     workload: 'conservation',

@@ -436,17 +436,17 @@ export class Broker {
       room: this.room,
       protocols,
     })
-    const ledNow = (): number => this.time.ledNow()
+    const timeWithLeader = (): number => this.time.timeWithLeader()
     this.repeats = new DroppedRepeats(log)
-    this.#deduplicator = new Deduplicator({ view: machine, log, ledNow, repeats: this.repeats })
+    this.#deduplicator = new Deduplicator({ view: machine, log, timeWithLeader, repeats: this.repeats })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
-    this.#windowExpiry = windowExpiryJob({ view: machine, log, ledNow, canWrite, clock, logger })
-    this.leases = new Leases({ view: machine, log, ledNow, canWrite, clock, logger })
+    this.#windowExpiry = windowExpiryJob({ view: machine, log, timeWithLeader, canWrite, clock, logger })
+    this.leases = new Leases({ view: machine, log, timeWithLeader, canWrite, clock, logger })
     this.#mqttChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
     this.#mqttMaintenance = mqttMaintenanceJob({
       view: machine,
       log,
-      ledNow,
+      timeWithLeader,
       expiryTime,
       canWrite,
       clock,
@@ -467,7 +467,7 @@ export class Broker {
       ...mqttReads({ view: machine, log, reader, scheduler, journal: this.#mqttChanges, clock }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    this.#amqpMaintenance = amqpMaintenanceJob({ view: machine, log, ledNow, clock, logger })
+    this.#amqpMaintenance = amqpMaintenanceJob({ view: machine, log, timeWithLeader, clock, logger })
     this.#amqpLeader = new AmqpLeader({
       view: machine,
       log,
@@ -491,13 +491,13 @@ export class Broker {
       submit: (batch, signal) => this.#amqpLeader.submit(batch, signal),
       ...amqpReads({ view: machine, log, reader, matcher, traffic, journal: this.#amqpChanges, clock, now }),
     }
-    this.writePermission = new WritePermission({ view: machine, log, settings, ledNow, logger })
+    this.writePermission = new WritePermission({ view: machine, log, settings, timeWithLeader, logger })
     this.#reclaimer = new GroupReclaimer({
       view: machine,
       log,
       settings,
       canWrite,
-      ledNow,
+      timeWithLeader,
       idleMs: options.groupIdleMs,
       clock,
       logger,
@@ -507,7 +507,7 @@ export class Broker {
       resets,
       leases: this.leases,
       writePermission: this.writePermission,
-      ledNow,
+      timeWithLeader,
       restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
       view: machine,
       log,

@@ -8,7 +8,11 @@ export const BROKER_MUTANTS = [
   ]),
   ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
     ['claims from a cursor that has moved', 'consumer.cursor !== start ||', ''],
-    ['hands out what is held', 'held.visibleAt > state.ledNow || held.exhausted ||', 'held.exhausted ||'],
+    [
+      'hands out what is held',
+      'held.visibleAt > state.timeWithLeader || held.exhausted ||',
+      'held.exhausted ||',
+    ],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
     [
       'forgets the row of a cursor',
@@ -17,14 +21,14 @@ export const BROKER_MUTANTS = [
     ],
     [
       'does not know a repeated claim',
-      'state.requests.find(command.request, COMMAND_KINDS.claim, state.ledNow) >= 0',
+      'state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0',
       'state.now < 0',
     ],
   ]),
   ...mutantsOf('broker/machine/fifo/ordered-claim.ts', null, [
     [
       'hands out of a lane that a receiver holds',
-      '!lane.isReady(turn.state.ledNow) || messages.length === 0',
+      '!lane.isReady(turn.state.timeWithLeader) || messages.length === 0',
       'false',
     ],
     ['lets a new message pass those that wait', ' || lane.parked.count > 0) return false', ') return false'],
@@ -61,7 +65,7 @@ export const BROKER_MUTANTS = [
   ...mutantsOf('broker/machine/transaction/transactions.ts', 'broker', [
     [
       'forgets how a transaction ended',
-      'ended.remember(transaction, topicId, { resolution, ...place }, ledNow)',
+      'ended.remember(transaction, topicId, { resolution, ...place }, timeWithLeader)',
       '',
     ],
     [
@@ -84,7 +88,7 @@ export const BROKER_MUTANTS = [
   ...mutantsOf('broker/machine/consume/pull-offset-commands.ts', null, [
     [
       'brings an offset of before back',
-      'if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE',
+      'if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE',
       '',
     ],
     [

@@ -49,10 +49,10 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/classic/offset-fences.ts', null, [
     ['trusts the offset that a backup holds', 'stored.storedAt > found.time', 'stored.storedAt >= 0'],
     ['shares one fence among broadcasting consumers', "/${connection ?? ''}`", '`'],
-    ['never lifts an offset fence', 'endsAt >= ledNow()', 'endsAt >= ledNow() - endsAt'],
+    ['never lifts an offset fence', 'endsAt >= timeWithLeader()', 'endsAt >= timeWithLeader() - endsAt'],
     [
       'lifts the fence of a restored queue without new messages',
-      'queue.nextOffset) return ledNow()',
+      'queue.nextOffset) return timeWithLeader()',
       'queue.nextOffset) return 0',
     ],
     ['counts the fence from the restore', 'return restored.enteredAt', 'return 0'],
@@ -113,13 +113,17 @@ export const CLASSIC_MUTANTS = [
     ],
   ]),
   ...mutantsOf('broker/machine/lease/leases.ts', null, [
-    ['deletes a lease that was renewed meanwhile', ' || row.expiresAt >= ledNow', ' || ledNow < 0'],
+    [
+      'deletes a lease that was renewed meanwhile',
+      ' || row.expiresAt >= timeWithLeader',
+      ' || timeWithLeader < 0',
+    ],
   ]),
   ...mutantsOf('broker/machine/classic/positions.ts', null, [
     [
       'applies a repeated classic commit',
-      'CLASSIC_KINDS.commitOffset, state.ledNow) >= 0',
-      'CLASSIC_KINDS.requeue, state.ledNow) >= 0',
+      'CLASSIC_KINDS.commitOffset, state.timeWithLeader) >= 0',
+      'CLASSIC_KINDS.requeue, state.timeWithLeader) >= 0',
     ],
     [
       'refuses a classic commit at the end of the queue',

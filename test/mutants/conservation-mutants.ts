@@ -44,14 +44,14 @@ const BUGS: readonly Bug[] = [
   [
     'broker/machine/rows/load-rows.ts',
     'lets retention take parked messages after a restart',
-    'if (lane.open.length === 0) lane.freeSince = state.ledNow',
+    'if (lane.open.length === 0) lane.freeSince = state.timeWithLeader',
     '',
   ],
   [
     'broker/retention/retention-grace.ts',
     'deletes the backlog as soon as the group is back from a long outage',
-    'ledNow, pausedMs) ? millis(0) : now',
-    'ledNow, pausedMs) ? millis(now) : now',
+    'timeWithLeader, pausedMs) ? millis(0) : now',
+    'timeWithLeader, pausedMs) ? millis(now) : now',
   ],
   [
     'broker/machine/catalog/catalog-commands.ts',

@@ -19,7 +19,7 @@ export const MQTT_RECEIPTS_MAX = 1 << 20
 export const MQTT_IN_FLIGHT_MAX = 256
 /** The unfinished deliveries of a session, including those of suspended subscriptions. */
 export const MQTT_UNFINISHED_MAX = 1_024
-/** A member's connections end when the log has had no batch of it for this much led time. */
+/** A member's connections end when the log has had no batch of it for this much time with a leader. */
 export const HOLDER_LEASE_MS = 10_000
 
 /** The estimated memory of all sessions, subscriptions and held messages. A memory limit lowers it. */

@@ -16,12 +16,18 @@ export const ENDED_ROWS_TARGET = CLAIMS_PER_CONNECTION_MAX
 export interface AmqpMaintenanceOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   readonly clock: Clock
   readonly logger: Logger
 }
 
-export function amqpMaintenanceJob({ view, log, ledNow, clock, logger }: AmqpMaintenanceOptions): LeaderJob {
+export function amqpMaintenanceJob({
+  view,
+  log,
+  timeWithLeader,
+  clock,
+  logger,
+}: AmqpMaintenanceOptions): LeaderJob {
   const endSome = (holder: Holder): Promise<void> => {
     const connections: number[] = []
     let rows = 0
@@ -36,7 +42,7 @@ export function amqpMaintenanceJob({ view, log, ledNow, clock, logger }: AmqpMai
     if (!log.leading) return
     const holders = view.amqp.holders.values()
     const connectionCount = ({ connections }: Holder): number => connections.size
-    await endLostHolders({ protocol: 'AMQP', holders, connectionCount, endSome, ledNow, logger })
+    await endLostHolders({ protocol: 'AMQP', holders, connectionCount, endSome, timeWithLeader, logger })
   }
   const phrase = 'the AMQP connections of a lost member could not be ended'
   return new LeaderJob({ name: 'amqp', phrase, everyMs: ROUND_EVERY_MS, round, clock, logger })

@@ -20,7 +20,7 @@ export interface GroupReclaimerOptions {
   readonly settings: Pick<GroupSettings, 'isOn'>
   readonly canWrite: () => boolean
   /** The current log time, counting only periods with a leader. */
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   /** Replaces the idle time of a catalog that has room. */
   readonly idleMs?: number | undefined
   readonly clock: Clock
@@ -57,11 +57,11 @@ export class GroupReclaimer {
   }
 
   async #round(): Promise<void> {
-    const { view, log, settings, canWrite, ledNow, logger } = this.#options
+    const { view, log, settings, canWrite, timeWithLeader, logger } = this.#options
     const names: string[] = []
     while (log.leading && settings.isOn('groups.autoCreate') && canWrite() && view.level >= INTEGRITY_LEVEL) {
       const idleMs = this.#idleMs()
-      const groups = view.abandonedGroups(ledNow() - idleMs, GROUPS_PER_COMMAND)
+      const groups = view.abandonedGroups(timeWithLeader() - idleMs, GROUPS_PER_COMMAND)
       if (groups.length === 0) break
       await log.propose(
         encodeCommand({ type: 'reclaimGroups', idleMs, groupIds: groups.map(({ id }) => id) }),

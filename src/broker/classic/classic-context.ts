@@ -43,7 +43,7 @@ export interface ClassicContext {
   /** The current log time. */
   readonly now: () => Millis
   /** The current log time, counting only periods with a leader. */
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   readonly restorePoint: () => Promise<RestorePoint | undefined>
 }
 

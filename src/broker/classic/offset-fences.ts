@@ -49,7 +49,7 @@ export class OffsetFences {
   }
 
   sweep(): void {
-    const now = this.#context.ledNow()
+    const now = this.#context.timeWithLeader()
     for (const [key, { endsAt }] of this.#fences) if (endsAt < now) this.#fences.delete(key)
   }
 
@@ -77,21 +77,21 @@ export class OffsetFences {
   }
 
   async #discontinuityOf(groupId: GroupId, queue: QueueView): Promise<Discontinuity | undefined> {
-    const { view, ledNow } = this.#context
+    const { view, timeWithLeader } = this.#context
     const recreated = view.leases.get(staleOffsetsLease(groupId, queue.topicId))
     const restored = this.#restored?.point
     const discontinuities: Discontinuity[] = []
     if (restored !== undefined) {
-      const startsAt = Math.max(restored.ledTime, await this.#reopenedAt(queue, restored.time))
+      const startsAt = Math.max(restored.timeWithLeader, await this.#reopenedAt(queue, restored.time))
       discontinuities.push({ time: restored.time, endsAt: startsAt + STALE_OFFSETS_MS })
     }
     if (recreated !== undefined) discontinuities.push({ time: millis(0), endsAt: recreated.expiresAt })
-    return discontinuities.find(({ endsAt }) => endsAt >= ledNow())
+    return discontinuities.find(({ endsAt }) => endsAt >= timeWithLeader())
   }
 
   /** When a restored queue got its first new message, in time with a leader: now if it has none, 0 if that is unknown. */
   async #reopenedAt(queue: QueueView, backupTime: Millis): Promise<number> {
-    const { view, reader, now, ledNow } = this.#context
+    const { view, reader, now, timeWithLeader } = this.#context
     if ((view.topicById(queue.topicId)?.createdAt ?? Infinity) > backupTime) return 0
     const restored: RestoredQueue = this.#restoredQueues.get(queue.queue) ?? {
       firstNew: await offsetByTime(reader, queue, millis(backupTime + NEW_AFTER_MS)),
@@ -100,10 +100,10 @@ export class OffsetFences {
     const { firstNew } = restored
     // Retention may have deleted the first new message.
     if (queue.minOffset > 0 && queue.minOffset >= firstNew) return 0
-    if (firstNew >= queue.nextOffset) return ledNow()
+    if (firstNew >= queue.nextOffset) return timeWithLeader()
     if (restored.enteredAt === undefined) {
       const time = await entryTimeOf(reader, queue.queue, firstNew)
-      restored.enteredAt = time === undefined ? 0 : ledNow() - (now() - time)
+      restored.enteredAt = time === undefined ? 0 : timeWithLeader() - (now() - time)
     }
     return restored.enteredAt
   }

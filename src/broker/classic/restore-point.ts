@@ -6,7 +6,7 @@ import { timesOf } from '../machine/codec/entry-codec.ts'
 /** The last entry of the backup, in log time and in time with a leader. */
 export interface RestorePoint {
   readonly time: Millis
-  readonly ledTime: number
+  readonly timeWithLeader: number
 }
 
 /** `foundedAt` is the last index of the backup, or 0. `undefined` also once retention has deleted that part of the log. */
@@ -17,7 +17,7 @@ export async function readRestorePoint(
   for (let index = foundedAt; index > log.base.index; index--) {
     const times = timesOf(await log.readBody(logIndex(index)))
     if (times !== undefined)
-      return { time: times.stampMs, ledTime: times.stampMs + times.setBackMs - times.pausedMs }
+      return { time: times.stampMs, timeWithLeader: times.stampMs + times.setBackMs - times.pausedMs }
   }
   return undefined
 }

@@ -76,7 +76,7 @@ export class LeaderClock {
   }
 
   /** The current log time, counting only periods with a leader. */
-  ledNow(): number {
+  timeWithLeader(): number {
     return this.now() + this.setBackMs - this.pausedMs
   }
 

@@ -29,8 +29,8 @@ export type Append = (command: EncodedCommand) => Promise<Applied<Reply>>
 export interface DeduplicatorOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }
   readonly log: Pick<ReplicatedLog, 'leading' | 'readRow'>
-  /** The current led time. That of the view stands still while the log is idle. */
-  readonly ledNow: () => number
+  /** The current time with a leader. That of the view stands still while the log is idle. */
+  readonly timeWithLeader: () => number
   readonly repeats: Pick<DroppedRepeats, 'report'>
 }
 
@@ -60,7 +60,7 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
-  /** The led time at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
+  /** The time with a leader at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
   #formerKeysEndMs: number | undefined
   /** A send has waited for a change of the level, and has the keys of the level before. */
   #hasHeldSends = false
@@ -76,7 +76,7 @@ export class Deduplicator {
 
   /** Whether the window may hold keys from below `RESOURCES_LEVEL`, which cover only the id and the body. */
   get hasFormerKeys(): boolean {
-    return this.#options.view.ledNow < (this.#formerKeysEndMs ?? Number.POSITIVE_INFINITY)
+    return this.#options.view.timeWithLeader < (this.#formerKeysEndMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** Call it after entries were applied. A member that has just started must assume that the level has just risen. */
@@ -84,7 +84,7 @@ export class Deduplicator {
     const { view } = this.#options
     if (this.#formerKeysEndMs !== undefined || view.level < RESOURCES_LEVEL) return
     const isUnused = view.dedupeWindow().ids === 0 && !this.#hasHeldSends
-    this.#formerKeysEndMs = isUnused ? 0 : view.ledNow + DEDUPE_MS
+    this.#formerKeysEndMs = isUnused ? 0 : view.timeWithLeader + DEDUPE_MS
   }
 
   /** As `ReplicatedLog.propose`. The reply to a send has a result for each message, also for those left out. */
@@ -172,7 +172,7 @@ export class Deduplicator {
 
   #applied(keys: readonly MessageKey[], reply: Reply): void {
     this.#release(keys)
-    const now = this.#options.view.ledNow
+    const now = this.#options.view.timeWithLeader
     if (reply.type === 'sent') for (const key of keys) this.#reused.stored(key, now)
   }
 
@@ -246,8 +246,8 @@ export class Deduplicator {
   }
 
   #originalOf(key: MessageKey, slots: readonly SendSlot[]): KeyedOriginal | undefined {
-    const { view, ledNow } = this.#options
-    const now = ledNow()
+    const { view, timeWithLeader } = this.#options
+    const now = timeWithLeader()
     const slot = slots.find((slot) => slot.key.equals(key) && slot.stampMs + DEDUPE_MS > now)
     const original = slot ?? view.originalBeforeUpgrade(key, now)
     return original && { ...original, key }

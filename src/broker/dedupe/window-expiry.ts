@@ -10,9 +10,9 @@ const CHECK_EVERY_MS = 30_000
 export const IDLE_IDS_MAX = 1 << 15
 
 export interface WindowExpiryOptions {
-  readonly view: Pick<MachineView, 'dedupeWindow' | 'ledNow'>
+  readonly view: Pick<MachineView, 'dedupeWindow' | 'timeWithLeader'>
   readonly log: Pick<ReplicatedLog, 'propose'>
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   readonly canWrite: () => boolean
   readonly clock: Clock
   readonly logger: Logger
@@ -21,13 +21,13 @@ export interface WindowExpiryOptions {
 export function windowExpiryJob({
   view,
   log,
-  ledNow,
+  timeWithLeader,
   canWrite,
   clock,
   logger,
 }: WindowExpiryOptions): LeaderJob {
   const round = async (): Promise<void> => {
-    const isIdle = ledNow() - view.ledNow >= CHECK_EVERY_MS / 2
+    const isIdle = timeWithLeader() - view.timeWithLeader >= CHECK_EVERY_MS / 2
     if (isIdle && view.dedupeWindow().ids > IDLE_IDS_MAX && canWrite())
       await log.propose(encodeCommand({ type: 'advance' }))
   }

@@ -22,8 +22,8 @@ export interface WritePermissionOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'propose'>
   readonly settings: Pick<GroupSettings, 'value'>
-  /** The leader's reading of `MachineView.ledNow`. */
-  readonly ledNow: () => number
+  /** The leader's reading of `MachineView.timeWithLeader`. */
+  readonly timeWithLeader: () => number
   readonly logger: Logger
 }
 
@@ -48,8 +48,9 @@ export class WritePermission {
   /** As `requireWritable`, for a classic send: a topic passes during its grace period. */
   requireForClassic(topic: TopicView): void {
     if (isWritable(topic)) return
-    const { view, ledNow } = this.#options
-    if ((view.leases.get(topicGraceLease(topic.id))?.expiresAt ?? 0) <= ledNow()) requireWritable(topic)
+    const { view, timeWithLeader } = this.#options
+    if ((view.leases.get(topicGraceLease(topic.id))?.expiresAt ?? 0) <= timeWithLeader())
+      requireWritable(topic)
   }
 
   /**

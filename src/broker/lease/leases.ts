@@ -25,8 +25,8 @@ export interface LeaseTerms {
 export interface LeasesOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
-  /** The leader's reading of `MachineView.ledNow`. */
-  readonly ledNow: () => number
+  /** The leader's reading of `MachineView.timeWithLeader`. */
+  readonly timeWithLeader: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
   readonly clock: Clock
@@ -75,8 +75,8 @@ export class Leases {
 
   /** Takes effect on this leader immediately, and on later leaders once it resolves. Await it before replying. */
   async renew(names: readonly string[], { ttlMs, slackMs }: LeaseTerms): Promise<void> {
-    const { view, ledNow } = this.#options
-    const expiresAt = ledNow() + ttlMs
+    const { view, timeWithLeader } = this.#options
+    const expiresAt = timeWithLeader() + ttlMs
     for (const name of names) this.#granted.set(name, expiresAt)
     if (view.level < INTEGRITY_LEVEL) return
     const outdated = names.filter((name) => (view.leases.get(name)?.expiresAt ?? 0) < expiresAt)
@@ -86,7 +86,7 @@ export class Leases {
 
   /** For a name that is known to be held; negative once the lease has expired. An unknown lease starts now. */
   remainingMs(name: string, terms: LeaseTerms): number {
-    const now = this.#options.ledNow()
+    const now = this.#options.timeWithLeader()
     const recorded = this.#options.view.leases.get(name)?.expiresAt
     if (recorded !== undefined) return Math.max(recorded, this.#granted.get(name) ?? 0) - now
     const granted = this.#granted.get(name) ?? now + terms.ttlMs
@@ -96,9 +96,9 @@ export class Leases {
   }
 
   async #round(): Promise<void> {
-    const { view, log, ledNow, canWrite, clock } = this.#options
+    const { view, log, timeWithLeader, canWrite, clock } = this.#options
     if (!log.leading) return
-    const now = ledNow()
+    const now = timeWithLeader()
     for (const [name, expiresAt] of this.#granted) {
       if (now - expiresAt > EXPIRED_RETENTION_MS) this.#granted.delete(name)
     }
@@ -112,7 +112,7 @@ export class Leases {
     }
     if (obsolete.length > 0) await this.#propose({ type: 'setLeases', ttlMs: 0, names: obsolete })
     const termMs = clock.mono() - this.#leadingSinceMono
-    const isStampDue = now - view.ledNow >= Math.min(UNSTAMPED_MS_MAX, termMs * UNSTAMPED_SHARE_MAX)
+    const isStampDue = now - view.timeWithLeader >= Math.min(UNSTAMPED_MS_MAX, termMs * UNSTAMPED_SHARE_MAX)
     if (view.leases.size > 0 && isStampDue) await this.#propose({ type: 'advance' })
   }
 

@@ -9,23 +9,23 @@ export interface LostHoldersOptions<Holder> {
   readonly connectionCount: (holder: Holder) => number
   /** Proposes the end of as many connections as one command can end. */
   readonly endSome: (holder: Holder) => Promise<void>
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   readonly logger: Logger
 }
 
 export async function endLostHolders<Holder extends NumberedRow<HolderFields<unknown>>>(
   options: LostHoldersOptions<Holder>,
 ): Promise<void> {
-  const { protocol, holders, connectionCount, endSome, ledNow, logger } = options
+  const { protocol, holders, connectionCount, endSome, timeWithLeader, logger } = options
   for (const holder of holders) {
     const { fields } = holder
     const connections = connectionCount(holder)
-    if (fields.leaseDue <= ledNow() && connections > 0)
+    if (fields.leaseDue <= timeWithLeader() && connections > 0)
       logger.warn(
         { member: fields.member, connections },
         `${protocol} connections ended: their member is gone`,
       )
-    while (!holder.gone && fields.leaseDue <= ledNow()) {
+    while (!holder.gone && fields.leaseDue <= timeWithLeader()) {
       await endSome(holder)
       // The entry may have been stamped just before the lease ended.
       if (fields.leaseDue !== 0) break

@@ -68,7 +68,7 @@ function transactionFaults(state: MachineState): string[] {
     rule(faults, state.topics.byId.has(topicId), 'an open transaction has a topic')
     rule(faults, position >= state.floor, 'no floor passes a half message')
     rule(faults, position >= transaction, 'a half message is moved up')
-    const isOpen = state.ended.find(transaction, topicId, state.ledNow) === undefined
+    const isOpen = state.ended.find(transaction, topicId, state.timeWithLeader) === undefined
     rule(faults, isOpen, 'what ended is not open')
   }
   return faults
@@ -199,14 +199,14 @@ function claimFaults(state: MachineState, claim: Claim, faults: string[]): void 
   rule(faults, batch === undefined || batch.claims.has(claim), 'a batch knows its claims')
   const listed = batch === undefined || state.batches.get(keyText(batch.request))?.includes(batch) === true
   rule(faults, listed, 'a batch that holds claims is listed')
-  rule(faults, batch !== undefined || claim.visibleAt <= state.ledNow, 'what nobody holds is visible')
-  rule(faults, claim.firstClaimedAt <= state.ledNow, 'a delivery began before now')
+  rule(faults, batch !== undefined || claim.visibleAt <= state.timeWithLeader, 'what nobody holds is visible')
+  rule(faults, claim.firstClaimedAt <= state.timeWithLeader, 'a delivery began before now')
   rule(faults, (claim.lane === undefined) === (consumer.laneSet === undefined), 'fifo groups have lanes')
   if (!hasDeadline(claim.visibleAt)) return
   const list = claim.exhausted ? state.exhausted : consumer.waiting
   const isListed = claim.lane === undefined || (claim.exhausted && claim.lane.open[0] === claim)
   if (isListed) rule(faults, list.has(claim), 'a claim is listed by its time')
-  const due = claim.visibleAt > state.ledNow
+  const due = claim.visibleAt > state.timeWithLeader
   rule(faults, !due || state.deadlines.has(claim), 'a deadline to come is known')
   const renewed = due && claim.autoRenew && batch !== undefined
   if (renewed) rule(faults, batch.client.renewals.has(claim), 'a claim to renew is listed')

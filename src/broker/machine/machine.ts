@@ -228,11 +228,11 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     if (header.setBackMs > state.setBackMs && state.level >= SET_BACK_LEVEL) setTimeBack(state, header)
     if (header.stampMs > state.now) {
       state.passTime(header.stampMs, header.pausedMs)
-      state.deadlines.pass(state.ledNow, state.arrived)
+      state.deadlines.pass(state.timeWithLeader, state.arrived)
     }
     expireMessages(state)
-    state.requests.expire(state.ledNow)
-    state.ended.expire(state.ledNow)
+    state.requests.expire(state.timeWithLeader)
+    state.ended.expire(state.timeWithLeader)
     this.#part?.begin(state.now, state.expiryTime, state.level)
     const view = viewOf(data)
     const replies: Reply[] = []
@@ -356,7 +356,7 @@ function applyCommand(state: MachineState, command: Command, position: number): 
     case 'reclaimGroups':
       return reclaimGroups(state, command)
     case 'setLeases':
-      state.leases.set(command, state.ledNow)
+      state.leases.set(command, state.timeWithLeader)
       return { type: 'done' }
     case 'changeSettings':
       return changeSettings(state, command)

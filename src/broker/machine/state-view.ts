@@ -168,8 +168,8 @@ export class StateView implements MachineView {
     return fenceOf(this.state, topic, messages, 0, messages.byteLength, mayBeStored)
   }
 
-  get ledNow(): number {
-    return this.state.ledNow
+  get timeWithLeader(): number {
+    return this.state.timeWithLeader
   }
 
   get leases(): LeaseView {
@@ -428,9 +428,10 @@ export class StateView implements MachineView {
   }
 
   isClaimKeyUsedUp(request: RequestKey): boolean {
-    const { requests, ledNow } = this.state
+    const { requests, timeWithLeader } = this.state
     return (
-      requests.find(request, COMMAND_KINDS.claim, ledNow) >= 0 && this.claimsOfRequest(request).length === 0
+      requests.find(request, COMMAND_KINDS.claim, timeWithLeader) >= 0 &&
+      this.claimsOfRequest(request).length === 0
     )
   }
 
@@ -500,7 +501,7 @@ export class StateView implements MachineView {
       for (const claim of batch.claims) {
         if (held.length >= max) return held
         const { groupId } = claim.consumer
-        if (groupId !== (ofGroup ?? groupId) || claim.visibleAt <= this.state.ledNow) continue
+        if (groupId !== (ofGroup ?? groupId) || claim.visibleAt <= this.state.timeWithLeader) continue
         const { queue, offset, attempt, visibleAt } = claim.view()
         held.push({ groupId, queue, offset, attempt, deadline: visibleAt })
       }
@@ -537,7 +538,7 @@ export class StateView implements MachineView {
       // Drop a claim that has expired, is now managed by the client, or has reached the renewal limit. A redelivery
       // adds it again.
       const isIneligible =
-        claim.visibleAt <= this.state.ledNow || !claim.autoRenew || claim.batch?.client !== client
+        claim.visibleAt <= this.state.timeWithLeader || !claim.autoRenew || claim.batch?.client !== client
       if (isIneligible || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
       found.push(claim)
       const wasHandedOver = claim.visibleAt > claim.firstClaimedAt + RENEW_MS
@@ -644,8 +645,8 @@ export class StateView implements MachineView {
   }
 
   dedupeWindow(): DedupeWindow {
-    const { dedupe, sends, ledNow } = this.state
-    const [before, since] = [dedupe.extent(ledNow), sends.extent(ledNow)]
+    const { dedupe, sends, timeWithLeader } = this.state
+    const [before, since] = [dedupe.extent(timeWithLeader), sends.extent(timeWithLeader)]
     return {
       ids: before.ids + since.ids,
       oldestAgeMs: Math.max(before.oldestAgeMs, since.oldestAgeMs) as Millis,
@@ -682,12 +683,12 @@ export class StateView implements MachineView {
     }
   }
 
-  /** Converts log time to led time (`MachineState.ledNow`). */
+  /** Converts log time to time with a leader (`MachineState.timeWithLeader`). */
   #led(time: number): Millis {
     return (time + this.state.setBackMs - this.state.pausedMs) as Millis
   }
 
-  /** Converts led time to log time. */
+  /** Converts time with a leader to log time. */
   #inLog(time: number): Millis {
     return (time - this.state.setBackMs + this.state.pausedMs) as Millis
   }
@@ -710,7 +711,7 @@ function messageState(state: MachineState, groupId: GroupId, place: QueuePlace):
   if (consumer === undefined) return undefined
   const claim = consumer.inFlight.get(place.offset)
   if (claim?.acked === true) return 'done'
-  if (claim !== undefined) return claim.visibleAt > state.ledNow ? 'inFlight' : 'visible'
+  if (claim !== undefined) return claim.visibleAt > state.timeWithLeader ? 'inFlight' : 'visible'
   if (place.offset >= consumer.cursor) return 'waiting'
   for (const { parked } of consumer.laneSet?.lanes.values() ?? []) if (parked.has(place)) return 'waiting'
   return 'done'

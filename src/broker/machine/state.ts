@@ -157,7 +157,7 @@ export class MachineState {
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   get expiryTime(): Millis {
     const isSuspended =
-      this.#level >= RETENTION_LEVEL && isExpirySuspended(this.grace, this.ledNow, this.pausedMs)
+      this.#level >= RETENTION_LEVEL && isExpirySuspended(this.grace, this.timeWithLeader, this.pausedMs)
     return isSuspended ? (0 as Millis) : this.now
   }
 
@@ -189,10 +189,10 @@ export class MachineState {
   }
 
   /**
-   * Led time: log time minus the time without a leader. Claims and the deduplication windows use it, because no client
+   * Time with a leader: log time minus the time without a leader. Claims and the deduplication windows use it, because no client
    * can acknowledge or retry without a leader. It is monotonic, even when log time is set back.
    */
-  get ledNow(): Millis {
+  get timeWithLeader(): Millis {
     return (this.now + this.setBackMs - this.pausedMs) as Millis
   }
 

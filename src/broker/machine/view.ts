@@ -254,7 +254,7 @@ export interface MachineView {
   /** How many more messages a group may park across all its topics. Planners enforce it. */
   parkedRoom(groupId: GroupId): number
   readonly counts: MachineCounts
-  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in led time. */
+  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in time with a leader. */
   abandonedGroups(usedBy: number, max: number): readonly GroupView[]
   /** The users, with their secrets. */
   readonly users: UserTable
@@ -262,9 +262,9 @@ export interface MachineView {
   readonly brokerGroups: DirectoryView
   /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined
-  /** Led time: log time minus the time without a leader. It is monotonic. */
-  readonly ledNow: number
-  /** The recorded leases, with their deadlines in `ledNow`. */
+  /** Time with a leader: log time minus the time without a leader. It is monotonic. */
+  readonly timeWithLeader: number
+  /** The recorded leases, with their deadlines in `timeWithLeader`. */
   readonly leases: LeaseView
   /** The value that was set through the log; `undefined` if none is. `name` is empty in the scope `group`. */
   setting(scope: SettingScope, name: string, key: string): number | undefined
@@ -453,7 +453,7 @@ export interface MachineView {
   sendPagesOf(key: MessageKey): readonly number[]
   /** The slots of a page of the send window; `undefined` if it must be read from the tables. */
   sendSlotsInMemory(page: number): readonly SendSlot[] | undefined
-  /** An equal message that was stored below `SPEED_LEVEL` and is in the window at led time `now`. */
+  /** An equal message that was stored below `SPEED_LEVEL` and is in the window at time with a leader `now`. */
   originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined
 }
 

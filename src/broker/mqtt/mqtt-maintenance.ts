@@ -28,7 +28,7 @@ const UNSTAMPED_MS_MAX = 60_000
 export interface MqttMaintenanceOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
-  readonly ledNow: () => number
+  readonly timeWithLeader: () => number
   readonly expiryTime: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
@@ -37,13 +37,13 @@ export interface MqttMaintenanceOptions {
 }
 
 export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {
-  const { view, log, ledNow, expiryTime, canWrite, clock, logger } = options
+  const { view, log, timeWithLeader, expiryTime, canWrite, clock, logger } = options
   const { mqtt } = view
   let rounds = 0
   const round = async (): Promise<void> => {
     if (!log.leading) return
     await endLostConnections(options)
-    const now = ledNow()
+    const now = timeWithLeader()
     const due: Session[] = []
     for (const session of mqtt.sessions.values()) if (dueOf(session) <= now) due.push(session)
     for (const sessions of byCommand(due)) {
@@ -60,7 +60,7 @@ export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {
     }
     await proposeSteps(log, expired)
     await trimFilters(options, TRIMMED_MIN)
-    if (mqtt.sessions.size > 0 && ledNow() - view.ledNow > UNSTAMPED_MS_MAX && canWrite())
+    if (mqtt.sessions.size > 0 && timeWithLeader() - view.timeWithLeader > UNSTAMPED_MS_MAX && canWrite())
       await log.propose(encodeCommand({ type: 'advance' }))
   }
   return new LeaderJob({
@@ -111,7 +111,7 @@ function* byCommand(sessions: Iterable<Session>): Generator<Session[]> {
   if (part.length > 0) yield part
 }
 
-function endLostConnections({ view, log, ledNow, logger }: MqttMaintenanceOptions): Promise<void> {
+function endLostConnections({ view, log, timeWithLeader, logger }: MqttMaintenanceOptions): Promise<void> {
   return endLostHolders({
     protocol: 'MQTT',
     holders: view.mqtt.holders.values(),
@@ -121,7 +121,7 @@ function endLostConnections({ view, log, ledNow, logger }: MqttMaintenanceOption
       const connections = ending.map((session) => session.fields.connection)
       return proposeSteps(log, [{ type: 'endHolder', holder: id, connections }])
     },
-    ledNow,
+    timeWithLeader,
     logger,
   })
 }

@@ -302,7 +302,7 @@ class Tracer {
     this.#offset = offset
   }
 
-  get #ledMs(): number {
+  get #timeWithLeader(): number {
     return this.#nowMs + this.#setBackMs - this.#pausedMs
   }
 
@@ -398,8 +398,9 @@ class Tracer {
   /** `isNew` is `null` for an ordered claim, which can redeliver acked messages that follow an unacked one. */
   #claimed({ groupId, request, client, invisibleMs }: Claiming, isNew: boolean | null): void {
     const held = this.#held.get(groupId)
-    if (isNew === (held !== undefined) || (held !== undefined && held.visibleAtMs > this.#ledMs)) return
-    const visibleAtMs = this.#ledMs + invisibleMs
+    if (isNew === (held !== undefined) || (held !== undefined && held.visibleAtMs > this.#timeWithLeader))
+      return
+    const visibleAtMs = this.#timeWithLeader + invisibleMs
     const attempt = (held?.attempt ?? this.#acked.get(groupId) ?? 0) + 1
     this.#held.set(groupId, { attempt, visibleAtMs, client: hex(client), request: hex(request) })
     this.#event('delivered', groupId, visibleAtMs)
@@ -430,8 +431,8 @@ class Tracer {
 
   #repeated(request: string, invisibleMs: number): void {
     for (const [groupId, held] of this.#held) {
-      if (held.request !== request || held.visibleAtMs <= this.#ledMs) continue
-      held.visibleAtMs = this.#ledMs + invisibleMs
+      if (held.request !== request || held.visibleAtMs <= this.#timeWithLeader) continue
+      held.visibleAtMs = this.#timeWithLeader + invisibleMs
       this.#event('repeated', groupId, held.visibleAtMs)
     }
   }
@@ -452,14 +453,14 @@ class Tracer {
   #moved(type: 'changed' | 'renewed', delivery: Delivery, invisibleMs: number): void {
     const held = this.#holds(delivery)
     if (held === undefined) return
-    held.visibleAtMs = this.#ledMs + invisibleMs
+    held.visibleAtMs = this.#timeWithLeader + invisibleMs
     this.#event(type, delivery.groupId, held.visibleAtMs)
   }
 
   #released(delivery: Delivery): void {
     const held = this.#holds(delivery)
     if (held === undefined) return
-    held.visibleAtMs = this.#ledMs
+    held.visibleAtMs = this.#timeWithLeader
     this.#event('released', delivery.groupId, 0)
     held.attempt -= 1
   }
@@ -468,7 +469,7 @@ class Tracer {
   #holds({ groupId, queue, offset, attempt }: Delivery): Held | undefined {
     if (queue !== this.#queue || offset !== this.#offset) return undefined
     const held = this.#held.get(groupId)
-    return held?.attempt === attemptOf(attempt) && held.visibleAtMs > this.#ledMs ? held : undefined
+    return held?.attempt === attemptOf(attempt) && held.visibleAtMs > this.#timeWithLeader ? held : undefined
   }
 
   /** `endMs` is in time with a leader; 0 if not applicable. */

@@ -69,8 +69,8 @@ export class RetentionGrace {
 
   /** The time against which ages are measured: log time, or 0 during a grace period, when nothing is old. */
   expiryTime(): Millis {
-    const { now, ledNow, pausedMs } = this.#times()
-    return isExpirySuspended(this.#recorded, ledNow, pausedMs) ? millis(0) : now
+    const { now, timeWithLeader, pausedMs } = this.#times()
+    return isExpirySuspended(this.#recorded, timeWithLeader, pausedMs) ? millis(0) : now
   }
 
   /** How long the grace period still lasts; 0 without one. Exact on the leader. */
@@ -79,10 +79,10 @@ export class RetentionGrace {
   }
 
   /** Reads log time first, because that reading can reveal a pause. */
-  #times(): { readonly now: Millis; readonly ledNow: number; readonly pausedMs: number } {
+  #times(): { readonly now: Millis; readonly timeWithLeader: number; readonly pausedMs: number } {
     const now = this.#options.now()
     const pausedMs = this.#options.pausedMs()
-    return { now, ledNow: now + this.#options.setBackMs() - pausedMs, pausedMs }
+    return { now, timeWithLeader: now + this.#options.setBackMs() - pausedMs, pausedMs }
   }
 
   get #recorded(): Grace {
@@ -96,18 +96,22 @@ export class RetentionGrace {
    */
   #decide(): { readonly grace: Grace; readonly outageMs: number; readonly remainingMs: number } {
     const { hours, graceHours = Math.min(hours, RETENTION_GRACE_HOURS_DEFAULT) } = this.#options.config
-    const { ledNow, pausedMs } = this.#times()
+    const { timeWithLeader, pausedMs } = this.#times()
     const outageMs = unreviewedOutageMs(this.#recorded, pausedMs)
     const earnedMs = outageMs >= hours * HOUR_MS ? Number.POSITIVE_INFINITY : outageMs
-    const wantedMs = Math.max(this.#recorded.endsAt - ledNow, earnedMs)
+    const wantedMs = Math.max(this.#recorded.endsAt - timeWithLeader, earnedMs)
     const remainingMs = Math.floor(Math.min(wantedMs, graceHours * HOUR_MS))
-    return { grace: { reviewedPausedMs: pausedMs, endsAt: ledNow + remainingMs }, outageMs, remainingMs }
+    return {
+      grace: { reviewedPausedMs: pausedMs, endsAt: timeWithLeader + remainingMs },
+      outageMs,
+      remainingMs,
+    }
   }
 
   async #review(): Promise<void> {
     const { view, log, logger } = this.#options
-    const { now, ledNow, pausedMs } = this.#times()
-    if (!log.leading || !isExpirySuspended(this.#recorded, ledNow, pausedMs)) return
+    const { now, timeWithLeader, pausedMs } = this.#times()
+    if (!log.leading || !isExpirySuspended(this.#recorded, timeWithLeader, pausedMs)) return
     const { grace, outageMs, remainingMs } = this.#decide()
     const isChanged = outageMs > 0 || grace.endsAt !== this.#recorded.endsAt
     if (view.level < RETENTION_LEVEL) this.#local = grace

@@ -45,7 +45,7 @@ function sessionOperations(
 ): Omit<Operations<MqttCalls>, `${string}Retained`> {
   const { mqtt } = machine
   const describe = (session: Session): MqttSession =>
-    describeSession(mqtt, session, machine.now - machine.ledNow, suspensionOf)
+    describeSession(mqtt, session, machine.now - machine.timeWithLeader, suspensionOf)
   return {
     GetSummary: async () => ({
       brokerGroup,

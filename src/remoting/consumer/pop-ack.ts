@@ -79,7 +79,7 @@ function receiptOf({ machine, time }: Broker, popped: Popped): Receipt | undefin
   if (popped.popTime < createdAt && createdAt <= now) return undefined
   const queue = (popped.isRetry ? machine.retryTopic(group.id, topic.id) : topic)?.queues[popped.queueId]
   if (queue === undefined) return undefined
-  const deadline = millis(Math.max(0, time.ledNow() + popped.popTime + popped.invisibleMs - now))
+  const deadline = millis(Math.max(0, time.timeWithLeader() + popped.popTime + popped.invisibleMs - now))
   return { groupId: group.id, queue, offset: queueOffset(popped.offset), attempt: popped.delivery, deadline }
 }
 

@@ -111,7 +111,7 @@ export class SteppedLeader {
     return new Deduplicator({
       view: harness.machine,
       log,
-      ledNow: () => harness.nowMs,
+      timeWithLeader: () => harness.nowMs,
       repeats: { report: () => undefined },
     })
   }

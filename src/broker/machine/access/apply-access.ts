@@ -32,11 +32,11 @@ type Secrets = Pick<User, 'secret' | 'previousSecret'>
 /** A repeat of a request that succeeded replies `done` and does not undo later changes. */
 export function applyAccess(state: MachineState, command: AccessCommand): Reply {
   const kind = ACCESS_KINDS[command.type]
-  if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
+  if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const fault = accessCommandFault(command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const reply = change(state, command)
-  if (reply.type === 'done') state.requests.rememberDone(command.request, kind, state.ledNow)
+  if (reply.type === 'done') state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   return reply
 }
 

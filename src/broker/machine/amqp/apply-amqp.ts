@@ -21,7 +21,7 @@ export function applyAmqp(state: MachineState, command: AmqpCommand, origin: num
     return { type: 'done' }
   }
   if (!isMqttGroup(state)) return refused('WRONG_BROKER_GROUP', 'this is not the home group')
-  state.amqp.lost.expire(state.ledNow)
+  state.amqp.lost.expire(state.timeWithLeader)
   const results = applyNumbered(state, state.amqp, command, (holder) =>
     command.operations.map((operation) => applyOperation(state, holder, operation, origin)),
   )

@@ -19,7 +19,7 @@ export function open(state: MachineState, holder: Holder, operation: Open): Resu
   const same = amqp.byContainerId.get(containerId) ?? []
   const [first] = same
   const rivals = isSole || first?.fields.isSole === true ? [...same] : []
-  if (rivals.some((rival) => rival.holder.fields.leaseDue > state.ledNow))
+  if (rivals.some((rival) => rival.holder.fields.leaseDue > state.timeWithLeader))
     return refusedAs('inUse', `client id ${containerId} is in use`)
   const refusal = tableRefusal(state, 'connections', operation, rivals.length)
   if (refusal !== undefined) return refusal
@@ -37,5 +37,5 @@ export function endConnection(state: MachineState, connection: Connection, isLos
   for (const temporary of connection.temporaries) endTemporary(state, temporary)
   state.amqp.removeConnection(connection)
   if (isLost && state.level >= RESOURCES_LEVEL)
-    state.amqp.lost.record(state.amqp.takeId(), connection, state.ledNow)
+    state.amqp.lost.record(state.amqp.takeId(), connection, state.timeWithLeader)
 }

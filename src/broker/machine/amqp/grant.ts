@@ -50,7 +50,7 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
   let batch: ClaimBatch | undefined
   return [...returned.again, ...claimNew(state, consumer, part)].map((claim) => {
     batch ??= batchOf(state, link.connection)
-    claim.firstClaimedAt = state.ledNow
+    claim.firstClaimedAt = state.timeWithLeader
     hold(state, claim, batch, false, HELD_INDEFINITELY)
     return { group: consumer.groupId, queue: part.queue, offset: claim.offset, attempt: claim.delivery }
   })

@@ -19,7 +19,7 @@ interface LostFields {
   readonly connection: number
   /** The CRC-32 of the container id, a NUL and the user. */
   readonly client: number
-  /** In led time. */
+  /** In time with a leader. */
   readonly lostMs: number
 }
 
@@ -46,12 +46,12 @@ export class LostConnections {
     return this.#byClient.get(clientOf(connection))?.map(({ fields }) => fields.connection) ?? []
   }
 
-  record(id: number, connection: Connection, ledNow: number): void {
+  record(id: number, connection: Connection, timeWithLeader: number): void {
     const client = clientOf(connection)
     const displaced = this.#byClient.get(client)?.at(-LOST_PER_CLIENT_MAX)
     if (displaced !== undefined) this.#removeOldestOfClient(displaced)
-    this.#rows.touch(this.add(id, { connection: connection.id, client, lostMs: ledNow }))
-    this.expire(ledNow)
+    this.#rows.touch(this.add(id, { connection: connection.id, client, lostMs: timeWithLeader }))
+    this.expire(timeWithLeader)
   }
 
   /** Also serves the loader, so it touches no row. */
@@ -62,9 +62,9 @@ export class LostConnections {
     return row
   }
 
-  expire(ledNow: number): void {
+  expire(timeWithLeader: number): void {
     for (const row of this.#all) {
-      if (this.#all.size <= LOST_CONNECTIONS_MAX && row.fields.lostMs + DEDUPE_MS > ledNow) return
+      if (this.#all.size <= LOST_CONNECTIONS_MAX && row.fields.lostMs + DEDUPE_MS > timeWithLeader) return
       this.#removeOldestOfClient(row)
     }
   }

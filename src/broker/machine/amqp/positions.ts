@@ -33,7 +33,7 @@ export function consumerOf(state: MachineState, { fields }: Link, queue: number)
 }
 
 export function isVisible(state: MachineState, claim: Claim): boolean {
-  return claim.visibleAt <= state.ledNow && !claim.exhausted
+  return claim.visibleAt <= state.timeWithLeader && !claim.exhausted
 }
 
 /** How many more claims, held or not, the temporary queues of a connection can have. */
@@ -61,7 +61,7 @@ function positionOfGroup(state: MachineState, consumer: Consumer): Position {
     nextOffset,
     resets: consumer.resets,
     room: Math.max(0, state.inFlightMax(consumer.group.inFlight) - inFlight.size),
-    hasVisible: (consumer.waiting.peek()?.visibleAt ?? Number.POSITIVE_INFINITY) <= state.ledNow,
+    hasVisible: (consumer.waiting.peek()?.visibleAt ?? Number.POSITIVE_INFINITY) <= state.timeWithLeader,
     ...claimViews(inFlight, viewOf),
   }
 }

@@ -20,7 +20,7 @@ export const OWN_TOPIC_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX] as const
 export function markAutomatic(state: MachineState, group: Group): void {
   if (state.level < INTEGRITY_LEVEL) return
   if (OWN_TOPIC_PREFIXES.some((prefix) => state.topics.named(prefix + group.name) !== undefined)) return
-  group.automatic = new AutomaticGroup(group.id, state.ledNow)
+  group.automatic = new AutomaticGroup(group.id, state.timeWithLeader)
   state.rows.touch(group.automatic)
 }
 
@@ -59,7 +59,7 @@ function ownerOf({ groups }: MachineState, topic: string): Group | undefined {
 
 function restartIdleTime(state: MachineState, group: Group | undefined): void {
   if (group?.automatic === undefined) return
-  group.automatic.usedAt = state.ledNow
+  group.automatic.usedAt = state.timeWithLeader
   state.rows.touch(group.automatic)
 }
 

@@ -9,14 +9,14 @@ import type { Topic } from './topics.ts'
 export function reclaimGroups(state: MachineState, { idleMs, groupIds }: ReclaimGroups): Reply {
   for (const id of groupIds) {
     const group = state.groups.byId.get(id)
-    if (group === undefined || !isAbandoned(state, group, state.ledNow - idleMs)) continue
+    if (group === undefined || !isAbandoned(state, group, state.timeWithLeader - idleMs)) continue
     for (const { name } of ownTopics(state, group)) deleteTopic(state, { type: 'deleteTopic', name })
     deleteGroup(state, { type: 'deleteGroup', name: group.name })
   }
   return { type: 'done' }
 }
 
-/** Whether the group can be deleted without loss and was last used at or before `usedBy`, in led time. */
+/** Whether the group can be deleted without loss and was last used at or before `usedBy`, in time with a leader. */
 export function isAbandoned(state: MachineState, group: Group, usedBy: number): boolean {
   const { automatic, classic } = group
   // A bulk operation that has started must find its group and its topic.

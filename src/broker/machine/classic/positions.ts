@@ -101,11 +101,11 @@ export function commitOffset(state: MachineState, group: Group, command: CommitO
     state.rows.touch(stored)
     return DONE
   }
-  if (state.requests.find(request, CLASSIC_KINDS.commitOffset, state.ledNow) >= 0) return DONE
+  if (state.requests.find(request, CLASSIC_KINDS.commitOffset, state.timeWithLeader) >= 0) return DONE
   if (offset > queue.nextOffset) {
     return refused('ILLEGAL_OFFSET', `the queue ends at ${queue.nextOffset}, before ${offset}`)
   }
-  state.requests.rememberDone(request, CLASSIC_KINDS.commitOffset, state.ledNow)
+  state.requests.rememberDone(request, CLASSIC_KINDS.commitOffset, state.timeWithLeader)
   if (stored !== undefined && isStaleCommit(stored, offset, group.classic.hasClusteringMembers)) return DONE
   commitPullOffset(state, group, queue, offset)
   const consumer = group.consumers.get(queue.queue)

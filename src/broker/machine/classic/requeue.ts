@@ -58,10 +58,10 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
 
 /** The change that removes the source; `undefined` if the source is gone. */
 function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): (() => void) | undefined {
-  const { requests, ledNow } = state
+  const { requests, timeWithLeader } = state
   if (source.kind === 'request') {
-    if (requests.find(source.request, CLASSIC_KINDS.requeue, ledNow) >= 0) return undefined
-    return () => requests.rememberDone(source.request, CLASSIC_KINDS.requeue, ledNow)
+    if (requests.find(source.request, CLASSIC_KINDS.requeue, timeWithLeader) >= 0) return undefined
+    return () => requests.rememberDone(source.request, CLASSIC_KINDS.requeue, timeWithLeader)
   }
   const isClassic = group.classic?.isClassic === true
   const consumer = group.consumers.get(source.queue)

@@ -24,5 +24,5 @@ export function topicCreated(state: MachineState, topic: Topic): void {
   for (const { id, classic } of state.groups.byId.values()) {
     if (subscribesTo(classic, topic.name)) names.push(staleOffsetsLease(id, topic.id))
   }
-  state.leases.set({ ttlMs: STALE_OFFSETS_MS, names }, state.ledNow)
+  state.leases.set({ ttlMs: STALE_OFFSETS_MS, names }, state.timeWithLeader)
 }

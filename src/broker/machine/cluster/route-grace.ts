@@ -26,5 +26,5 @@ export function isGroupClosed(view: Pick<MachineView, 'setting' | 'brokerGroups'
 /** For how long a closed group still stores classic sends, as of the applied state. At 0, no later entry stores one. */
 export function groupGraceMs(view: MachineView): number {
   if (!isGroupClosed(view)) return 0
-  return Math.max(0, (view.leases.get(ROUTE_GRACE_LEASE)?.expiresAt ?? 0) - view.ledNow)
+  return Math.max(0, (view.leases.get(ROUTE_GRACE_LEASE)?.expiresAt ?? 0) - view.timeWithLeader)
 }

@@ -49,7 +49,7 @@ export function closureOf(state: MachineState, isClassic: boolean): string | und
   const isWiped = isUpgraded && state.settings.get('group', '', SENDS_CLOSED_KEY) !== undefined
   if (own?.state !== 'draining' && !isWiped) return undefined
   const graceEndsAt = state.leases.byName.get(ROUTE_GRACE_LEASE)?.expiresAt ?? 0
-  if (isClassic && isUpgraded && graceEndsAt > state.ledNow) return undefined
+  if (isClassic && isUpgraded && graceEndsAt > state.timeWithLeader) return undefined
   if (own?.state === 'draining') return `broker group ${own.name} is draining and takes no new messages`
   return 'the broker group has no write permission and takes no new messages'
 }

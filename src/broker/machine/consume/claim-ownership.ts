@@ -17,7 +17,7 @@ import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 /** Creates an in-flight claim with attempt 1. The caller then assigns it to a batch with `hold`. */
 export function addClaim(state: MachineState, consumer: Consumer, offset: QueueOffset): Claim {
   assert(offset < consumer.cursor, 'a message in flight is before the cursor')
-  const claim = new Claim(consumer, offset, 1, state.ledNow)
+  const claim = new Claim(consumer, offset, 1, state.timeWithLeader)
   consumer.inFlight.set(offset, claim)
   state.inFlight++
   consumer.group.inFlight++
@@ -74,7 +74,7 @@ export function joinBatch(state: MachineState, claim: Claim, batch: ClaimBatch):
 export function releaseClaim(state: MachineState, claim: Claim): void {
   leaveBatch(state, claim)
   claim.autoRenew = false
-  moveTo(state, claim, state.ledNow)
+  moveTo(state, claim, state.timeWithLeader)
   state.arrived.add(claim.consumer.queue.topicId)
 }
 
@@ -93,7 +93,7 @@ export function listClaim(state: MachineState, claim: Claim): void {
   if (lane !== undefined) listInLane(state, claim, lane)
   else if (claim.exhausted) state.exhausted.push(claim)
   else claim.consumer.waiting.push(claim)
-  if (claim.visibleAt > state.ledNow) state.deadlines.push(claim)
+  if (claim.visibleAt > state.timeWithLeader) state.deadlines.push(claim)
   if (claim.autoRenew && claim.batch !== undefined) claim.batch.client.renewals.push(claim)
 }
 
@@ -129,11 +129,11 @@ function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
     dropClaim(state, first)
   }
   const first = lane.open[0]
-  if (first === undefined) lane.freeSince = state.ledNow
+  if (first === undefined) lane.freeSince = state.timeWithLeader
   const wasFull = laneSet.lanes.size >= LANES_PER_GROUP_TOPIC_MAX
   if (first === undefined) laneSet.relist(lane)
   else listClaim(state, first)
-  if (wasFull || lane.isReady(state.ledNow) || isNextInLite(ended.consumer, lane))
+  if (wasFull || lane.isReady(state.timeWithLeader) || isNextInLite(ended.consumer, lane))
     state.arrived.add(queue.topicId)
 }
 
@@ -147,8 +147,8 @@ export function ackOutOfOrder(state: MachineState, claim: Claim): void {
   claim.acked = true
   claim.autoRenew = false
   leaveBatch(state, claim)
-  moveTo(state, claim, state.ledNow)
-  if (claim.lane?.isReady(state.ledNow) === true) state.arrived.add(claim.consumer.queue.topicId)
+  moveTo(state, claim, state.timeWithLeader)
+  if (claim.lane?.isReady(state.timeWithLeader) === true) state.arrived.add(claim.consumer.queue.topicId)
 }
 
 /** Deletes a group's position in a queue and its claims. Call it for all queues of a topic, unless they are lite. */

@@ -28,7 +28,7 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
     if (held === undefined) continue
     const { position, size, tagHash } = held.consumer.queue.moved.get(offset) ?? item
     if (endIfUnreadable(state, held, position)) continue
-    if (held.visibleAt > state.ledNow || !held.exhausted) continue
+    if (held.visibleAt > state.timeWithLeader || !held.exhausted) continue
     // Within a lane, earlier messages must be consumed first.
     if (held.lane !== undefined && held.lane.open[0] !== held) continue
     if (position < state.rising) continue
@@ -44,7 +44,7 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
 export function forwardDead(state: MachineState, command: ForwardDead): Reply {
   const { receipt, request } = command
   const kind = COMMAND_KINDS.forwardDead
-  const repeat = state.requests.find(request, kind, state.ledNow)
+  const repeat = state.requests.find(request, kind, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: [state.requests.doneAnswer(repeat)] }
   const group = state.groups.byId.get(receipt.groupId)
   const consumer = group?.consumers.get(receipt.queue)
@@ -61,7 +61,7 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
       }
     }
   }
-  state.requests.rememberDone(request, kind, state.ledNow, valid)
+  state.requests.rememberDone(request, kind, state.timeWithLeader, valid)
   return { type: 'acked', valid: [valid] }
 }
 

@@ -44,7 +44,7 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
-  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.ledNow) >= 0) {
+  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0) {
     return { type: 'claimed', messages: heldUnder(state, command.request) }
   }
   const messages: ClaimedMessage[] = []
@@ -59,7 +59,7 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
     }
     moveCursor(state, consumer, part.end)
   }
-  state.requests.rememberClaim(command.request, state.ledNow)
+  state.requests.rememberClaim(command.request, state.timeWithLeader)
   return { type: 'claimed', messages }
 }
 
@@ -70,10 +70,10 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
   }
   for (const batch of state.batches.get(keyText(command.request)) ?? []) {
     for (const held of batch.claims) {
-      if (held.visibleAt <= state.ledNow) continue
-      held.firstClaimedAt = state.ledNow
+      if (held.visibleAt <= state.timeWithLeader) continue
+      held.firstClaimedAt = state.timeWithLeader
       // The deadline always increases, so that a release with the old deadline does not match.
-      const end = Math.max(state.ledNow + command.invisibleMs, held.visibleAt + 1) as Millis
+      const end = Math.max(state.timeWithLeader + command.invisibleMs, held.visibleAt + 1) as Millis
       moveTo(state, held, end)
     }
   }
@@ -84,7 +84,7 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
 export function heldUnder(state: MachineState, request: Uint8Array): ClaimedMessage[] {
   return (state.batches.get(keyText(request)) ?? [])
     .flatMap((batch) => [...batch.claims])
-    .filter((held) => held.visibleAt > state.ledNow)
+    .filter((held) => held.visibleAt > state.timeWithLeader)
     .sort(byPlace)
     .map(claimed)
 }
@@ -120,7 +120,7 @@ function partHolds(state: MachineState, consumer: Consumer, part: ClaimPart): bo
   const mark = state.nextMark()
   for (const offset of again) {
     const held = consumer.inFlight.get(offset)
-    if (held === undefined || held.visibleAt > state.ledNow || held.exhausted || held.mark === mark)
+    if (held === undefined || held.visibleAt > state.timeWithLeader || held.exhausted || held.mark === mark)
       return false
     held.mark = mark
   }
@@ -139,8 +139,8 @@ function claimAgain(
     const held = consumer.inFlight.get(offset)
     if (held === undefined) continue
     held.attempt++
-    held.firstClaimedAt = state.ledNow
-    hold(state, held, batch, command.autoRenew, (state.ledNow + command.invisibleMs) as Millis)
+    held.firstClaimedAt = state.timeWithLeader
+    hold(state, held, batch, command.autoRenew, (state.timeWithLeader + command.invisibleMs) as Millis)
     messages.push(claimed(held))
   }
 }
@@ -157,7 +157,7 @@ function claimNew(
   moveCursor(state, consumer, part.end)
   for (const offset of part.offsets) {
     const held = addClaim(state, consumer, offset)
-    hold(state, held, batch, command.autoRenew, (state.ledNow + command.invisibleMs) as Millis)
+    hold(state, held, batch, command.autoRenew, (state.timeWithLeader + command.invisibleMs) as Millis)
     messages.push(claimed(held))
   }
 }
@@ -170,11 +170,11 @@ function moveCursor(state: MachineState, consumer: Consumer, end: QueueOffset): 
 
 /** Acknowledges deliveries. Each receipt has its own result. */
 export function ack(state: MachineState, command: Ack): Reply {
-  const repeat = state.requests.find(command.request, COMMAND_KINDS.ack, state.ledNow)
+  const repeat = state.requests.find(command.request, COMMAND_KINDS.ack, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
   const valid: boolean[] = []
   for (const receipt of command.receipts) valid.push(ackOne(state, receipt, true))
-  state.requests.rememberAck(command.request, valid, state.ledNow)
+  state.requests.rememberAck(command.request, valid, state.timeWithLeader)
   return { type: 'acked', valid }
 }
 
@@ -189,9 +189,13 @@ function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boo
   const held = consumer.inFlight.get(receipt.offset)
   // The message is already acked. This delivery acked it if its initial deadline has not passed.
   if (held === undefined) {
-    return receipt.offset < consumer.cursor && receipt.deadline > state.ledNow && isOfNow(consumer, receipt)
+    return (
+      receipt.offset < consumer.cursor &&
+      receipt.deadline > state.timeWithLeader &&
+      isOfNow(consumer, receipt)
+    )
   }
-  if (held.acked && held.delivery === receipt.attempt) return receipt.deadline > state.ledNow
+  if (held.acked && held.delivery === receipt.attempt) return receipt.deadline > state.timeWithLeader
   if (!isHeldBy(state, held, receipt)) return false
   if (isConsumed) state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, 1, 0)
   if (held.lane === undefined || held.lane.open[0] === held) endClaim(state, held)
@@ -201,7 +205,7 @@ function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boo
 
 /** Sets a new invisible time, counted from now. This turns off automatic renewal. */
 export function changeInvisible(state: MachineState, command: ChangeInvisible): Reply {
-  const repeat = state.requests.find(command.request, COMMAND_KINDS.changeInvisible, state.ledNow)
+  const repeat = state.requests.find(command.request, COMMAND_KINDS.changeInvisible, state.timeWithLeader)
   if (repeat >= 0) {
     const { valid, deadline } = state.requests.changeAnswer(repeat)
     return { type: 'changed', valid, deadline }
@@ -211,14 +215,14 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
   }
   const held = heldDelivery(state, command.receipt)
   const valid = held !== undefined
-  const deadline = valid ? ((state.ledNow + command.invisibleMs) as Millis) : NO_DEADLINE
+  const deadline = valid ? ((state.timeWithLeader + command.invisibleMs) as Millis) : NO_DEADLINE
   if (held !== undefined) {
     held.autoRenew = false
     if (command.suspend === true) suspend(held)
     moveTo(state, held, deadline)
     if (command.invisibleMs === 0) state.arrived.add(held.consumer.queue.topicId)
   }
-  state.requests.rememberChange(command.request, valid, deadline, state.ledNow)
+  state.requests.rememberChange(command.request, valid, deadline, state.timeWithLeader)
   return { type: 'changed', valid, deadline }
 }
 
@@ -259,7 +263,7 @@ export function releaseClient(state: MachineState, command: ReleaseClient): Repl
   for (const batch of client.batches) {
     for (const held of batch.claims) {
       const ofGroup = command.groupId === null || held.consumer.groupId === command.groupId
-      if (ofGroup && held.visibleAt > state.ledNow) releaseClaim(state, held)
+      if (ofGroup && held.visibleAt > state.timeWithLeader) releaseClaim(state, held)
     }
   }
   return DONE
@@ -283,7 +287,7 @@ export function renew(state: MachineState, command: Renew): Reply {
     const held = heldDelivery(state, delivery)
     if (held === undefined || !held.autoRenew) continue
     const end = Math.min(
-      state.ledNow + command.invisibleMs,
+      state.timeWithLeader + command.invisibleMs,
       held.firstClaimedAt + RENEW_TOTAL_MS_MAX,
     ) as Millis
     if (end > held.visibleAt) moveTo(state, held, end)
@@ -302,7 +306,7 @@ function inFlight(state: MachineState, delivery: Delivery): Claim | undefined {
 }
 
 function isHeldBy(state: MachineState, held: Claim, delivery: Delivery): boolean {
-  return held.delivery === delivery.attempt && held.visibleAt > state.ledNow
+  return held.delivery === delivery.attempt && held.visibleAt > state.timeWithLeader
 }
 
 /** Whether the delivery happened after the last offset reset. */

@@ -13,7 +13,7 @@ const DONE: Reply = { type: 'done' }
 /** A retried request does not overwrite the offset of a later request. */
 export function updateOffset(state: MachineState, command: UpdateOffset): Reply {
   const kind = COMMAND_KINDS.updateOffset
-  if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
+  if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
   if (group.classic?.isClassic === true) {
@@ -25,7 +25,7 @@ export function updateOffset(state: MachineState, command: UpdateOffset): Reply 
     return refused('ILLEGAL_OFFSET', `the queue ends at ${queue.nextOffset}, before ${command.offset}`)
   }
   commitPullOffset(state, group, queue, command.offset)
-  state.requests.rememberDone(command.request, kind, state.ledNow)
+  state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   return DONE
 }
 

@@ -25,14 +25,14 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
   if (group.fifo && !areWhole(state, command)) {
     return refused('BAD_REQUEST', 'a group that reads in order is reset in all queues of a topic')
   }
-  const isRepeat = state.requests.find(command.request, kind, state.ledNow) >= 0
+  const isRepeat = state.requests.find(command.request, kind, state.timeWithLeader) >= 0
   if (!isRepeat) {
     // Consumer and claim rows will be written again under keys that have just been deleted.
     state.rows.expectKeysAgain()
     const before = places.map(({ queue }) => group.consumers.get(queue.queue))
     for (const consumer of before) if (consumer !== undefined) endConsumer(state, consumer)
     for (const [i, { queue, offset }] of places.entries()) resetPlace(state, group, queue, offset, before[i])
-    state.requests.rememberDone(command.request, kind, state.ledNow)
+    state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   }
   return { type: 'reset', queues: places.map(({ queue }) => placeNow(group, queue)) }
 }
@@ -41,7 +41,7 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
 export function consumersToReset(state: MachineState, command: ResetOffsets): Consumer[] {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined || (group.fifo && !areWhole(state, command))) return []
-  if (state.requests.find(command.request, COMMAND_KINDS.resetOffsets, state.ledNow) >= 0) return []
+  if (state.requests.find(command.request, COMMAND_KINDS.resetOffsets, state.timeWithLeader) >= 0) return []
   return placesOf(state, group, command).flatMap(({ queue }) => group.consumers.get(queue.queue) ?? [])
 }
 

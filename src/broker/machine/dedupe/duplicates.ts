@@ -13,7 +13,7 @@ export function originalInApply(
   key: MessageKey,
   isLite = false,
 ): SentMessage | undefined {
-  return state.level >= SPEED_LEVEL ? undefined : state.dedupe.originalOf(key, isLite, state.ledNow)
+  return state.level >= SPEED_LEVEL ? undefined : state.dedupe.originalOf(key, isLite, state.timeWithLeader)
 }
 
 export function isRepeatInApply(state: MachineState, key: MessageKey): boolean {
@@ -21,20 +21,22 @@ export function isRepeatInApply(state: MachineState, key: MessageKey): boolean {
 }
 
 /** False if the message was certainly not stored within the window. For the leader; `apply` must not depend on it. */
-export function mayBeStored({ sends, dedupe, ledNow }: MachineState, key: MessageKey): boolean {
-  return sends.fingerprints.pagesOf(key).length > 0 || dedupe.originalOf(key, false, ledNow) !== undefined
+export function mayBeStored({ sends, dedupe, timeWithLeader }: MachineState, key: MessageKey): boolean {
+  return (
+    sends.fingerprints.pagesOf(key).length > 0 || dedupe.originalOf(key, false, timeWithLeader) !== undefined
+  )
 }
 
 /** Records a message that was stored at `position` with the result `sent`. */
 export function remember(state: MachineState, key: MessageKey, sent: SentMessage, position: number): void {
-  if (state.level >= SPEED_LEVEL) state.sends.add(key, sent, position, state.ledNow)
-  else state.dedupe.remember(key, sent, state.ledNow)
+  if (state.level >= SPEED_LEVEL) state.sends.add(key, sent, position, state.timeWithLeader)
+  else state.dedupe.remember(key, sent, state.timeWithLeader)
 }
 
 /** Evicts expired messages. Called once for each entry. */
-export function expireMessages({ dedupe, sends, level, ledNow }: MachineState): void {
-  dedupe.expire(ledNow)
+export function expireMessages({ dedupe, sends, level, timeWithLeader }: MachineState): void {
+  dedupe.expire(timeWithLeader)
   if (level < SPEED_LEVEL) return
   dedupe.ring.releaseIfEmpty()
-  sends.expire(ledNow)
+  sends.expire(timeWithLeader)
 }

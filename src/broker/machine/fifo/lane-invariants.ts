@@ -54,10 +54,13 @@ function laneFaults(
     rule(claim.lane === lane && !claim.gone, 'what is open is in flight')
     rule(claim.place > (open[at - 1]?.place ?? -1), 'open messages stand in order')
     rule(
-      !claim.acked || (claim.batch === undefined && claim.visibleAt <= state.ledNow),
+      !claim.acked || (claim.batch === undefined && claim.visibleAt <= state.timeWithLeader),
       'nobody holds an acked one',
     )
-    rule(claim.visibleAt <= Math.max(lane.visibleAt, state.ledNow), 'a lane waits for all that is held')
+    rule(
+      claim.visibleAt <= Math.max(lane.visibleAt, state.timeWithLeader),
+      'a lane waits for all that is held',
+    )
   }
   const last = new Map<number, number>()
   for (const { queue, offset } of parked.places()) {

@@ -15,7 +15,7 @@ const PAGE_CYCLE_ENTRIES = 2 ** 36
 /** Appends a message to its lane's parked list. The caller must relist the lane. */
 export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>, offset: QueueOffset): void {
   const place = { queue: consumer.queue.queue, offset }
-  if (lane.size === 0) lane.freeSince = state.ledNow
+  if (lane.size === 0) lane.freeSince = state.timeWithLeader
   const { appliedIndex, level } = state
   const entry = level < COUNTER_LIMITS_LEVEL ? appliedIndex : appliedIndex % PAGE_CYCLE_ENTRIES
   lane.parked.push(state.rows, place, entry * PAGES_PER_ENTRY)

@@ -36,7 +36,7 @@ export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply 
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
-  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.ledNow) >= 0) {
+  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0) {
     return { type: 'claimed', messages: heldUnder(state, command.request) }
   }
   const turn: Turn = { state, group, laneSet, command, messages: [], batch: undefined }
@@ -45,13 +45,14 @@ export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply 
     if (lane !== undefined && laneHolds(turn, lane, messages)) takeFromLane(turn, lane, messages.length)
   }
   if (mayPark(turn) && cursorsHold(turn)) takeNew(turn)
-  state.requests.rememberClaim(command.request, state.ledNow)
+  state.requests.rememberClaim(command.request, state.timeWithLeader)
   return { type: 'claimed', messages: turn.messages }
 }
 
 /** Whether these are the lane's next messages and no receiver holds any message of the lane. */
 function laneHolds(turn: Turn, lane: Lane<Claim>, messages: readonly QueuePlace[]): boolean {
-  if (!lane.isReady(turn.state.ledNow) || messages.length === 0 || messages.length > lane.size) return false
+  if (!lane.isReady(turn.state.timeWithLeader) || messages.length === 0 || messages.length > lane.size)
+    return false
   const parked = lane.parked.first(Math.max(0, messages.length - lane.open.length))
   if (!haveRoom(turn, parked, messages.length)) return false
   return messages.every((message, at) => {
@@ -90,7 +91,7 @@ function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
     open.repeat = false
     open.attempt++
     open.suspended = false
-    open.firstClaimedAt = turn.state.ledNow
+    open.firstClaimedAt = turn.state.timeWithLeader
     deliver(turn, open)
   }
   for (let left = count - again.length; left > 0; left--) {
@@ -150,7 +151,7 @@ function takeNew(turn: Turn): void {
       park(state, consumer, lane, message.offset)
       noteWork(consumer)
       laneSet.relist(lane)
-      if (lane.isReady(state.ledNow)) state.arrived.add(command.topicId)
+      if (lane.isReady(state.timeWithLeader)) state.arrived.add(command.topicId)
     }
   }
 }
@@ -174,6 +175,6 @@ function openNew(turn: Turn, consumer: Consumer, lane: Lane<Claim>, { offset }: 
 function deliver(turn: Turn, open: Claim): void {
   const { state, command } = turn
   turn.batch ??= openBatch(state, command.request, command.client)
-  hold(state, open, turn.batch, command.autoRenew, (state.ledNow + command.invisibleMs) as Millis)
+  hold(state, open, turn.batch, command.autoRenew, (state.timeWithLeader + command.invisibleMs) as Millis)
   turn.messages.push(claimed(open))
 }

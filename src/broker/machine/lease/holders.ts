@@ -15,7 +15,7 @@ export interface HolderFields<Result> {
   /** The last batch and its results. */
   sequence: number
   results: readonly Result[]
-  /** In led time; 0 once the holder is lost. */
+  /** In time with a leader; 0 once the holder is lost. */
   leaseDue: number
 }
 
@@ -40,7 +40,7 @@ export const BATCH_NUMBER_FIELDS = { member: TEXT, incarnation: NUMBER, sequence
 
 interface LeaseState {
   readonly rows: RowTracker
-  readonly ledNow: number
+  readonly timeWithLeader: number
 }
 
 /** The holders of one protocol. */
@@ -63,14 +63,14 @@ export function applyNumbered<Result, Holder extends NumberedRow<HolderFields<Re
     fields.sequence++
     fields.results = apply(holder)
   } else if (batch.sequence !== fields.sequence) return undefined
-  fields.leaseDue = state.ledNow + HOLDER_LEASE_MS
+  fields.leaseDue = state.timeWithLeader + HOLDER_LEASE_MS
   state.rows.touch(holder)
   return fields.results
 }
 
 /** The first batch of an incarnation creates its holder, and ends the lease of the member's earlier ones. */
 function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
-  { rows, ledNow }: LeaseState,
+  { rows, timeWithLeader }: LeaseState,
   protocol: Holders<Result, Holder>,
   { member, incarnation, sequence }: BatchNumber,
 ): Holder | undefined {
@@ -81,7 +81,7 @@ function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
     earlier.fields.leaseDue = 0
     rows.touch(earlier)
   }
-  const leaseDue = ledNow + HOLDER_LEASE_MS
+  const leaseDue = timeWithLeader + HOLDER_LEASE_MS
   const holder = protocol.newHolder({ member, incarnation, sequence, results: [], leaseDue })
   protocol.holders.set(holder.id, holder)
   return holder
@@ -89,13 +89,13 @@ function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
 
 /** If the lease has expired, calls `endConnections`, and deletes the holder if that returns 0 remaining connections. */
 export function endHolder<Holder extends NumberedRow<HolderFields<unknown>>>(
-  { rows, ledNow }: LeaseState,
+  { rows, timeWithLeader }: LeaseState,
   holders: Map<number, Holder>,
   id: number,
   endConnections: (holder: Holder) => number,
 ): void {
   const holder = holders.get(id)
-  if (holder === undefined || holder.fields.leaseDue > ledNow) return
+  if (holder === undefined || holder.fields.leaseDue > timeWithLeader) return
   holder.fields.leaseDue = 0
   rows.touch(holder)
   if (endConnections(holder) > 0) return

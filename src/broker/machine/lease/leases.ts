@@ -1,5 +1,5 @@
 /**
- * Named deadlines in led time (`MachineState.ledNow`), so a leader change does not restart them and an outage does not
+ * Named deadlines in time with a leader (`MachineState.timeWithLeader`), so a leader change does not restart them and an outage does not
  * consume them. A name is opaque here and refers to no other row; the feature that uses it defines what expiry means.
  *
  * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
@@ -26,10 +26,10 @@ export class LeaseTable {
   }
 
   /** Applies `setLeases`. Rule: it never shortens a lease. */
-  set({ ttlMs, names }: Omit<SetLeases, 'type'>, ledNow: number): void {
+  set({ ttlMs, names }: Omit<SetLeases, 'type'>, timeWithLeader: number): void {
     for (const name of names) {
-      if (ttlMs === 0) this.#dropIfExpired(name, ledNow)
-      else this.#extend(name, ledNow + ttlMs)
+      if (ttlMs === 0) this.#dropIfExpired(name, timeWithLeader)
+      else this.#extend(name, timeWithLeader + ttlMs)
     }
   }
 
@@ -59,9 +59,9 @@ export class LeaseTable {
     this.#rows.touch(row)
   }
 
-  #dropIfExpired(name: string, ledNow: number): void {
+  #dropIfExpired(name: string, timeWithLeader: number): void {
     const row = this.byName.get(name)
-    if (row === undefined || row.expiresAt >= ledNow) return
+    if (row === undefined || row.expiresAt >= timeWithLeader) return
     this.byName.delete(name)
     this.#rows.expectKeysAgain()
     this.#rows.remove(row)

@@ -76,7 +76,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
  */
 export function syncLite(state: MachineState, command: SyncLite): Reply {
   const kind = COMMAND_KINDS.syncLite
-  if (state.requests.find(command.request, kind, state.ledNow) >= 0) return DONE
+  if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
   const isBound = group.topics.includes(command.topicId)
@@ -87,7 +87,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   const known = state.lite.subscription(group.id, client)
   if (command.action === 'leave') {
     if (known !== undefined) endSubscription(state, known)
-    state.requests.rememberDone(command.request, kind, state.ledNow)
+    state.requests.rememberDone(command.request, kind, state.timeWithLeader)
     return DONE
   }
   if (command.version > 0 && known !== undefined && command.version < known.version) return DONE
@@ -116,7 +116,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
     if (group.policy.exclusive === true) takeOver(state, subscription, lite)
   }
   if (added.length > 0) state.arrived.add(command.topicId)
-  state.requests.rememberDone(command.request, kind, state.ledNow)
+  state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   return DONE
 }
 

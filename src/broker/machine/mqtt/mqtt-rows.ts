@@ -119,7 +119,7 @@ export interface SessionFields {
   willDelayMs: number
   /** The id of a held message, or 0. */
   will: number
-  /** The led time at which the last connection ended. */
+  /** The time with a leader at which the last connection ended. */
   offlineSince: number
   /** By packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
   readonly receipts: Map<number, PublishIdentity | undefined>

@@ -36,7 +36,7 @@ export function connect(
   if (known?.gone === false) {
     const { fields } = known
     if (user !== '' && fields.user !== '' && user !== fields.user) return refusedAs('otherUser')
-    const isHeld = (mqtt.holders.get(fields.holder)?.fields.leaseDue ?? 0) > state.ledNow
+    const isHeld = (mqtt.holders.get(fields.holder)?.fields.leaseDue ?? 0) > state.timeWithLeader
     if (isHeld && !operation.force) {
       evict(state, known, 'takeover')
       return refusedAs('inUse')
@@ -87,7 +87,7 @@ export function evict(state: MachineState, session: Session, eviction: Eviction)
 export function endConnection(state: MachineState, session: Session): void {
   state.mqtt.removeConnection(session)
   session.fields.changedAt = state.now
-  session.fields.offlineSince = state.ledNow
+  session.fields.offlineSince = state.timeWithLeader
   for (const subscription of session.subscriptions.values()) {
     if (subscription.fields.isSuspended) state.rows.touch(subscription)
     subscription.fields.isSuspended = false
@@ -96,7 +96,7 @@ export function endConnection(state: MachineState, session: Session): void {
   expireSession(state, session)
 }
 
-/** The led time at which an offline session next needs `expireSession`; infinite while it has a connection. */
+/** The time with a leader at which an offline session next needs `expireSession`; infinite while it has a connection. */
 export function dueOf({ fields }: Session): number {
   if (fields.connection !== 0) return Number.POSITIVE_INFINITY
   return (
@@ -107,8 +107,9 @@ export function dueOf({ fields }: Session): number {
 
 /** Publishes the will and deletes the session, each if it is due. */
 export function expireSession(state: MachineState, session: Session): void {
-  if (dueOf(session) > state.ledNow) return
-  if (session.fields.offlineSince + session.fields.expiryMs <= state.ledNow) endSession(state, session)
+  if (dueOf(session) > state.timeWithLeader) return
+  if (session.fields.offlineSince + session.fields.expiryMs <= state.timeWithLeader)
+    endSession(state, session)
   else publishWill(state, session)
 }
 

@@ -6,15 +6,18 @@ import { NAME_VALUE_KINDS, nameValueFault, type SetNameValue } from './name-valu
 
 const DONE: Reply = { type: 'done' }
 
-export function setNameValue({ requests, nameValues, ledNow }: MachineState, command: SetNameValue): Reply {
+export function setNameValue(
+  { requests, nameValues, timeWithLeader }: MachineState,
+  command: SetNameValue,
+): Reply {
   const kind = NAME_VALUE_KINDS.setNameValue
-  if (requests.find(command.request, kind, ledNow) >= 0) return DONE
+  if (requests.find(command.request, kind, timeWithLeader) >= 0) return DONE
   const fault = nameValueFault(command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (!nameValues.set(command)) {
     const text = `the key-value configuration holds at most ${NAME_VALUES_MAX} keys and ${NAME_VALUES_BYTES_MAX} bytes`
     return refused('LIMIT_REACHED', text)
   }
-  requests.rememberDone(command.request, kind, ledNow)
+  requests.rememberDone(command.request, kind, timeWithLeader)
   return DONE
 }

@@ -227,7 +227,7 @@ export function finishLanes({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
     for (const laneSet of group.laneSets()) {
       for (const lane of laneSet.lanes.values()) {
-        if (lane.open.length === 0) lane.freeSince = state.ledNow
+        if (lane.open.length === 0) lane.freeSince = state.timeWithLeader
         lane.open.sort((one, other) => one.place - other.place)
         for (const claim of lane.open) listClaim(state, claim)
         laneSet.relist(lane)

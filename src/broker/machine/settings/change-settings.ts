@@ -16,17 +16,17 @@ const KEY = /^[a-zA-Z0-9.]{1,64}$/
 
 export function changeSettings(state: MachineState, { request, changes }: ChangeSettings): Reply {
   const kind = SETTINGS_KINDS.changeSettings
-  if (state.requests.find(request, kind, state.ledNow) >= 0) return DONE
+  if (state.requests.find(request, kind, state.timeWithLeader) >= 0) return DONE
   const refusal = refusalOf(state, changes)
   if (refusal !== undefined) return refusal
   for (const { value, ...id } of changes) {
     if (value === undefined) state.settings.unset(id)
     else state.settings.set({ ...id, value })
     if (id.key === 'remoting.routeGraceMs' && value !== undefined && state.level >= ECOSYSTEM_LEVEL)
-      state.leases.shorten(ROUTE_GRACE_LEASE, state.ledNow + value)
+      state.leases.shorten(ROUTE_GRACE_LEASE, state.timeWithLeader + value)
   }
   state.markCatalogChanged()
-  state.requests.rememberDone(request, kind, state.ledNow)
+  state.requests.rememberDone(request, kind, state.timeWithLeader)
   return DONE
 }
 

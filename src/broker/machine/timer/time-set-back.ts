@@ -1,6 +1,6 @@
 /**
  * Sets log time back when the clocks of a majority were set back (docs/decisions/time.md). Claims
- * and deduplication windows are not affected, because `ledNow` does not move. The timestamps of messages are unchanged.
+ * and deduplication windows are not affected, because `timeWithLeader` does not move. The timestamps of messages are unchanged.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
@@ -19,7 +19,7 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   state.now = (before - (setBackMs - state.setBackMs)) as Millis
   state.setBackMs = setBackMs
   if (stampMs > state.now) state.passTime(stampMs, pausedMs)
-  state.deadlines.pass(state.ledNow, state.arrived)
+  state.deadlines.pass(state.timeWithLeader, state.arrived)
   if (state.now >= before) return
   rescheduleTransactions(state, before - state.now)
   limitLeases(state)

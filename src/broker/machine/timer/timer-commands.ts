@@ -39,9 +39,9 @@ export function fire(state: MachineState, command: Fire): Reply {
  * already recalled, and the reply is the same. After that time it may have fired, so the recall is refused.
  */
 export function recall(state: MachineState, command: Recall): Reply {
-  const { timers, requests, now, ledNow } = state
+  const { timers, requests, now, timeWithLeader } = state
   const { timer } = command
-  if (requests.find(command.request, COMMAND_KINDS.recall, ledNow) >= 0) return DONE
+  if (requests.find(command.request, COMMAND_KINDS.recall, timeWithLeader) >= 0) return DONE
   if (timer.id >= timers.nextId || timer.id === 0)
     return refused('BAD_REQUEST', 'no message has this recall handle')
   if (timer.dueMs <= now) return refused('ILLEGAL_OPERATION', TOO_LATE)
@@ -52,7 +52,7 @@ export function recall(state: MachineState, command: Recall): Reply {
     // It may have fired before log time was set back.
     return refused('ILLEGAL_OPERATION', TOO_LATE)
   }
-  requests.rememberRecall(command.request, ledNow)
+  requests.rememberRecall(command.request, timeWithLeader)
   return DONE
 }
 

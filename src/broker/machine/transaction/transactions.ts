@@ -44,7 +44,7 @@ export function openTransaction(
 /** `position` is the log position of the command. */
 export function endTransaction(state: MachineState, command: EndTransaction, position: number): Reply {
   const { transaction, topicId, resolution } = command
-  const { transactions, ended, ledNow, rows } = state
+  const { transactions, ended, timeWithLeader, rows } = state
   const open = transactions.byNumber.get(transaction)
   const topic = state.topics.byId.get(topicId)
   if (open === undefined || open.topicId !== topicId || topic === undefined)
@@ -59,7 +59,7 @@ export function endTransaction(state: MachineState, command: EndTransaction, pos
   }
   transactions.remove(open)
   rows.remove(open)
-  ended.remember(transaction, topicId, { resolution, ...place }, ledNow)
+  ended.remember(transaction, topicId, { resolution, ...place }, timeWithLeader)
   state.observer?.transactionEnded(topicId, resolution, state.now - open.openedAt)
   return { type: 'ended', resolution, ...place, repeated: false }
 }
@@ -77,7 +77,7 @@ function commit(
 }
 
 function endedBefore(state: MachineState, { transaction, topicId, resolution }: EndTransaction): Reply {
-  const known = state.ended.find(transaction, topicId, state.ledNow)
+  const known = state.ended.find(transaction, topicId, state.timeWithLeader)
   if (known === undefined) {
     return refused(
       'INVALID_TRANSACTION_ID',
