@@ -98,10 +98,10 @@ const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
 /** The one exception: the storage format of a message is `apache.rocketmq.v2.Message`. */
 const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
 
-/** Folders whose files reach nothing outside, and the exceptions: the checksum uses `node:zlib`, and the scheduler a promise. */
+/** Folders whose files reach nothing outside, and the exceptions: the checksum uses `node:zlib`, and the others use promises. */
 const PURE_FOLDERS = ['base', 'raft', 'broker/machine']
 const PURE_FILES = ['config/config.ts']
-const IMPURE_FILES = ['base/crc32.ts', 'base/scheduler.ts']
+const IMPURE_FILES = ['base/crc32.ts', 'base/scheduler.ts', 'base/tasks/mutex.ts', 'base/tasks/repeat.ts']
 
 /** The programs: what they do not reach is dead. */
 const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/main.tsx']

@@ -41,11 +41,6 @@ export function grants(
   return false
 }
 
-/** Whether the decision on the resource can depend on an `Origin`. */
-export function isDerived(resource: Resource): boolean {
-  return owningGroup(resource) !== undefined || (resource.type === 'Group' && isJmsGroup(resource.name ?? ''))
-}
-
 /** `depth` counts the derivations that have led to the resource. */
 function decide(
   policy: Policy,
