@@ -228,6 +228,16 @@ describe('the import graph', () => {
     expect(faults).toEqual([])
   })
 
+  test('MQTT and AMQP import nothing from the folders of each other', () => {
+    const protocolOf = (file: string): string | undefined => /(?:^|\/)(mqtt|amqp)\//.exec(file)?.[1]
+    const faults = [...graph].flatMap(([file, targets]) =>
+      [...targets]
+        .filter((target) => protocolOf(file) && protocolOf(target) && protocolOf(file) !== protocolOf(target))
+        .map((target) => `${file} imports ${target}`),
+    )
+    expect(faults).toEqual([])
+  })
+
   test('no files import one another in a circle', () => {
     expect(cycles(graph)).toEqual([])
   })

@@ -329,3 +329,11 @@ export const HOME_LIST_DEFAULT = 100
 export const HOME_LIST_MAX = 1_000
 /** The calls of each of these services that run on the leader at once. */
 export const HOME_CALLS_MAX = 8
+
+/**
+ * A member's MQTT or AMQP connections end when the log has had no batch from that member for this much time with a leader.
+ * Rule: `apply` depends on this value, so a change needs a new format level.
+ */
+export const HOLDER_LEASE_MS = 10_000
+/** The estimated memory that MQTT and AMQP may each use for their state in the home group. A memory limit lowers it. */
+export const HOME_STATE_BYTES_MAX = 1024 * 1024 * 1024

@@ -144,18 +144,22 @@ export interface RaftConfig {
   readonly priorities: Readonly<Record<string, number>>
 }
 
-/** The listeners for MQTT clients. Rule: at least one has an address. */
-export interface MqttConfig {
+/** The listeners of one protocol whose clients hold a connection: MQTT or AMQP. */
+export interface ListenersConfig {
   /** Serves TCP and TLS, and for MQTT also WebSocket. */
   readonly listen?: string | undefined
   /** Refuses plaintext. */
   readonly tlsListen?: string | undefined
   /** Refuses all but WebSocket. */
   readonly webSocketListen?: string | undefined
-  /** The origins of trusted web pages, or `*` for all. */
-  readonly origins?: readonly string[] | undefined
   /** `undefined`: as the memory plan allows. */
   readonly connectionsMax?: number | undefined
+}
+
+/** The listeners for MQTT clients. Rule: at least one has an address. */
+export interface MqttConfig extends ListenersConfig {
+  /** The origins of trusted web pages, or `*` for all. */
+  readonly origins?: readonly string[] | undefined
   /** The user of the clients that present a certificate and no password. */
   readonly certificateUser?: string | undefined
 }
@@ -167,7 +171,7 @@ export const MQTT_LISTEN_KEYS = ['listen', 'tlsListen', 'webSocketListen'] as co
 export const MQTT_DEFAULTS = { port: 1883, tlsPort: 8883 } as const
 
 /** The listeners for AMQP 1.0 clients. Rule: at least one has an address. */
-export interface AmqpConfig extends Pick<MqttConfig, (typeof AMQP_LISTEN_KEYS)[number] | 'connectionsMax'> {
+export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen'> {
   /** Whether the first use of a destination creates its topic. `undefined`: as `topics.autoCreate`. */
   readonly autoCreateTopics?: boolean | undefined
 }

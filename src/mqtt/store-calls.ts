@@ -12,11 +12,11 @@ import {
   TEXT,
 } from '../base/encoding/layout.ts'
 import { BrokerError } from '../base/errors.ts'
+import { CHANGES_WAIT_MS } from '../broker/lease/change-journal.ts'
 import { MQTT_LEVEL } from '../broker/machine/levels.ts'
 import { batchLayout, CURSOR, DELIVERY, OPTIONS, RESULTS } from '../broker/machine/mqtt/mqtt-codec.ts'
 import { EVICTIONS } from '../broker/machine/mqtt/mqtt-rows.ts'
 import { PART_FIELDS, type Publication, type UserProperty } from '../broker/message/mqtt-message.ts'
-import { CHANGES_WAIT_MS } from '../broker/mqtt/mqtt-reads.ts'
 import type {
   Changes,
   FeedMessage,

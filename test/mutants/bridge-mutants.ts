@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const BRIDGE_MUTANTS = [
-  ...mutantsOf('broker/machine/mqtt/election.ts', null, [
+  ...mutantsOf('broker/machine/lease/home-group.ts', null, [
     ['elects a group that has yielded meanwhile', 'if (cluster.fields.epoch !== epoch) return', ''],
   ]),
   ...mutantsOf('broker/machine/mqtt/relay.ts', null, [

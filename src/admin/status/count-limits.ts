@@ -177,7 +177,7 @@ const HOLDERS: Readonly<Partial<Record<keyof Counts, FindHolder>>> = {
 export interface CountLimitsOptions {
   readonly view: MachineView
   readonly ledgers: { readonly counts: LedgerCounts }
-  readonly memory: { readonly mqttBytesMax: number }
+  readonly memory: { readonly homeStateBytesMax: number }
   /** Absent without a disk. */
   readonly room?: Pick<RetainedBudget, 'demandOf'>
   readonly clock: Clock
@@ -250,8 +250,8 @@ export class CountLimits {
       classicOffsetPercent: classicOffsetPercent(view),
       retainedPercent: capacity > 0 ? Math.floor((100 * total) / capacity) : 0,
       mqttShapes: view.mqtt.shapes.mostOfOneLevel,
-      mqttMemoryPercent: Math.floor((100 * view.mqtt.memoryBytes) / memory.mqttBytesMax),
-      amqpMemoryPercent: Math.floor((100 * view.amqp.memoryBytes) / memory.mqttBytesMax),
+      mqttMemoryPercent: Math.floor((100 * view.mqtt.memoryBytes) / memory.homeStateBytesMax),
+      amqpMemoryPercent: Math.floor((100 * view.amqp.memoryBytes) / memory.homeStateBytesMax),
     }
     return Object.entries(COUNT_LIMITS).map(([key, [resource, noun, max, remedy]]) => {
       const used = counts[key as keyof Counts]

@@ -5,6 +5,7 @@ import {
   DEDUPE_BLOCK_SLOTS_MAX,
   DEDUPE_IDS_MAX,
   DEDUPE_MS,
+  HOME_STATE_BYTES_MAX,
   IN_FLIGHT_SHARED,
   MEMORY_LIMIT_BYTES_MIN,
   PARKED_MAX,
@@ -13,7 +14,6 @@ import {
   STREAM_CONNECTIONS_DEFAULT,
   TAIL_CACHE_BYTES_MAX,
 } from '../limits.ts'
-import { MQTT_MEMORY_BYTES_MAX } from '../mqtt/mqtt-limits.ts'
 
 const MIB = 1024 * 1024
 /** What V8 does not count: Node itself, the young generation, LevelDB and thread stacks. */
@@ -46,7 +46,7 @@ const MOVED_ROWS_MAX = 1 << 22
 const STREAM_SHARE = 1 / 4
 const STREAM_BYTES = 32 * 1024
 /** The replicated state of MQTT gets this share of the working memory. */
-const MQTT_SHARE = 1 / 4
+const HOME_STATE_SHARE = 1 / 4
 
 /** The share of `dedupeIds` that may be sent at once. The rest is spread over the window. */
 export const SEND_BURST_SHARE = 1 / 4
@@ -78,7 +78,7 @@ export interface MemoryPlan {
   /** The default of `mqtt.connectionsMax`. */
   readonly streamConnections: number
   /** For the sessions, subscriptions, wills and retained messages of MQTT. */
-  readonly mqttBytes: number
+  readonly homeStateBytes: number
 }
 
 /** `limitBytes` is 0, Infinity or `undefined` without a limit. A limit below the minimum gets the sizes of the minimum. */
@@ -115,7 +115,7 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
       STREAM_CONNECTIONS_DEFAULT,
       Math.floor((workingBytes * STREAM_SHARE) / STREAM_BYTES),
     ),
-    mqttBytes: Math.min(MQTT_MEMORY_BYTES_MAX, Math.floor(workingBytes * MQTT_SHARE)),
+    homeStateBytes: Math.min(HOME_STATE_BYTES_MAX, Math.floor(workingBytes * HOME_STATE_SHARE)),
   }
 }
 

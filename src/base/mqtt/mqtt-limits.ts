@@ -19,11 +19,7 @@ export const MQTT_RECEIPTS_MAX = 1 << 20
 export const MQTT_IN_FLIGHT_MAX = 256
 /** The unfinished deliveries of a session, including those of suspended subscriptions. */
 export const MQTT_UNFINISHED_MAX = 1_024
-/** A member's connections end when the log has had no batch of it for this much time with a leader. */
-export const HOLDER_LEASE_MS = 10_000
 
-/** The estimated memory of all sessions, subscriptions and held messages. A memory limit lowers it. */
-export const MQTT_MEMORY_BYTES_MAX = 1024 * 1024 * 1024
 export const MQTT_CLIENT_ID_BYTES_MAX = 256
 export const MQTT_PROPERTIES_BYTES_MAX = 16 * 1024
 export const MQTT_WILL_BYTES_MAX = 64 * 1024

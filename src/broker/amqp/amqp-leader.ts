@@ -1,13 +1,13 @@
 /** Converts the requests of a batch into operations on the leader, and proposes it. */
 import { shareText } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { ENTRY_BYTES_TARGET } from '../../base/limits.ts'
-import { MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
+import { ENTRY_BYTES_TARGET, HOME_STATE_BYTES_MAX } from '../../base/limits.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
+import { type HomeLeaderOptions, requireHomeLeader } from '../lease/home-leader.ts'
 import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
 import { type Connection, type Link, ownerOf } from '../machine/amqp/amqp-rows.ts'
 import { memoryGrowthOf } from '../machine/amqp/amqp-state.ts'
@@ -23,7 +23,6 @@ import {
 import type { Reply } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { type HomeLeaderOptions, requireHomeLeader } from '../mqtt/mqtt-leader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { ENDED_ROWS_TARGET, rowsOf } from './amqp-maintenance.ts'
 import type { Submitted } from './amqp-store.ts'
@@ -181,7 +180,7 @@ export class AmqpLeader {
     if (owner === undefined) return ENDED
     // A client needs a lookup to delete a subscription.
     const usesReserve = request.type === 'open' || request.type === 'lookup'
-    const bytesMax = this.#options.memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX
+    const bytesMax = this.#options.memory?.homeStateBytesMax ?? HOME_STATE_BYTES_MAX
     const capacity = bytesMax * (usesReserve ? 1 : 1 - CONNECT_RESERVE_SHARE)
     const over = this.#growth.take(
       batch,

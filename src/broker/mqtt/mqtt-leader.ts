@@ -2,18 +2,24 @@
 import { NO_OWNER, type Owner } from '../../base/access/fair-share.ts'
 import { defaultQueueCount } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { MQTT_IN_FLIGHT_MAX, MQTT_MEMORY_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
+import { HOME_STATE_BYTES_MAX } from '../../base/limits.ts'
+import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { MQTT_DEFAULT_TOPIC, splitShare } from '../../base/mqtt/names.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable } from '../catalog/topic-rules.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
-import type { DirectoryWatch } from '../groups/directory-watch.ts'
+import {
+  batchIdPrefix,
+  hex,
+  type HomeLeaderOptions,
+  type MemoryAdmission,
+  requireHomeLeader,
+} from '../lease/home-leader.ts'
 import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/catalog/topics.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
-import { isMqttGroup } from '../machine/mqtt/election.ts'
 import {
   filterBytes,
   heldMessageBytes,
@@ -31,28 +37,12 @@ import {
 } from '../machine/mqtt/operations.ts'
 import type { HeldMessage } from '../machine/mqtt/mqtt-rows.ts'
 import { topicOfName } from '../machine/mqtt/topic-of-name.ts'
-import type { MachineView } from '../machine/view.ts'
 import { type Publication, storePublication } from '../message/mqtt-message.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { Submitted } from './mqtt-store.ts'
 
 /** A connect or a close can rewrite or delete every subscription of its session. A batch ends once it has this many. */
 const SUBSCRIPTIONS_PER_BATCH = 4_096
-
-/** The leader's view of the memory of all members. */
-export interface MemoryAdmission {
-  /** An error while the memory of a member is exhausted. */
-  admit(messages: number): BrokerError | null
-  /** The share of the smallest memory limit that the state of MQTT may take, and that of AMQP as well. */
-  readonly mqttBytesMax: number
-}
-
-export interface HomeLeaderOptions {
-  readonly view: MachineView
-  readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
-  readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
-}
 
 export interface MqttLeaderOptions extends HomeLeaderOptions {
   /** False while the disks take no new messages. */
@@ -174,7 +164,7 @@ export class MqttLeader {
     const { view, memory } = this.#options
     const isConnect = operation.type === 'connect'
     const capacity =
-      (memory?.mqttBytesMax ?? MQTT_MEMORY_BYTES_MAX) * (isConnect ? 1 : 1 - CONNECT_RESERVE_SHARE)
+      (memory?.homeStateBytesMax ?? HOME_STATE_BYTES_MAX) * (isConnect ? 1 : 1 - CONNECT_RESERVE_SHARE)
     const owner =
       isConnect && operation.will?.isRetained !== true
         ? { user: operation.user, clientId: '' }
@@ -258,15 +248,6 @@ export class MqttLeader {
   }
 }
 
-/** Throws unless this member leads the home group, which takes the batches of MQTT and AMQP. */
-export function requireHomeLeader({ view, log, directory }: HomeLeaderOptions): void {
-  if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
-  // A restored group may have been replaced as the home group since its backup.
-  const outdated = directory.sendRefusal()
-  if (outdated !== null) throw outdated
-  if (!isMqttGroup(view)) throw new BrokerError('WRONG_BROKER_GROUP', 'this is not the home group')
-}
-
 function publicationOf(operation: Operation<Publication>): Publication | undefined {
   if (operation.type === 'connect') return operation.will
   return operation.type === 'publish' ? operation.message : undefined
@@ -276,13 +257,4 @@ function publicationOf(operation: Operation<Publication>): Publication | undefin
 function holdsMessage(operation: Operation<Publication>): boolean {
   if (operation.type === 'connect') return operation.will !== undefined
   return operation.type === 'publish' && operation.message.isRetained && operation.message.payload.length > 0
-}
-
-/** Begins the ids of the messages of one batch. */
-export function batchIdPrefix(batch: Pick<Batch<unknown>, 'incarnation' | 'sequence'>): string {
-  return hex(batch.incarnation, 12) + hex(batch.sequence, 14)
-}
-
-export function hex(value: number, digits: number): string {
-  return value.toString(16).toUpperCase().padStart(digits, '0')
 }

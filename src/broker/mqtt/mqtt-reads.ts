@@ -1,6 +1,7 @@
 /** The reads of `MqttStore`, on any member of the broker group. */
 import { type LogIndex, type LogPosition, queueOffset } from '../../base/brand.ts'
 import type { Signal } from '../../base/signal.ts'
+import { type ChangeJournal, CHANGES_WAIT_MS } from '../lease/change-journal.ts'
 import type { Filter, HeldMessage } from '../machine/mqtt/mqtt-rows.ts'
 import { cursorOf } from '../machine/mqtt/subscriptions.ts'
 import type { MachineView } from '../machine/view.ts'
@@ -9,14 +10,12 @@ import { mqttMessageOf } from '../message/mqtt-message.ts'
 import { plainMessage } from '../message/plain-message.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import type { ChangeJournal } from './change-journal.ts'
 import type { Changes, FeedMessage, FeedPage, MqttStore } from './mqtt-store.ts'
 import { RetainedSearches, type RetainedSearchesOptions } from './retained-searches.ts'
 
 /** A page ends with the message that reaches either limit. */
 const PAGE_MESSAGES_MAX = 128
 const PAGE_BYTES_TARGET = 256 * 1024
-export const CHANGES_WAIT_MS = 2_000
 
 export interface MqttReadsOptions extends RetainedSearchesOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }

@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
-import { HOLDER_LEASE_MS } from '../../base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import { isRetryable } from '../../routing/retry.ts'

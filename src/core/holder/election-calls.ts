@@ -1,8 +1,8 @@
-/** The call with which broker groups elect the home group (`machine/mqtt/election.ts`), which stores MQTT and AMQP state. */
+/** The call with which broker groups elect the home group (`machine/lease/home-group.ts`), which stores MQTT and AMQP state. */
 import { FLAG, list, NUMBER, optional, struct, TEXT, union } from '../../base/encoding/layout.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { hasHomeState, isHomeGroup } from '../../broker/machine/lease/home-group.ts'
 import { MQTT_LEVEL } from '../../broker/machine/levels.ts'
-import { hasMqttState, isMqttGroup } from '../../broker/machine/mqtt/election.ts'
 import type { Step } from '../../broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../broker/mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../../broker/replicated-log.ts'
@@ -55,14 +55,14 @@ export function serveElection(calls: Calls, broker: Broker): void {
 
 /** A restored group may have been replaced since its backup. */
 export function servesAsHome({ machine, brokerGroups }: Broker): boolean {
-  return isMqttGroup(machine) && brokerGroups.rejoinReason === undefined
+  return isHomeGroup(machine) && brokerGroups.rejoinReason === undefined
 }
 
 function standingOf(broker: Broker): Standing {
   return {
     epoch: broker.machine.mqtt.cluster.fields.epoch,
     isHome: servesAsHome(broker),
-    hasState: hasMqttState(broker.machine),
+    hasState: hasHomeState(broker.machine),
     obstacle: obstacleOf(broker),
     groups: [...broker.brokerGroups.groups.keys()],
   }
@@ -72,5 +72,5 @@ function obstacleOf({ machine, brokerGroups: { rejoinReason } }: Broker): string
   if (rejoinReason !== undefined) return rejoinReason
   if (machine.level < MQTT_LEVEL) return `it is at format level ${machine.level} and needs ${MQTT_LEVEL}`
   const isDraining = machine.brokerGroups.own?.state === 'draining'
-  return isDraining && !hasMqttState(machine) ? 'it is draining' : undefined
+  return isDraining && !hasHomeState(machine) ? 'it is draining' : undefined
 }

@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { hasMqttState } from '../../broker/machine/mqtt/election.ts'
+import { hasHomeState } from '../../broker/machine/lease/home-group.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import { ELECTION, type ElectionRequest, servesAsHome, type Standing } from './election-calls.ts'
 
@@ -44,7 +44,7 @@ export class GroupLocator {
   async at<Reply>(call: (group: string) => Promise<Reply>): Promise<Reply> {
     const { broker, links } = this.#options
     const groups = [...broker.brokerGroups.groups.keys()]
-    if (groups.length < 2 || hasMqttState(broker.machine)) return call(links.ownGroup)
+    if (groups.length < 2 || hasHomeState(broker.machine)) return call(links.ownGroup)
     const [best] = await this.#best(groups)
     return call(best)
   }

@@ -1,7 +1,7 @@
 /** The ports on which a member serves one protocol, and their part in the admission of a client. */
 import { broken } from '../../base/assert.ts'
 import { planMemory } from '../../base/memory/memory-plan.ts'
-import type { MqttConfig } from '../../config/config.ts'
+import type { ListenersConfig } from '../../config/config.ts'
 import { addressOf } from '../../routing/peer-link.ts'
 import type { StreamReader } from '../../rpc/streams/client-stream.ts'
 import { type Admission, StreamPort, type StreamPortOptions } from '../../rpc/streams/stream-port.ts'
@@ -15,7 +15,7 @@ export interface StreamProtocol<Connection extends StreamReader>
   extends Pick<StreamPortOptions<Connection>, 'webSocket' | 'dismiss'> {
   /** Its section of the configuration, which also names its connection limit. */
   readonly name: string
-  readonly section: Pick<MqttConfig, 'listen' | 'tlsListen' | 'webSocketListen' | 'connectionsMax'>
+  readonly section: ListenersConfig
   readonly accept: (transport: Transport) => Connection
 }
 

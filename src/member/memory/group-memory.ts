@@ -70,9 +70,9 @@ export class GroupMemory {
     return this.#quota?.bucket.messagesPerSecond ?? Number.POSITIVE_INFINITY
   }
 
-  /** See `MemoryPlan.mqttBytes`. A member that has never led knows only its own limit. */
-  get mqttBytesMax(): number {
-    return this.#smallestPlan().mqttBytes
+  /** See `MemoryPlan.homeStateBytes`. A member that has never led knows only its own limit. */
+  get homeStateBytesMax(): number {
+    return this.#smallestPlan().homeStateBytes
   }
 
   /** Admits a write that adds `messages` to the deduplication window, or returns BUSY with outcome none. */

@@ -6,8 +6,8 @@ import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import { LeaderJob } from '../../broker/leader-job.ts'
+import { hasHomeState, isHomeGroup } from '../../broker/machine/lease/home-group.ts'
 import { relayBacklog } from '../../broker/machine/mqtt/addressed-sends.ts'
-import { hasMqttState, isMqttGroup } from '../../broker/machine/mqtt/election.ts'
 import type { RelayBatch } from '../../broker/machine/mqtt/operations.ts'
 import type { QueueView } from '../../broker/machine/view.ts'
 import { proposeSteps } from '../../broker/mqtt/mqtt-maintenance.ts'
@@ -64,7 +64,7 @@ export class RelayJob {
     this.#isFailing = true
     while (log.leading && mqtt.relayQueue !== undefined && relayBacklog(mqtt) > 0)
       await this.#relaySome(mqtt.relayQueue)
-    if (log.leading && hasMqttState(machine) && !isMqttGroup(machine)) {
+    if (log.leading && hasHomeState(machine) && !isHomeGroup(machine)) {
       const group = await this.#locator.find()
       const message = `${group} is the home group, so no client can use the MQTT or AMQP state of ${links.ownGroup}: delete it`
       if (group !== links.ownGroup) throw new BrokerError('ILLEGAL_OPERATION', message)

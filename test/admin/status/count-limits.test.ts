@@ -9,7 +9,7 @@ import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { textOf } from '../../support/tree.ts'
 
 const ledgers = { counts: { ledgers: 0, ledgerPages: 0, ledgerIds: 0 } }
-const memory = { mqttBytesMax: 100_000 }
+const memory = { homeStateBytesMax: 100_000 }
 
 function createTopics(harness: Harness, start: number, end: number): void {
   harness.apply(

@@ -146,7 +146,7 @@ async function scarce() {
   const exhausted = { quota: false, memory: false }
   const memory = {
     admit: () => (exhausted.memory ? new BrokerError('BUSY', 'the memory of a member is exhausted') : null),
-    mqttBytesMax: Number.POSITIVE_INFINITY,
+    homeStateBytesMax: Number.POSITIVE_INFINITY,
   }
   const amqp = await SimEndpoint.start({ memory, diskReserveBytes: 4 * MIB })
   amqp.addHolder()

@@ -23,7 +23,7 @@ test('every plan fits its limit, has no fault, and grows with the limit', () => 
     const dedupeBytes = 56 * (Math.min(plan.dedupeIds, limits.DEDUPE_IDS_MAX) + plan.dedupeBlockSlots)
     expect(plan.workingBytes + dedupeBytes).toBeLessThan(limit - 128 * MIB)
     const cacheBytes = plan.tailCacheBytes + plan.readCacheBytes + plan.spareBufferBytes
-    const shareBytes = 1024 * plan.inFlightMessages + plan.mqttBytes
+    const shareBytes = 1024 * plan.inFlightMessages + plan.homeStateBytes
     expect(plan.clientBytes + shareBytes).toBeLessThan(plan.workingBytes)
     expect(plan.clientBytes + cacheBytes + 1024 * plan.inFlightMessages).toBeLessThan(plan.workingBytes)
     expect(memoryFault(limit, plan.clientBytes)).toBeUndefined()

@@ -212,7 +212,7 @@ test('a large transaction starts a batch', async () => {
 
 test('without memory or disk space, sends are refused and consumers go on', async () => {
   const admit = vi.fn<(messages: number) => BrokerError | null>(() => null)
-  const memory = { admit, mqttBytesMax: Number.POSITIVE_INFINITY }
+  const memory = { admit, homeStateBytesMax: Number.POSITIVE_INFINITY }
   const world = await AmqpWorld.start({ memory, diskReserveBytes: 1 << 22 })
   const consumer = await world.attach()
   const { connection } = consumer
@@ -224,7 +224,7 @@ test('without memory or disk space, sends are refused and consumers go on', asyn
   expect(await world.outcomes(sendOf(connection, 'c'), commit)).toEqual(['limit: exhausted', 'done'])
   admit.mockImplementation((messages) => (messages > 0 ? new BrokerError('BUSY', 'too fast') : null))
   await expect(world.propose([sendOf(connection, 'c')], world.sequence)).rejects.toThrow('too fast')
-  memory.mqttBytesMax = 1
+  memory.homeStateBytesMax = 1
   expect(await world.outcomes(attachOf(connection))).toEqual([like(/^limit: .*memory/)])
   world.sim.disk.capacityBytes = world.sim.disk.usedBytes + (1 << 21)
   await world.sim.run(3_000, 100)
@@ -302,7 +302,7 @@ test('a take finds a message that is committed but not yet applied on the leader
 })
 
 test('a user that creates all the temporaries it can leaves memory for another', async () => {
-  const world = await AmqpWorld.start({ memory: { admit: (): null => null, mqttBytesMax: 200_000 } })
+  const world = await AmqpWorld.start({ memory: { admit: (): null => null, homeStateBytesMax: 200_000 } })
   const create = (connection: number): Request => ({ type: 'createTemporary', connection, kind: 'queue' })
   for (const holder of ['client ".*" of user', 'and user']) {
     const greedy = await world.open({ user: 'nobody' })

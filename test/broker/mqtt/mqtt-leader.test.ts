@@ -36,13 +36,13 @@ test('below its format level no batch is taken', async () => {
 })
 
 test('beyond its share of the memory, MQTT can replace and delete, and add nothing', async () => {
-  const memory = { admit: (): null => null, mqttBytesMax: Number.POSITIVE_INFINITY }
+  const memory = { admit: (): null => null, homeStateBytesMax: Number.POSITIVE_INFINITY }
   const world = await MqttWorld.start({ memory })
   await world.close(await world.connect('offline'))
   await world.connect('willing', { will: WILL })
   const connection = await world.connect('c')
   await world.submit(subscribeOf(connection, 'a'), publishOf(connection, 'a', 'x', RETAINED))
-  memory.mqttBytesMax = world.mqtt.memoryBytes
+  memory.homeStateBytesMax = world.mqtt.memoryBytes
   const adding = [
     connectOf('new'),
     connectOf('offline', { will: WILL }),
@@ -70,7 +70,7 @@ test('while a member is out of memory, only the publishes of a batch are refused
     asked.push(messages)
     return new BrokerError('BUSY', 'exhausted')
   }
-  const world = await MqttWorld.start({ memory: { admit, mqttBytesMax: Number.POSITIVE_INFINITY } })
+  const world = await MqttWorld.start({ memory: { admit, homeStateBytesMax: Number.POSITIVE_INFINITY } })
   const connection = await world.connect('c', { will: WILL })
   const subscription = await world.subscribe(connection, 'a')
   expect(await world.submit(publishOf(connection, 'a', 'x'), progressOf(subscription, 0))).toEqual([
@@ -131,7 +131,7 @@ test('a will enters the queue that its name has when it is published', async () 
 })
 
 test('a device that retains all it can in one batch leaves memory for others, and can connect again', async () => {
-  const world = await MqttWorld.start({ memory: { admit: (): null => null, mqttBytesMax: 200_000 } })
+  const world = await MqttWorld.start({ memory: { admit: (): null => null, homeStateBytesMax: 200_000 } })
   const greedy = await world.connect('17', { user: 'fleet', sessionExpiryMs: 0 })
   const names = Array.from({ length: 100 }, (_, at) => `cars/17/${at}${'/a'.repeat(9)}`)
   expect(await world.submit(...names.map((name) => publishOf(greedy, name, 'x', RETAINED)))).toContain(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { HOLDER_LEASE_MS } from '../../../src/base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../src/base/limits.ts'
 import { connectOf, progressOf, subscribeOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publicationOf } from '../support/mqtt-world.ts'
 

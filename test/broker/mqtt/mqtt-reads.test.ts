@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ChangeJournal } from '../../../src/broker/mqtt/change-journal.ts'
+import { ChangeJournal } from '../../../src/broker/lease/change-journal.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 import { connectOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publishOf, SIGNAL } from '../support/mqtt-world.ts'

@@ -58,9 +58,9 @@ test("a follower's limit bounds sends and messages in flight, but not ledger app
 
 test('the state of MQTT gets its share of the smallest limit', async () => {
   const { memory, nextRound } = await leading(UNLIMITED, LIMITED)
-  expect(memory.mqttBytesMax).toBe(Math.floor(PLAN.workingBytes / 4))
+  expect(memory.homeStateBytesMax).toBe(Math.floor(PLAN.workingBytes / 4))
   await nextRound({ peer: UNLIMITED })
-  expect(memory.mqttBytesMax).toBe(2 ** 30)
+  expect(memory.homeStateBytesMax).toBe(2 ** 30)
 })
 
 test('the send quota ends at the format level whose window always fits', async () => {

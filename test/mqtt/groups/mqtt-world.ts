@@ -1,6 +1,6 @@
 /** Simulated broker groups, each with a member that holds MQTT connections and runs the relay. */
 import { randomUUID } from 'node:crypto'
-import { isMqttGroup } from '../../../src/broker/machine/mqtt/election.ts'
+import { isHomeGroup } from '../../../src/broker/machine/lease/home-group.ts'
 import { serveElection } from '../../../src/core/holder/election-calls.ts'
 import { GroupLocator } from '../../../src/core/holder/group-locator.ts'
 import { serveRelay } from '../../../src/mqtt/groups/relay-call.ts'
@@ -87,7 +87,7 @@ export class MqttWorld {
   /** The groups that are up and would apply a batch. */
   get elected(): string[] {
     return [...this.#members.keys()].filter(
-      (name) => !this.world.down.has(name) && isMqttGroup(this.machine(name)),
+      (name) => !this.world.down.has(name) && isHomeGroup(this.machine(name)),
     )
   }
 

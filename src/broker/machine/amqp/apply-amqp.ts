@@ -2,7 +2,7 @@
 import { unreachable } from '../../../base/assert.ts'
 import type { Reply } from '../commands.ts'
 import { applyNumbered, endHolder } from '../lease/holders.ts'
-import { isMqttGroup } from '../mqtt/election.ts'
+import { isHomeGroup } from '../lease/home-group.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { Holder } from './amqp-rows.ts'
 import { endConnection, open } from './connections.ts'
@@ -20,7 +20,7 @@ export function applyAmqp(state: MachineState, command: AmqpCommand, origin: num
     for (const step of command.steps) applyStep(state, step)
     return { type: 'done' }
   }
-  if (!isMqttGroup(state)) return refused('WRONG_BROKER_GROUP', 'this is not the home group')
+  if (!isHomeGroup(state)) return refused('WRONG_BROKER_GROUP', 'this is not the home group')
   state.amqp.lost.expire(state.timeWithLeader)
   const results = applyNumbered(state, state.amqp, command, (holder) =>
     command.operations.map((operation) => applyOperation(state, holder, operation, origin)),

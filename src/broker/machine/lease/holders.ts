@@ -5,7 +5,7 @@
  * holder, so a repeat changes nothing, however late it comes (thesis 6.3).
  */
 import { type Layout, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
-import { HOLDER_LEASE_MS } from '../../../base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../base/limits.ts'
 import type { NumberedRow } from '../rows/numbered-row.ts'
 import type { RowTracker } from '../rows/rows.ts'
 

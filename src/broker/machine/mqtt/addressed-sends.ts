@@ -2,12 +2,12 @@
  * Passes the messages of RocketMQ producers on to MQTT subscribers. The home group does so as it applies the send. Any
  * other group keeps a pointer in its *relay queue*, whose messages the leader relays to the home group in order.
  */
+import { isHomeGroup } from '../lease/home-group.ts'
 import { MQTT_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
 import { addressedName } from './addressed-name.ts'
-import { isMqttGroup } from './election.ts'
 import type { MqttView } from './mqtt-state.ts'
 import { fanOut } from './publish.ts'
 import { topicOfName } from './topic-of-name.ts'
@@ -18,7 +18,7 @@ export function passOn(state: MachineState, topic: string, stored: Uint8Array, p
   const name = nameInTopic(stored, topic, (first) => state.topics.named(first))
   if (name === undefined) return
   // The messages in the relay queue must not be overtaken.
-  if (isMqttGroup(state) && relayBacklog(state.mqtt) === 0) fanOut(state, name, position, stored.byteLength)
+  if (isHomeGroup(state) && relayBacklog(state.mqtt) === 0) fanOut(state, name, position, stored.byteLength)
   else keepForRelay(state, position, stored.byteLength, 0)
 }
 

@@ -2,8 +2,8 @@
 import { unreachable } from '../../../base/assert.ts'
 import type { Reply } from '../commands.ts'
 import { applyNumbered, endHolder } from '../lease/holders.ts'
+import { isHomeGroup, takeRole, yieldRole } from '../lease/home-group.ts'
 import { type MachineState, refused } from '../state.ts'
-import { isMqttGroup, takeRole, yieldRole } from './election.ts'
 import type { Holder } from './mqtt-rows.ts'
 import {
   DONE,
@@ -28,7 +28,7 @@ export function applyMqtt(state: MachineState, command: MqttCommand, origin: num
 }
 
 function applyBatch(state: MachineState, batch: MqttBatch, origin: number): Reply {
-  if (!isMqttGroup(state)) return refused('WRONG_BROKER_GROUP', 'this is not the home group')
+  if (!isHomeGroup(state)) return refused('WRONG_BROKER_GROUP', 'this is not the home group')
   const results = applyNumbered(state, state.mqtt, batch, (holder) =>
     applyOperations(state, holder, batch, origin),
   )

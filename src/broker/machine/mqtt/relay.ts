@@ -3,10 +3,10 @@
  * taken the relay queue of each source, so a repeat changes nothing.
  */
 import { queueOffset } from '../../../base/brand.ts'
+import { isHomeGroup } from '../lease/home-group.ts'
 import { trimQueue } from '../retention/floor.ts'
 import type { MachineState } from '../state.ts'
 import { addressedName } from './addressed-name.ts'
-import { isMqttGroup } from './election.ts'
 import type { MqttView } from './mqtt-state.ts'
 import type { RelayBatch, RelaySource } from './operations.ts'
 import { fanOut } from './publish.ts'
@@ -18,7 +18,7 @@ export function relay(
   origin: number,
 ): void {
   const { mqtt, rows } = state
-  if (!isMqttGroup(state) || (source !== undefined && !isRecorded(state, source))) return
+  if (!isHomeGroup(state) || (source !== undefined && !isRecorded(state, source))) return
   const taken = relayedEnd(mqtt, source) ?? start
   if (end <= taken) return
   for (const { offset, stored } of messages) {

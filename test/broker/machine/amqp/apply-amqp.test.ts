@@ -1,9 +1,9 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import type { Open } from '../../../../src/broker/machine/amqp/operations.ts'
-import { hasMqttState } from '../../../../src/broker/machine/mqtt/election.ts'
+import { hasHomeState } from '../../../../src/broker/machine/lease/home-group.ts'
 import { anyAmqpCommand } from '../support/amqp-commands.ts'
 import { AmqpScene } from '../support/amqp-scene.ts'
 import { AnyCommands } from '../support/any-command.ts'
@@ -71,7 +71,7 @@ test('only the home group takes batches, and it keeps its role while a JMS queue
   scene.one({ type: 'mqttMaintain', steps: [{ type: 'yieldRole' }] })
   expect(scene.one(first).type).toBe('amqpResults')
   scene.one({ type: 'deleteTopic', name: 'q' })
-  expect(hasMqttState(scene.machine)).toBe(false)
+  expect(hasHomeState(scene.machine)).toBe(false)
 })
 
 test('after any commands the invariants hold, and a member that restarts agrees with one that does not', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { queueOffset } from '../../../../src/base/brand.ts'
-import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { UNCOUNTED_MAX } from '../../../../src/broker/machine/consume/consumer.ts'
 import { AmqpScene, Q } from '../support/amqp-scene.ts'

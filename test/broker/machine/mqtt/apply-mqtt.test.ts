@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { queueOffset } from '../../../../src/base/brand.ts'
-import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
 import type { KvRows } from '../../../../src/base/ports.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { examineRows } from '../../../../src/broker/load-machine.ts'

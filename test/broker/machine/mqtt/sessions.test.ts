@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { HOLDER_LEASE_MS } from '../../../../src/base/mqtt/mqtt-limits.ts'
+import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
 import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { connectOf, EXPIRY_MS, MqttScene, progressOf, publication } from '../support/mqtt-scene.ts'
 

@@ -9,8 +9,8 @@
 import type { KnownGroup } from '../../../base/cluster/broker-groups.ts'
 import type { AmqpView } from '../amqp/amqp-state.ts'
 import type { DirectoryView } from '../cluster/directory.ts'
+import type { MqttView } from '../mqtt/mqtt-state.ts'
 import type { MachineState } from '../state.ts'
-import type { MqttView } from './mqtt-state.ts'
 
 interface GroupView {
   readonly amqp: AmqpView
@@ -19,14 +19,14 @@ interface GroupView {
 }
 
 /** A draining group is the home group only as long as it has state that would be stranded. */
-export function isMqttGroup(view: GroupView): boolean {
+export function isHomeGroup(view: GroupView): boolean {
   const { groups, own } = view.brokerGroups
   if (groups.size < 2) return true
-  return view.mqtt.cluster.fields.isElected && (own?.state === 'active' || hasMqttState(view))
+  return view.mqtt.cluster.fields.isElected && (own?.state === 'active' || hasHomeState(view))
 }
 
 /** Whether the group has state of MQTT or AMQP. */
-export function hasMqttState({ mqtt, amqp }: Pick<GroupView, 'mqtt' | 'amqp'>): boolean {
+export function hasHomeState({ mqtt, amqp }: Pick<GroupView, 'mqtt' | 'amqp'>): boolean {
   return mqtt.sessions.size > 0 || mqtt.retained.size > 0 || amqp.hasState
 }
 
@@ -40,7 +40,7 @@ export function takeRole({ mqtt: { cluster }, rows }: MachineState, epoch: numbe
 export function yieldRole(state: MachineState): void {
   const { mqtt, rows } = state
   const { fields } = mqtt.cluster
-  if (fields.isElected && hasMqttState(state)) return
+  if (fields.isElected && hasHomeState(state)) return
   fields.isElected = false
   fields.epoch++
   fields.sources = []

@@ -2,6 +2,8 @@
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 
+/** How long a holder's request for changes waits while there are none. */
+export const CHANGES_WAIT_MS = 2_000
 const IDS_MAX = 1 << 14
 
 export class ChangeJournal {

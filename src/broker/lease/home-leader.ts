@@ -1,0 +1,38 @@
+/** What the leader of the home group needs to take a batch of either protocol, MQTT or AMQP. */
+import { BrokerError } from '../../base/errors.ts'
+import type { DirectoryWatch } from '../groups/directory-watch.ts'
+import { isHomeGroup } from '../machine/lease/home-group.ts'
+import type { MachineView } from '../machine/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
+
+/** The leader's view of the memory of all members. */
+export interface MemoryAdmission {
+  /** An error while the memory of a member is exhausted. */
+  admit(messages: number): BrokerError | null
+  /** The share of the smallest memory limit that the state of MQTT may take, and that of AMQP as well. */
+  readonly homeStateBytesMax: number
+}
+
+export interface HomeLeaderOptions {
+  readonly view: MachineView
+  readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
+  readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
+}
+
+/** Throws unless this member leads the home group, which takes the batches of MQTT and AMQP. */
+export function requireHomeLeader({ view, log, directory }: HomeLeaderOptions): void {
+  if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+  // A restored group may have been replaced as the home group since its backup.
+  const outdated = directory.sendRefusal()
+  if (outdated !== null) throw outdated
+  if (!isHomeGroup(view)) throw new BrokerError('WRONG_BROKER_GROUP', 'this is not the home group')
+}
+
+/** Begins the ids of the messages of one batch. */
+export function batchIdPrefix(batch: { readonly incarnation: number; readonly sequence: number }): string {
+  return hex(batch.incarnation, 12) + hex(batch.sequence, 14)
+}
+
+export function hex(value: number, digits: number): string {
+  return value.toString(16).toUpperCase().padStart(digits, '0')
+}
