@@ -5,6 +5,7 @@
 import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { User } from '../base/access/access.ts'
+import { Mutex } from '../base/tasks/mutex.ts'
 import type { Credentials } from './credentials.ts'
 import { AccessRefusal } from './refusal.ts'
 
@@ -50,7 +51,7 @@ export class ScramServer {
   readonly #candidates: (accessKey: string) => readonly User[]
   readonly #random: ScramRandom
   readonly #keys = new WeakMap<User, Promise<[secret: string, Keys][]>>()
-  #lastDerivation: Promise<unknown> = Promise.resolve()
+  readonly #derivations = new Mutex()
 
   constructor(candidates: (accessKey: string) => readonly User[], random = secureRandom()) {
     this.#candidates = candidates
@@ -87,8 +88,7 @@ export class ScramServer {
           derived.push([secret, await deriveKeys(secret, this.#random.saltOf(user.name))])
       return derived
     }
-    const derivation = this.#lastDerivation.then(derive, derive)
-    this.#lastDerivation = derivation
+    const derivation = this.#derivations.run(derive)
     this.#keys.set(user, derivation)
     return derivation
   }

@@ -1,6 +1,7 @@
 /** A periodic job of the leader, run one round at a time. A failed round is recorded and retried. */
 import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 
 export interface LeaderJobOptions {
   /** The name of the job in `status` and in the metrics. */
@@ -17,44 +18,31 @@ export interface LeaderJobOptions {
 export class LeaderJob {
   readonly health: JobHealth
   readonly #options: LeaderJobOptions
-  #cancelTimer: () => void = () => undefined
-  #running = false
-  #working = false
+  readonly #rounds: Repeater
 
   constructor(options: LeaderJobOptions) {
     this.#options = options
-    this.health = new JobHealth(options.name, options.phrase, { ...options, isStopped: () => !this.#running })
+    this.#rounds = repeat(options.clock, options.everyMs, () => this.#run())
+    this.health = new JobHealth(options.name, options.phrase, {
+      ...options,
+      isStopped: () => !this.#rounds.isRunning,
+    })
   }
 
   /** Called when this member becomes the leader. */
   start(): void {
-    this.#running = true
-    this.#sleep()
+    this.#rounds.start()
   }
 
   /** Starts a round now, unless one is in progress. */
   poke(): void {
-    this.#cancelTimer()
-    if (this.#running) this.#wake()
+    this.#rounds.poke()
   }
 
   /** Does not interrupt a round in progress. */
   stop(): void {
-    this.#running = false
+    this.#rounds.stop()
     this.health.clear()
-    this.#cancelTimer()
-  }
-
-  #sleep(): void {
-    const { clock, everyMs } = this.#options
-    this.#cancelTimer()
-    if (this.#running) this.#cancelTimer = clock.timer(everyMs, () => this.#wake())
-  }
-
-  #wake(): void {
-    if (this.#working) return
-    this.#working = true
-    void this.#run()
   }
 
   /** Rejects only with an `InvariantError`, which ends the process. */
@@ -66,8 +54,6 @@ export class LeaderJob {
       this.health.failed(error)
     }
     // A round can outlive the leadership, and no later round would clear its failure.
-    if (!this.#running) this.health.clear()
-    this.#working = false
-    this.#sleep()
+    if (!this.#rounds.isRunning) this.health.clear()
   }
 }

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import { z } from 'zod'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, POLLING_MS_MAX, RECEIVE_MESSAGES_MAX } from '../base/limits.ts'
+import { Mutex } from '../base/tasks/mutex.ts'
 import { durationMs, durationOf } from '../rpc/durations.ts'
 import type { FilterExpression, Message as WireMessage } from '../rpc/generated/apache-definition.ts'
 import { Code, Encoding, FilterType } from '../rpc/generated/apache-enums.ts'
@@ -96,12 +97,7 @@ export class GroupConsumer implements Consumer {
     }
     // Each change of the invisible time replaces the handle, so the operations on one delivery run in sequence.
     let receiptHandle = system?.receiptHandle ?? ''
-    let previous: Promise<unknown> = Promise.resolve()
-    const inSequence = (operation: () => Promise<void>): Promise<void> => {
-      const result = previous.then(operation)
-      previous = result.catch(() => {})
-      return result
-    }
+    const operations = new Mutex()
     return {
       messageId,
       topic: message.topic?.name ?? this.#options.topic,
@@ -116,14 +112,14 @@ export class GroupConsumer implements Consumer {
       bornAt: new Date(durationMs(system?.bornTimestamp) ?? 0),
       text: () => body.toString(),
       ack: (options) =>
-        inSequence(() =>
+        operations.run(() =>
           this.#connection.run({ signal: signalOf(options) }, async ({ messaging }, request) => {
             const ack = { ...names, entries: [{ messageId, receiptHandle }] }
             checkStatus((await messaging.call('AckMessage', ack, request)).status)
           }),
         ),
       changeInvisible: (invisibleMs, options) =>
-        inSequence(() => {
+        operations.run(() => {
           const invisibleDuration = durationOf(parseArgument('invisibleMs', INVISIBLE_MS, invisibleMs))
           const change = { ...names, messageId, receiptHandle, invisibleDuration }
           return this.#connection.run({ signal: signalOf(options) }, async ({ messaging }, request) => {

@@ -3,10 +3,11 @@ export class Mutex {
   #tail: Promise<void> = Promise.resolve()
 
   /** Not reentrant: a task that awaits another task of the same mutex never ends. */
-  run<Result>(task: () => Promise<Result> | Result): Promise<Result> {
+  async run<Result>(task: () => Promise<Result> | Result): Promise<Result> {
     const result = this.#tail.then(task)
     this.#tail = result.then(ignore, ignore)
-    return result
+    // The caller gets a promise of its own, so a failure that it does not handle still ends the process.
+    return await result
   }
 
   /** Resolves when the tasks submitted so far have ended. Never rejects. */

@@ -16,6 +16,7 @@ import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Clock, Kv, Logger } from '../../base/ports.ts'
 import { QUERIES, type Scheduler } from '../../base/scheduler.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { Pointer, QueueNumber, TopicId } from '../machine/commands.ts'
 import { isLightQueue } from '../machine/queue/light-queues.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'
@@ -81,8 +82,7 @@ export class MessageIndex {
   #openedMono: number
   /** The run before it until that is stored, and then empty. */
   #closed: WordRun
-  /** Settles when the changes of the store that were started so far have ended. */
-  #written: Promise<unknown> = Promise.resolve()
+  readonly #writes = new Mutex()
   #rows: IndexStore
   /** Damage that was found. Until the store is replaced, nothing is indexed or looked up. */
   #damage: IndexDamaged | undefined
@@ -209,10 +209,8 @@ export class MessageIndex {
 
   /** Changes the store after all earlier changes. False if that failed. */
   async #write(change: () => Promise<void>): Promise<boolean> {
-    const changed = this.#written.then(change)
-    this.#written = changed.catch(() => undefined)
     try {
-      await changed
+      await this.#writes.run(change)
       return true
     } catch (error) {
       if (error instanceof IndexDamaged) this.#damage = error

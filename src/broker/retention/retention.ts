@@ -10,6 +10,7 @@ import type { RetentionConfig } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
@@ -65,8 +66,8 @@ export class Retention {
   readonly #rounds: LeaderJob
   readonly #raiser: FloorRaiser
   #ledgers: PartMover | null = null
-  /** Settles when the rounds, purges and compaction steps that were started so far have ended. */
-  #idle: Promise<unknown> = Promise.resolve()
+  /** Held by each step of a round, a purge or a compaction. */
+  readonly #steps = new Mutex()
   #isHeldByLedgers = false
   /** The start of the retention time when `#trimAged` last ran. */
   #agedSince = 0
@@ -76,7 +77,7 @@ export class Retention {
   constructor(options: RetentionOptions) {
     this.#options = options
     const { clock, logger } = options
-    const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#exclusively(work)
+    const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#steps.run(work)
     this.purge = new TopicPurge({ ...options, exclusively })
     this.#raiser = new FloorRaiser({ ...options, exclusively, ledgers: () => this.#ledgers })
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
@@ -101,7 +102,7 @@ export class Retention {
     const before = view.losses()
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
-      await this.#exclusively(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
+      await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       await this.#round()
     } finally {
@@ -109,12 +110,6 @@ export class Retention {
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore
       if (messages > 0) logger.warn({ messages }, 'MQTT sessions lost messages to retention')
     }
-  }
-
-  #exclusively<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#idle.then(work)
-    this.#idle = result.catch(() => undefined)
-    return result
   }
 
   /** Without a mover, the floor stays below the oldest ledger entry. */
@@ -182,12 +177,12 @@ export class Retention {
     const { view, log, reader, logger, expiryTime } = this.#options
     const since = millis(Math.max(0, expiryTime() - this.#retentionMs))
     const trimmer = new QueueTrimmer(view, log, reader, logger)
-    await this.#exclusively(() => new TransactionMover(view, log, reader).expireParked(since, logger))
+    await this.#steps.run(() => new TransactionMover(view, log, reader).expireParked(since, logger))
     try {
       await this.#raiseFloor(trimmer, since)
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
-      await this.#exclusively(async () => {
+      await this.#steps.run(async () => {
         if (this.#hasCompacted) await trimmer.trimCompacted(await this.#markAt(view.compactedTo), since)
         await this.#trimAged(trimmer, since)
         await trimmer.trimTopics(expiryTime())
@@ -199,7 +194,7 @@ export class Retention {
   /** The target can lie beyond an unfinished rise, because expiry reduces the copies for which that rise lacks room. */
   async #raiseFloor(trimmer: QueueTrimmer, since: Millis): Promise<void> {
     const { view } = this.#options
-    const { target, expiry } = await this.#exclusively(
+    const { target, expiry } = await this.#steps.run(
       async (): Promise<{ target: LogPosition; expiry?: Expiry }> => {
         const { position: floor, rising } = view.floors
         const position = await this.#target(rising)

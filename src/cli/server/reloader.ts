@@ -1,6 +1,7 @@
 /** What a server does on SIGHUP: it reopens its log file and applies the reloadable keys, either all or none. */
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../base/errors.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { LogLevel } from '../../config/config.ts'
 import type { Loaded } from '../../config/config-file.ts'
 import { type ConfigKey, valueAt } from '../../config/config-keys.ts'
@@ -28,8 +29,7 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
   readonly #options: ReloaderOptions<Config>
   readonly #hooks: ReloadHook<Config>[] = []
   #applied: Loaded<Config>
-  /** Reloads run one after the other. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #reloads = new Mutex()
 
   constructor(options: ReloaderOptions<Config>) {
     this.#options = options
@@ -44,16 +44,14 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
 
   /** Adds a hook. If a reload happened while its subject was starting, the configuration is reloaded for it. */
   async add(hook: ReloadHook<Config>): Promise<void> {
-    await this.#last
+    await this.#reloads.settled()
     this.#hooks.push(hook)
     if (this.#applied !== this.#options.started) await this.reload()
   }
 
   /** Logs the outcome. An invalid configuration leaves all settings as they are, and gives false. */
   reload(): Promise<boolean> {
-    const result = this.#last.then(() => this.#reload())
-    this.#last = result
-    return result
+    return this.#reloads.run(() => this.#reload())
   }
 
   async #reload(): Promise<boolean> {

@@ -3,6 +3,7 @@
  * and must present its own data directory. The directory is recorded durably before the peer is accepted.
  */
 import type { NodeId } from '../../base/brand.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { IdentityStore } from './identity-store.ts'
 import type { KnownMembers } from './known-members.ts'
 import {
@@ -24,7 +25,7 @@ export class PeerAdmission {
   readonly #levels = new Map<NodeId, number>()
   /** The level that the group uses; 0 while this member does not know. */
   readonly #groupLevel: () => number
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #verdicts = new Mutex()
 
   constructor(
     identity: IdentityStore,
@@ -54,9 +55,7 @@ export class PeerAdmission {
 
   /** Resolves as `accepted` only once the peer's record is durable. */
   judge(greeting: PeerGreeting): Promise<Verdict> {
-    const verdict = this.#last.then(() => this.#verdictFor(greeting))
-    this.#last = verdict.catch(() => undefined)
-    return verdict
+    return this.#verdicts.run(() => this.#verdictFor(greeting))
   }
 
   async #verdictFor(greeting: PeerGreeting): Promise<Verdict> {

@@ -10,6 +10,7 @@ import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, KvRows, Logger } from '../../base/ports.ts'
 import type { IndexedDigest } from '../../base/row-audit.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import {
   readCheckpointIndex,
   readCheckpointRows,
@@ -54,8 +55,7 @@ export class CheckpointKeeper {
   #loadFailure: string | null = null
   #retryMono = 0
   #scrubMono: number
-  /** The tail of the queue that serializes work on the file. Never rejects. */
-  #working: Promise<void> = Promise.resolve()
+  readonly #writes = new Mutex()
   #isMaintaining = false
   #isScrubbing = false
   #isStopped = false
@@ -89,8 +89,7 @@ export class CheckpointKeeper {
 
   /** Writes a checkpoint unless one exists at `index` or later. Never rejects: check `index` and `provenIndex`. */
   cover(index: LogIndex): Promise<void> {
-    this.#working = this.#working.then(() => this.#cover(index))
-    return this.#working
+    return this.#writes.run(() => this.#cover(index))
   }
 
   /** Starts a scrub when due, and writes a missing checkpoint, as after an upgrade, a restore or a state transfer. */
@@ -118,7 +117,7 @@ export class CheckpointKeeper {
 
   /** Resolves when no checkpoint is being written. */
   drained(): Promise<void> {
-    return this.#working
+    return this.#writes.settled()
   }
 
   async #cover(index: LogIndex): Promise<void> {

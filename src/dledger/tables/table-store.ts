@@ -11,6 +11,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Kv, KvRows, KvSnapshot, KvWrite } from '../../base/ports.ts'
 import type { IndexedDigest, RowAudit } from '../../base/row-audit.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { Row } from '../snapshot/row-pages.ts'
 import { isCorruption, TablesDamaged } from './tables-damaged.ts'
 import { withCensus, withDigest } from './verified-scans.ts'
@@ -59,7 +60,7 @@ export class TableStore {
   /** When the changed rows were last drained. */
   #drainedMono: number
   #writing: Promise<void> | null = null
-  #syncing: Promise<void> = Promise.resolve()
+  readonly #syncs = new Mutex()
   #syncedMono: number
   #closed = false
   #failure: Error | null = null
@@ -184,8 +185,7 @@ export class TableStore {
   /** Syncs are serialized, because the kernel reports a write error only once and a concurrent sync would miss it. */
   #sync(): Promise<void> {
     this.#syncedMono = this.#clock.mono()
-    this.#syncing = this.#syncing.then(() => this.#kv.sync()).catch((error: unknown) => this.#fail(error))
-    return this.#syncing
+    return this.#syncs.run(() => this.#kv.sync().catch((error: unknown) => this.#fail(error)))
   }
 
   async #write(rows: readonly KvWrite[], written: () => void = () => undefined): Promise<void> {
@@ -339,7 +339,7 @@ export class TableStore {
     this.#timer?.()
     this.#timer = null
     await this.flush()
-    await this.#syncing
+    await this.#syncs.settled()
     await this.#kv.close()
   }
 }

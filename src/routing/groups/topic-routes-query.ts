@@ -3,6 +3,7 @@
  * query is answered by a call that started after it.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 
 const TOPICS_PER_CALL_MAX = 2_000
 
@@ -14,7 +15,7 @@ interface Batch {
 /** One for each group of the cluster. */
 export class RouteQuery {
   readonly #fetch: (topics: readonly string[]) => Promise<void>
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #calls = new Mutex()
   #waiting: Batch | undefined
 
   /** `fetch` makes one call and records its answer. It must end in bounded time. */
@@ -31,11 +32,10 @@ export class RouteQuery {
 
   #nextBatch(): Batch {
     const topics = new Set<string>()
-    const answered = this.#last.then(() => {
+    const answered = this.#calls.run(() => {
       this.#waiting = undefined
       return this.#run([...topics])
     })
-    this.#last = answered
     return { topics, answered }
   }
 

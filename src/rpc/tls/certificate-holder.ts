@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { assert } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import {
   type CertificateUse,
   type CheckedMaterial,
@@ -63,7 +64,7 @@ export class CertificateHolder implements CertificateSource {
   #refusal: string | undefined
   #warnedMono = Number.NEGATIVE_INFINITY
   /** Loads run one after the other, because they may write files. */
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #loads = new Mutex()
   #cancelPoll: () => void = () => undefined
   #isClosed = false
 
@@ -75,7 +76,7 @@ export class CertificateHolder implements CertificateSource {
 
   /** Loads the certificate and starts to follow the files, unless it already does. Rejects with CONFIG_INVALID. */
   async start(): Promise<void> {
-    await this.#enqueue(async () => {
+    await this.#loads.run(async () => {
       if (this.#loaded !== undefined) return
       this.#apply(await this.#load(this.#origin))
       this.#pollLater()
@@ -113,7 +114,7 @@ export class CertificateHolder implements CertificateSource {
 
   /** Loads `origin` and returns the step that switches to it. Rejects with CONFIG_INVALID and changes nothing. */
   async prepare(origin: CertificateOrigin): Promise<() => void> {
-    const loaded = await this.#enqueue(() => this.#load(origin))
+    const loaded = await this.#loads.run(() => this.#load(origin))
     return () => {
       this.#origin = origin
       this.#apply(loaded)
@@ -122,7 +123,7 @@ export class CertificateHolder implements CertificateSource {
 
   /** Reloads changed files and renews a certificate that is due. A failure is logged, and the promise resolves. */
   poll(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#loads.run(async () => {
       const origin = this.#origin
       const texts = await readTlsFiles(origin.paths).catch(() => undefined)
       if (this.#needsLoad(texts)) {
@@ -142,7 +143,7 @@ export class CertificateHolder implements CertificateSource {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#cancelPoll()
-    await this.#queue
+    await this.#loads.settled()
   }
 
   #needsLoad(texts: TlsTexts | undefined): boolean {
@@ -211,12 +212,6 @@ export class CertificateHolder implements CertificateSource {
       CERTIFICATE_POLL_MS,
       () => void this.poll().then(() => this.#pollLater()),
     )
-  }
-
-  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(task)
-    this.#queue = result.catch(() => undefined)
-    return result
   }
 
   #started(): Loaded {

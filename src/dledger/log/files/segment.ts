@@ -5,6 +5,7 @@
  */
 import { assert, rethrowInvariant } from '../../../base/assert.ts'
 import type { Disk, DiskFile } from '../../../base/ports.ts'
+import { Mutex } from '../../../base/tasks/mutex.ts'
 import { hasCode } from '../../../store/has-code.ts'
 
 /** Relative to the data directory. */
@@ -67,7 +68,7 @@ export class SegmentFiles {
   readonly #removed = new Set<DiskFile>()
   readonly #overwrites = new Set<Promise<void>>()
   /** The space of deleted files is freed one file at a time. */
-  #discarding: Promise<void> = Promise.resolve()
+  readonly #discards = new Mutex()
   #isClosed = false
 
   private constructor(disk: Disk, shape: LogShape, start: number) {
@@ -152,7 +153,7 @@ export class SegmentFiles {
 
   /** Never awaited, even by `close`, and may fail: the OS frees any remaining space when the process exits. */
   #discard(file: DiskFile): void {
-    this.#discarding = this.#discarding.then(() => file.discard()).catch(rethrowInvariant)
+    void this.#discards.run(() => file.discard()).catch(rethrowInvariant)
   }
 
   /** The file may be deleted concurrently, or still have its temporary name (segment-index.ts). */
