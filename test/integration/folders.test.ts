@@ -4,7 +4,7 @@ import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync } from 'no
 import { chmodSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Level } from 'level'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
@@ -207,7 +207,12 @@ test('tables that verify but differ from the majority make status degraded, and 
   member.start()
   await group.healthy()
   const endpoints = group.endpoints.join(',')
-  const atOnce = await cli('status', '--endpoints', endpoints)
+  // On a starved host a member can miss the deadline of `status`, which then has no digests to compare.
+  const atOnce = await vi.waitFor(async () => {
+    const status = await cli('status', '--endpoints', endpoints)
+    expect(status.text).toContain('3 of 3')
+    return status
+  }, WAIT)
   expect(atOnce.code).toBe(1)
   expect(atOnce.text).toContain('DEGRADED')
   expect(atOnce.text).toContain(

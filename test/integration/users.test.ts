@@ -1,5 +1,7 @@
 /** `dledger-cli user` and `acl` against a member that enforces access, as docs/operating/access-control.md describes them. */
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { constants, createServer } from 'node:http2'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -107,7 +109,14 @@ test('a failed change saves no credentials, and one in doubt shows its generated
   expect(exists).toMatchObject({ code: 1, text: expect.stringContaining('already exists') })
   expect(existsSync(profile('unused'))).toBe(false)
   expect((await run('root', 'acl set shop Topic:a -a Pub --source-ips', '')).code).toBe(64)
-  const unanswered = await cli('user', 'rotate', 'shop', '-e', `127.0.0.1:${await freePort()}`)
+  const port = await freePort()
+  const rotate = () => cli('user', 'rotate', 'shop', '-e', `127.0.0.1:${port}`)
+  expect((await rotate()).text).toMatch(/^error: .*connection refused[^\n]*\n$/)
+  const server = createServer().on('stream', (stream) => {
+    stream.on('error', () => undefined).close(constants.NGHTTP2_INTERNAL_ERROR)
+  })
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  const unanswered = await rotate().finally(() => server.close())
   expect(unanswered.text).toMatch(/If the change was applied, the secret key is [0-9a-f]{48}/)
 })
 

@@ -31,6 +31,8 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 
 const HOUR_MS = 3_600_000
+/** The rises of the floor in one round. The copies of a rise lengthen the log, which can then exceed its size again. */
+const RISES_MAX = 3
 /** How late a message in a retained segment may expire: this share of the retention time, up to the maximum. Each trim visits all queues. */
 const AGED_SLACK_SHARE = 1 / 100
 const AGED_SLACK_MS_MAX = 600_000
@@ -179,7 +181,10 @@ export class Retention {
     const trimmer = new QueueTrimmer(view, log, reader, logger)
     await this.#steps.run(() => new TransactionMover(view, log, reader).expireParked(since, logger))
     try {
-      await this.#raiseFloor(trimmer, since)
+      for (let rise = 0, floor = -1; rise < RISES_MAX && view.floors.position > floor; rise++) {
+        floor = view.floors.position
+        await this.#raiseFloor(trimmer, since)
+      }
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
       await this.#steps.run(async () => {
