@@ -12,7 +12,7 @@ import type { Core } from '../core/core.ts'
 import { clientMemoryOf } from '../core/holder/connection-memory.ts'
 import { levelGate } from '../core/holder/level-gate.ts'
 import { authenticator } from './access/authenticate.ts'
-import { Holder } from './endpoint/holder.ts'
+import { AmqpHolder } from './endpoint/holder.ts'
 import { AmqpListeners } from './listeners.ts'
 
 /** The leader checks each section against its own limit. */
@@ -20,7 +20,7 @@ const MESSAGE_BYTES_MAX = MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX 
 
 export class ClientService {
   readonly listeners: AmqpListeners
-  readonly holder: Holder
+  readonly holder: AmqpHolder
 
   constructor(core: Core, amqp: AmqpConfig, store: AmqpStore) {
     const { config, broker, clock } = core
@@ -29,7 +29,7 @@ export class ClientService {
     this.listeners = new AmqpListeners({ ...core, logger }, amqp, (transport) =>
       this.holder.accept(transport),
     )
-    this.holder = new Holder({
+    this.holder = new AmqpHolder({
       store,
       member: `${config.group}/${core.ownId}`,
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),

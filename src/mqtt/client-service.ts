@@ -8,11 +8,11 @@ import { authenticator } from './access/authenticate.ts'
 import { levelGate } from '../core/holder/level-gate.ts'
 import { MqttListeners } from './listeners.ts'
 import { clientMemoryOf } from '../core/holder/connection-memory.ts'
-import { Holder } from './session/holder.ts'
+import { MqttHolder } from './session/holder.ts'
 
 export class ClientService {
   readonly listeners: MqttListeners
-  readonly holder: Holder
+  readonly holder: MqttHolder
 
   constructor(core: Core, mqtt: MqttConfig, store: MqttStore) {
     const { config, broker, clock } = core
@@ -21,7 +21,7 @@ export class ClientService {
     this.listeners = new MqttListeners({ ...core, logger }, mqtt, (transport) =>
       this.holder.accept(transport),
     )
-    this.holder = new Holder({
+    this.holder = new MqttHolder({
       store,
       member: `${config.group}/${core.ownId}`,
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),

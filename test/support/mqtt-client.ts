@@ -10,7 +10,7 @@ import {
   parser,
 } from 'mqtt-packet'
 import type { Connection } from '../../src/mqtt/session/connection.ts'
-import type { Holder } from '../../src/mqtt/session/holder.ts'
+import type { MqttHolder } from '../../src/mqtt/session/holder.ts'
 import type { Peer } from '../../src/core/holder/ports.ts'
 
 export type PacketOf<Command extends Packet['cmd']> = Extract<Packet, { cmd: Command }>
@@ -46,7 +46,7 @@ export class MqttClient {
   #unread: Uint8Array[] | undefined
   #lastPacketId = 0
 
-  constructor(holder: Holder, { version = 5, peer, until }: MqttClientOptions) {
+  constructor(holder: MqttHolder, { version = 5, peer, until }: MqttClientOptions) {
     this.version = version
     this.#until = until
     this.#parser = parser({ protocolVersion: version })

@@ -1,6 +1,6 @@
 /** Members that hold AMQP connections, on one simulated broker as their store. */
 import type { Open } from '../../src/amqp/codec/performatives.ts'
-import { Holder, type HolderOptions } from '../../src/amqp/endpoint/holder.ts'
+import { AmqpHolder, type AmqpHolderOptions } from '../../src/amqp/endpoint/holder.ts'
 import type { Authenticate, Permissions } from '../../src/amqp/endpoint/ports.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
@@ -32,7 +32,7 @@ export function admitting(permissions: Permissions = AMQP_ALLOW_ALL): Authentica
 }
 
 export interface SimAmqpHolder {
-  readonly holder: Holder
+  readonly holder: AmqpHolder
   /** With `down` its calls do not reach the store, and with `deaf` the replies are lost. Both fail with NO_LEADER. */
   link: 'up' | 'down' | 'deaf'
 }
@@ -62,7 +62,7 @@ export class SimEndpoint {
 
   /** `intercept` replaces some calls of the store. */
   addHolder(
-    options: Partial<HolderOptions> = {},
+    options: Partial<AmqpHolderOptions> = {},
     intercept: (store: AmqpStore) => Partial<AmqpStore> = () => ({}),
   ): SimAmqpHolder {
     const linked = async <Reply>(call: (store: AmqpStore) => Promise<Reply>): Promise<Reply> => {
@@ -77,7 +77,7 @@ export class SimEndpoint {
       scan: (...call) => linked((own) => own.scan(...call)),
       changes: (...call) => linked((own) => own.changes(...call)),
     }
-    const holder = new Holder({
+    const holder = new AmqpHolder({
       store: { ...store, ...intercept(store) },
       member: `group/${this.holders.length + 1}`,
       authenticate: admitting(),

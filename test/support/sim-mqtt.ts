@@ -2,7 +2,7 @@
 import { BrokerError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
 import type { MqttStore } from '../../src/broker/mqtt/mqtt-store.ts'
-import { Holder, type HolderOptions } from '../../src/mqtt/session/holder.ts'
+import { MqttHolder, type MqttHolderOptions } from '../../src/mqtt/session/holder.ts'
 import type { Permissions } from '../../src/mqtt/session/ports.ts'
 import { QuietLogger } from './manual-clock.ts'
 import { type ConnectOptions, MqttClient, type MqttClientOptions } from './mqtt-client.ts'
@@ -29,7 +29,7 @@ export function persistent(clientId: string, properties: ConnectOptions['propert
 }
 
 export interface SimHolder {
-  readonly holder: Holder
+  readonly holder: MqttHolder
   readonly logger: QuietLogger
   /** With `down` its calls do not reach the store, and with `deaf` the replies are lost. Both fail with NO_LEADER. */
   link: 'up' | 'down' | 'deaf'
@@ -56,7 +56,7 @@ export class SimMqtt {
 
   /** `intercept` replaces some calls of the store. */
   addHolder(
-    options: Partial<HolderOptions> = {},
+    options: Partial<MqttHolderOptions> = {},
     intercept: (store: MqttStore) => Partial<MqttStore> = () => ({}),
   ): SimHolder {
     const logger = new QuietLogger()
@@ -73,7 +73,7 @@ export class SimMqtt {
       retained: (...call) => linked((own) => own.retained(...call)),
       changes: (...call) => linked((own) => own.changes(...call)),
     }
-    const holder = new Holder({
+    const holder = new MqttHolder({
       store: { ...store, ...intercept(store) },
       member: `group/${this.holders.length + 1}`,
       authenticate: async () => ALLOW_ALL,

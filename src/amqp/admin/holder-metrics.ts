@@ -1,9 +1,9 @@
 /** The metrics of the AMQP connections of one member. */
 import { holderFamilies } from '../../core/holder/holder-families.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import type { Holder } from '../endpoint/holder.ts'
+import type { AmqpHolder } from '../endpoint/holder.ts'
 
-export function holderMetrics(holder: Pick<Holder, 'connectionCount' | 'counters'>): Family[] {
+export function holderMetrics(holder: Pick<AmqpHolder, 'connectionCount' | 'counters'>): Family[] {
   const { published, refused, delivered, skipped, committed, rolledBack } = holder.counters
   return holderFamilies('AMQP', holder, [
     ['published', published, 'Messages of its clients that were stored.'],

@@ -1,6 +1,8 @@
 /** One client's connection, from its first byte to its `close` in the log: reading, opening, idle time and the end. */
 import { FRAME_BYTES_MAX, NAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { ConnectionMemory } from '../../core/holder/connection-memory.ts'
+import type { HeldConnection } from '../../core/holder/holder.ts'
 import { Output } from '../../core/holder/output.ts'
 import type { Transport } from '../../core/holder/ports.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
@@ -16,7 +18,7 @@ import type { Fault, Permissions } from './ports.ts'
 import { Requests } from './requests.ts'
 import { Reservation } from './reservation.ts'
 import { Sessions } from './sessions.ts'
-import type { Cause, HeldConnection, Shared } from './shared.ts'
+import type { Cause, Shared } from './shared.ts'
 
 export const AUTHENTICATION_MS_MAX = 10_000
 /** A client that reconnects can arrive before the end of its earlier connection is in the log. */
@@ -26,7 +28,7 @@ const READ_SLICE_MS = 5
 const NOT_AUTHENTICATED = faultOf(CONDITION.limit, `not authenticated within ${AUTHENTICATION_MS_MAX} ms`)
 const SILENT = faultOf(CONDITION.limit, `nothing was received for ${IDLE_MS_MAX} ms`)
 
-export class Connection implements HeldConnection {
+export class Connection implements HeldConnection<Fault> {
   readonly #transport: Transport
   readonly #shared: Shared
   readonly #memory: ConnectionMemory
@@ -47,7 +49,7 @@ export class Connection implements HeldConnection {
   /** The client has closed its side. What it sent before is still handled. */
   #isInputEnded = false
   #heardMono: number
-  #cancelHeartbeat: (() => void) | undefined
+  #heartbeat: Repeater | undefined
 
   constructor(transport: Transport, shared: Shared) {
     const exhausted = (): void => {
@@ -229,14 +231,11 @@ export class Connection implements HeldConnection {
     })
     shared.watch.add(connection, { ended: () => this.end(CONNECTION_ENDED) }, shared.stream.index)
     this.#writer.send(0, openOf(shared.member, false))
-    if (idleMs > 0) this.#beatEvery(Math.min(idleMs, IDLE_MS_MAX) / 2)
-  }
-
-  #beatEvery(ms: number): void {
-    this.#cancelHeartbeat = this.#shared.clock.timer(ms, () => {
+    if (idleMs === 0) return
+    this.#heartbeat = repeat(shared.clock, Math.min(idleMs, IDLE_MS_MAX) / 2, () => {
       if (!this.#output.isBlocked) this.#output.answer(HEARTBEAT)
-      this.#beatEvery(ms)
     })
+    this.#heartbeat.start()
   }
 
   #answered(): void {
@@ -276,9 +275,8 @@ export class Connection implements HeldConnection {
     if (this.#state === 'closed') return
     const shared = this.#shared
     this.#state = 'closed'
-    this.#cancelHeartbeat?.()
-    shared.connections.delete(this)
-    shared.ended(cause, { host: this.#transport.peer.host, containerId: this.#containerId })
+    this.#heartbeat?.stop()
+    shared.ended(this, cause, { host: this.#transport.peer.host, containerId: this.#containerId })
     if (this.#handshake.isDone && cause !== 'lost') {
       if (this.#sessions === undefined) this.#writer.send(0, openOf(shared.member, true))
       this.#writer.send(0, {

@@ -1,46 +1,31 @@
-/** The AMQP connections of one member, and what they share: the batches to the log, the reads and the timers. */
-import { BrokerError } from '../../base/errors.ts'
-import { asBrokerError } from '../../base/health/defects.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
-import type { Signal } from '../../base/signal.ts'
-import type { Scheduler } from '../../base/scheduler.ts'
+/** The part of the holder that is specific to AMQP: the reads of links, their retries, and the changes that concern them. */
 import type { AmqpStore } from '../../broker/amqp/amqp-store.ts'
 import { DONE, type Request, type Result, refusedAs } from '../../broker/machine/amqp/operations.ts'
-import { BatchStream } from '../../core/holder/batch-stream.ts'
-import { clientMemoryOf } from '../../core/holder/connection-memory.ts'
-import type { ClientMemory, Transport } from '../../core/holder/ports.ts'
-import { WorkQueue } from '../../core/holder/work-queue.ts'
-import { ByteBudget } from '../../rpc/limits/byte-budget.ts'
-import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
+import { Holder, type HolderOptions, type HolderProtocol } from '../../core/holder/holder.ts'
+import type { Transport } from '../../core/holder/ports.ts'
 import { Connection } from './connection.ts'
 import { CONDITION, CONNECTION_ENDED, faultOf, STOPPING } from './faults.ts'
-import type { Authenticate } from './ports.ts'
+import type { Authenticate, Fault } from './ports.ts'
 import { ReadQueue } from './read-queue.ts'
-import type { Cause, Counters, Shared } from './shared.ts'
+import type { Counters, Shared } from './shared.ts'
 import { Watch } from './watch.ts'
 
-const TICK_MS = 200
-/** Idle time and access are checked in one of this many ticks. */
-const REVIEW_TICKS = 5
+const AMQP: HolderProtocol<Request, Result, Fault> = {
+  name: 'AMQP',
+  batches: { done: DONE, ended: refusedAs('ended', CONNECTION_ENDED.description) },
+  stopping: STOPPING,
+  unavailable: (text) => faultOf(CONDITION.forced, text),
+  describe: ({ condition, description }) => ({ cause: condition, reason: description }),
+}
 
-export interface HolderOptions {
+export interface AmqpHolderOptions extends HolderOptions<Request, Result> {
   readonly store: AmqpStore
-  /** The broker group and id of this member. */
-  readonly member: string
   readonly authenticate: Authenticate
   /** The limit on the encoded sections of one message. */
   readonly messageBytesMax: () => number
-  /** By default there is no limit. */
-  readonly memory?: ClientMemory
-  /** A random number below 2^48. */
-  readonly random: () => number
-  readonly clock: Clock
-  readonly schedule: (run: () => void) => void
-  readonly scheduler: Scheduler
-  readonly logger: Logger
 }
 
-export class Holder {
+export class AmqpHolder extends Holder<Request, Result, Fault, Connection> {
   readonly counters: Counters = {
     published: 0,
     refused: 0,
@@ -50,112 +35,48 @@ export class Holder {
     rolledBack: 0,
     ended: new Map(),
   }
-  readonly #options: HolderOptions
   readonly #shared: Shared
-  readonly #readFailures: RefusalLog
-  /** One for each condition, so that a frequent one does not hide the others. */
-  readonly #closeLogs = new Map<string, RefusalLog>()
-  #cancelTick: (() => void) | undefined
-  #ticks = 0
-  #isClosed = false
 
-  constructor(options: HolderOptions) {
-    const { store, clock, schedule, logger } = options
-    this.#options = options
-    this.#readFailures = new RefusalLog(clock, logger, 'AMQP messages could not be read')
-    const watch = new Watch({ ...options, failed: (error) => this.#readFailed(error) })
+  constructor(options: AmqpHolderOptions) {
+    super(AMQP, options)
+    const { store } = options
     this.#shared = {
       ...options,
+      ...this.parts,
       counters: this.counters,
-      memory: options.memory ?? clientMemoryOf(new ByteBudget(Number.POSITIVE_INFINITY, clock, logger)),
-      work: new WorkQueue(options.scheduler, schedule),
-      watch,
-      reads: new ReadQueue(),
-      stream: new BatchStream<Request, Result>({
+      watch: new Watch({
         ...options,
-        protocol: { done: DONE, ended: refusedAs('ended', CONNECTION_ENDED.description) },
-        isHolding: () => !watch.isEmpty,
-        lost: (error) => this.#lost(error),
+        aborter: () => this.aborter,
+        failed: (error) => this.readFailed(error),
       }),
-      connections: new Set(),
+      reads: new ReadQueue(),
       retries: new Set(),
-      read: (receipts) => this.#read((index, signal) => store.read({ index, receipts }, signal)),
-      scan: (request) => this.#read((index, signal) => store.scan({ index, ...request }, signal)),
-      ended: (cause, client) => this.#ended(cause, client),
+      read: (receipts) => this.tryRead((signal) => store.read({ index: this.#readIndex, receipts }, signal)),
+      scan: (request) => this.tryRead((signal) => store.scan({ index: this.#readIndex, ...request }, signal)),
     }
   }
 
-  get connectionCount(): number {
-    return this.#shared.connections.size
+  protected get isHolding(): boolean {
+    return !this.#shared.watch.isEmpty
   }
 
-  /** The listener passes the events of the transport to the result. */
-  accept(transport: Transport): Connection {
-    const connection = new Connection(transport, this.#shared)
-    this.#shared.connections.add(connection)
-    if (this.#isClosed) this.#shared.work.add(() => connection.end(STOPPING))
-    else this.#cancelTick ??= this.#options.clock.timer(TICK_MS, () => this.#tick())
-    return connection
+  protected connectionOf(transport: Transport): Connection {
+    return new Connection(transport, this.#shared)
   }
 
-  /** Ends all connections, and waits up to `graceMs` until the log has their acknowledgements. */
-  async close(graceMs: number): Promise<void> {
-    const { connections, stream, clock } = this.#shared
-    this.#isClosed = true
-    for (const connection of connections) connection.end(STOPPING)
-    await new Promise<void>((resolve) => {
-      const cancelTimer = clock.timer(graceMs, resolve)
-      void stream.settled().then(cancelTimer).then(resolve)
-    })
-    stream.lose(new BrokerError('CLOSED', STOPPING.description))
-    this.#cancelTick?.()
-  }
-
-  #tick(): void {
-    const { connections, retries, stream, work, clock } = this.#shared
-    stream.tick()
+  protected tick(): boolean {
+    const { retries, work } = this.#shared
     for (const task of retries) work.add(task)
     retries.clear()
-    if (++this.#ticks % REVIEW_TICKS === 0) for (const { review } of connections) work.add(review)
-    this.#cancelTick = connections.size === 0 ? undefined : clock.timer(TICK_MS, () => this.#tick())
+    return false
   }
 
-  #ended(cause: Cause, client: object): void {
-    const { ended } = this.counters
-    const name = typeof cause === 'string' ? cause : cause.condition
-    ended.set(name, (ended.get(name) ?? 0) + 1)
-    if (typeof cause === 'string' || cause === STOPPING) return
-    const { clock, logger } = this.#options
-    const log = this.#closeLogs.get(name) ?? new RefusalLog(clock, logger, 'AMQP connection closed')
-    this.#closeLogs.set(name, log)
-    log.add({ ...client, cause: name, reason: cause.description })
-  }
-
-  #lost(error: BrokerError): void {
-    const { connections, watch } = this.#shared
-    if (connections.size > 0)
-      this.#options.logger.warn(
-        { connections: connections.size, reason: error.message },
-        'AMQP connections closed',
-      )
-    const fault = faultOf(CONDITION.forced, error.message)
-    for (const connection of connections) connection.abandon(fault)
-    watch.reset(error)
+  protected reset(): void {
+    this.#shared.watch.reset()
   }
 
   /** A read reflects every result and every change that this member has seen. */
-  async #read<Page>(read: (index: number, signal: Signal) => Promise<Page>): Promise<Page | undefined> {
-    const { stream, watch } = this.#shared
-    const { aborter } = watch
-    try {
-      return await read(Math.max(stream.index, watch.index), aborter)
-    } catch (error) {
-      if (!aborter.aborted) this.#readFailed(error)
-      return undefined
-    }
-  }
-
-  #readFailed(error: unknown): void {
-    this.#readFailures.add({ reason: asBrokerError(error).message })
+  get #readIndex(): number {
+    return Math.max(this.#shared.stream.index, this.#shared.watch.index)
   }
 }

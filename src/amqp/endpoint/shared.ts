@@ -2,44 +2,29 @@
 import type { Clock } from '../../base/ports.ts'
 import type { Outgoing, ScanPage, ScanRequest } from '../../broker/amqp/amqp-store.ts'
 import type { Receipt, Request, Result } from '../../broker/machine/amqp/operations.ts'
-import type { BatchStream } from '../../core/holder/batch-stream.ts'
-import type { ClientMemory } from '../../core/holder/ports.ts'
-import type { Task, WorkQueue } from '../../core/holder/work-queue.ts'
+import type { HolderParts } from '../../core/holder/holder.ts'
+import type { Task } from '../../core/holder/work-queue.ts'
 import type { Authenticate, Fault } from './ports.ts'
 import type { ReadQueue } from './read-queue.ts'
 import type { Watch } from './watch.ts'
 
-export interface Shared {
+export interface Shared extends HolderParts<Request, Result, Fault> {
   readonly member: string
-  readonly stream: BatchStream<Request, Result>
-  readonly work: WorkQueue
   readonly watch: Watch
   readonly reads: ReadQueue
-  readonly connections: Set<HeldConnection>
   /** Tasks that lacked memory or met a transient failure. Each runs once, at the next tick. */
   readonly retries: Set<Task>
   /** Both resolve to `undefined` after a failure. */
   readonly read: (receipts: readonly Receipt[]) => Promise<readonly (Outgoing | undefined)[] | undefined>
   readonly scan: (request: Omit<ScanRequest, 'index'>) => Promise<ScanPage | undefined>
-  /** Counts and logs the end of a connection. */
-  readonly ended: (cause: Cause, client: { readonly host: string; readonly containerId: string }) => void
   readonly authenticate: Authenticate
   readonly messageBytesMax: () => number
-  readonly memory: ClientMemory
   readonly counters: Counters
   readonly clock: Clock
 }
 
 /** Why a connection ends: the server's fault, the client's `close`, or the end of its stream without one. */
 export type Cause = Fault | 'close' | 'lost'
-
-export interface HeldConnection {
-  readonly review: Task
-  /** Closes it once the requests that were read have their answers. */
-  end(fault: Fault): void
-  /** Closes it at once and without a request, because the log has ended it or will. */
-  abandon(fault: Fault): void
-}
 
 /** Totals since the member started. */
 export interface Counters {

@@ -1,6 +1,6 @@
 /** Follows the store's changes while the member has connections, and passes them to the connections and links concerned. */
 import type { Clock } from '../../base/ports.ts'
-import { Aborter } from '../../base/signal.ts'
+import type { Aborter } from '../../base/signal.ts'
 import type { AmqpStore, Changes } from '../../broker/amqp/amqp-store.ts'
 
 const RETRY_MS = 100
@@ -17,14 +17,14 @@ export interface WatchOptions {
   readonly store: Pick<AmqpStore, 'changes'>
   readonly member: string
   readonly clock: Clock
+  /** Returns the aborter of the holder's current incarnation. */
+  readonly aborter: () => Aborter
   readonly failed: (error: unknown) => void
 }
 
 export class Watch {
   /** The entry up to which changes have been passed on. */
   index = 0
-  /** Ends the reads of one incarnation. */
-  aborter = new Aborter()
   readonly #options: WatchOptions
   readonly #byId = new Map<number, { readonly watched: Watched; readonly index: number }>()
   #isFollowing = false
@@ -46,7 +46,7 @@ export class Watch {
     if (this.#isFollowing) return
     this.#isFollowing = true
     this.index = this.#rewindIndex = index
-    void this.#follow(this.aborter)
+    void this.#follow(this.#options.aborter())
   }
 
   delete(id: number): void {
@@ -54,10 +54,8 @@ export class Watch {
   }
 
   /** The incarnation is lost. */
-  reset(error: Error): void {
+  reset(): void {
     this.#byId.clear()
-    this.aborter.abort(error)
-    this.aborter = new Aborter()
     this.#isFollowing = false
     this.index = 0
   }

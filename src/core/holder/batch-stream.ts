@@ -42,6 +42,7 @@ interface Submitted<Result> {
 export interface BatchStreamOptions<Request, Result> {
   readonly protocol: BatchProtocol<Request, Result>
   readonly store: { submit(batch: Batch<Request>, signal: Signal): Promise<Submitted<Result>> }
+  /** The broker group and id of this member. */
   readonly member: string
   /** A random number below 2^48. */
   readonly random: () => number

@@ -5,6 +5,7 @@
 import { z } from 'zod'
 import { asBrokerError } from '../../base/health/defects.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
 import { EMPTY, json } from '../../routing/calls/codecs.ts'
@@ -77,11 +78,12 @@ export class QuotaExchange {
   readonly #options: QuotaExchangeOptions
   #assignedMono = Number.NEGATIVE_INFINITY
   #lastRound: readonly GroupUse[] = []
-  #cancelTimer: (() => void) | undefined
+  readonly #rounds: Repeater
 
   constructor(options: QuotaExchangeOptions) {
     this.#options = options
     const { calls, leaderId, clock } = options
+    this.#rounds = repeat(clock, ROUND_MS, () => this.#tick().catch((error) => void asBrokerError(error)))
     calls.serve(REPORT_CALL, () => this.#report())
     calls.serve(ASSIGN_CALL, (assignment, _signal, from) => {
       if (from.id === 0 || from.id !== leaderId()) return
@@ -96,16 +98,11 @@ export class QuotaExchange {
   }
 
   start(): void {
-    this.#cancelTimer = this.#options.clock.timer(ROUND_MS, () => {
-      void this.#tick()
-        .catch(asBrokerError)
-        .then(() => this.#cancelTimer && this.start())
-    })
+    this.#rounds.start()
   }
 
   stop(): void {
-    this.#cancelTimer?.()
-    this.#cancelTimer = undefined
+    this.#rounds.stop()
   }
 
   /** The current use of every quota. It needs no leader. */

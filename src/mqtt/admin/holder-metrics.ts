@@ -1,9 +1,9 @@
 /** The metrics of the MQTT connections of one member. */
 import { holderFamilies } from '../../core/holder/holder-families.ts'
 import type { Family } from '../../observe/prometheus.ts'
-import type { Holder } from '../session/holder.ts'
+import type { MqttHolder } from '../session/holder.ts'
 
-export function holderMetrics(holder: Pick<Holder, 'connectionCount' | 'counters'>): Family[] {
+export function holderMetrics(holder: Pick<MqttHolder, 'connectionCount' | 'counters'>): Family[] {
   const { published, refused, delivered, skipped } = holder.counters
   return holderFamilies('MQTT', holder, [
     ['published', published, 'Publishes of its clients that were stored.'],

@@ -1,14 +1,14 @@
 /** The operations and results of MQTT in a `BatchStream`. */
 import { DONE, type Operation, refusedAs, type Result } from '../../broker/machine/mqtt/operations.ts'
 import type { Publication } from '../../broker/message/mqtt-message.ts'
-import type { BatchProtocol, BatchStream } from '../../core/holder/batch-stream.ts'
+import type { BatchProtocol } from '../../core/holder/batch-stream.ts'
 
-export type MqttStream = BatchStream<Operation<Publication>, Result>
+export type MqttRequest = Operation<Publication>
 
 /** The result of an operation whose connection is gone. The operation may still have been applied. */
 export const ENDED = refusedAs('ended')
 
-export const MQTT_BATCHES: BatchProtocol<Operation<Publication>, Result> = {
+export const MQTT_BATCHES: BatchProtocol<MqttRequest, Result> = {
   done: DONE,
   ended: ENDED,
   requiring: (operation, requires) => (operation.type === 'publish' ? { ...operation, requires } : operation),

@@ -4,6 +4,7 @@ import { MQTT_CLIENT_ID_BYTES_MAX, MQTT_SESSION_EXPIRY_SECONDS_MAX } from '../..
 import type { Eviction } from '../../broker/machine/mqtt/mqtt-rows.ts'
 import type { Close } from '../../broker/machine/mqtt/operations.ts'
 import type { StoredSession } from '../../broker/mqtt/mqtt-store.ts'
+import type { HeldConnection } from '../../core/holder/holder.ts'
 import { decodePacket, versionOfConnect } from '../codec/decode.ts'
 import {
   type Dialect,
@@ -27,7 +28,7 @@ import type { Transport } from '../../core/holder/ports.ts'
 import { FAULTS } from './refusals.ts'
 import { Requests } from './requests.ts'
 import { Session } from './session.ts'
-import type { Cause, HeldConnection, Shared } from './shared.ts'
+import type { Cause, Shared } from './shared.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
 
 export const CONNECT_BYTES_MAX = 128 * 1024
@@ -53,7 +54,7 @@ type Ending = Pick<Close, 'discardsWill' | 'sessionExpiryMs'>
 /** Every end but a DISCONNECT. */
 const ABRUPT: Ending = { discardsWill: false, sessionExpiryMs: undefined }
 
-export class Connection implements HeldConnection {
+export class Connection implements HeldConnection<Fault> {
   readonly #transport: Transport
   readonly #shared: Shared
   readonly #memory: ConnectionMemory
@@ -309,8 +310,7 @@ export class Connection implements HeldConnection {
     this.#state = 'closed'
     this.#requests.isCancelled = true
     this.#frames.clear()
-    this.#shared.connections.delete(this)
-    this.#shared.ended(cause, { host: this.#transport.peer.host, clientId: this.#clientId })
+    this.#shared.ended(this, cause, { host: this.#transport.peer.host, clientId: this.#clientId })
     const encode = this.#session === undefined ? encodeConnectRefusal : encodeDisconnect
     const last = typeof cause === 'string' ? undefined : this.#dialect && encode(this.#dialect, cause)
     if (last !== undefined) this.#output.answer(last)

@@ -1,34 +1,29 @@
 /** What the connections of one member share. `holder.ts` builds it. */
 import type { Clock } from '../../base/ports.ts'
 import type { Eviction } from '../../broker/machine/mqtt/mqtt-rows.ts'
+import type { Result } from '../../broker/machine/mqtt/operations.ts'
 import type { RetainedRange, StoredSession } from '../../broker/mqtt/mqtt-store.ts'
+import type { HolderParts } from '../../core/holder/holder.ts'
 import type { Fault } from '../codec/packets.ts'
-import type { MqttStream } from './batches.ts'
+import type { MqttRequest } from './batches.ts'
 import type { FeedEnds } from './feed-ends.ts'
 import type { MessageCache } from './message-cache.ts'
-import type { ClientMemory } from '../../core/holder/ports.ts'
 import type { Authenticate } from './ports.ts'
-import type { Task, WorkQueue } from '../../core/holder/work-queue.ts'
+import type { Task } from '../../core/holder/work-queue.ts'
 
-export interface Shared {
-  readonly stream: MqttStream
+export interface Shared extends HolderParts<MqttRequest, Result, Fault> {
   readonly feeds: FeedEnds
   readonly cache: MessageCache
-  readonly work: WorkQueue
-  readonly connections: Set<HeldConnection>
   /** Those that exist in the log, until their `close` has a result. */
-  readonly byId: Map<number, HeldConnection>
+  readonly byId: Map<number, EstablishedConnection>
   /** Each reports the progress of one connection, and removes itself. */
   readonly unreported: Set<Task>
   /** A connection was added to `byId`. */
   readonly connected: () => void
-  /** Counts and logs the end of a connection. */
-  readonly ended: (cause: Cause, client: { readonly host: string; readonly clientId: string }) => void
   /** Both reject only after the connections have been abandoned. */
   readonly session: (connection: number) => Promise<StoredSession | undefined>
   readonly retained: (request: RetainedRange) => Promise<readonly number[]>
   readonly authenticate: Authenticate
-  readonly memory: ClientMemory
   readonly random: () => number
   readonly counters: Counters
   readonly clock: Clock
@@ -37,12 +32,7 @@ export interface Shared {
 /** Why a connection ends: the server's fault, or the client's DISCONNECT, or its close without one. */
 export type Cause = Fault | 'disconnect' | 'lost'
 
-export interface HeldConnection {
-  readonly review: Task
-  /** Closes it once the requests that were read have their answers. */
-  end(fault: Fault): void
-  /** Closes it at once and without an operation, because the log has ended it or will. */
-  abandon(fault: Fault): void
+export interface EstablishedConnection {
   evict(eviction: Eviction): void
   /** Reads its session again, because changes were missed. */
   refresh(): void

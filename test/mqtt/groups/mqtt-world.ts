@@ -5,7 +5,7 @@ import { serveElection } from '../../../src/core/holder/election-calls.ts'
 import { GroupLocator } from '../../../src/core/holder/group-locator.ts'
 import { serveRelay } from '../../../src/mqtt/groups/relay-call.ts'
 import { type MqttGroups, openMqttGroups } from '../../../src/mqtt/groups/mqtt-groups.ts'
-import { Holder } from '../../../src/mqtt/session/holder.ts'
+import { MqttHolder } from '../../../src/mqtt/session/holder.ts'
 import { serveStore } from '../../../src/mqtt/store-calls.ts'
 import { storeMessages } from '../../../src/remoting/message/store-message.ts'
 import { NEVER, World } from '../../admin/growth/world.ts'
@@ -26,7 +26,7 @@ type Groups = MqttGroups & { readonly locator: GroupLocator }
 
 export class MqttWorld {
   readonly world: World
-  readonly #members = new Map<string, { readonly groups: Groups; readonly holder: Holder }>()
+  readonly #members = new Map<string, { readonly groups: Groups; readonly holder: MqttHolder }>()
   #incarnations = 0
 
   private constructor(world: World) {
@@ -61,7 +61,7 @@ export class MqttWorld {
     serveStore(leader, broker.mqtt)
     serveRelay(leader, broker)
     groups.relay.start()
-    const holder = new Holder({
+    const holder = new MqttHolder({
       store: groups.store,
       member: `${name}/2`,
       authenticate: async () => ALLOW_ALL,
@@ -74,7 +74,7 @@ export class MqttWorld {
     this.#members.set(name, { groups, holder })
   }
 
-  member(name: string): { readonly groups: Groups; readonly holder: Holder } {
+  member(name: string): { readonly groups: Groups; readonly holder: MqttHolder } {
     const member = this.#members.get(name)
     if (member === undefined) throw new Error(`there is no group ${name}`)
     return member

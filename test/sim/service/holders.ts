@@ -3,14 +3,14 @@
  * The others may do everything.
  */
 import { authenticator as amqpAuthenticator } from '../../../src/amqp/access/authenticate.ts'
-import { Holder as AmqpHolder } from '../../../src/amqp/endpoint/holder.ts'
+import { AmqpHolder } from '../../../src/amqp/endpoint/holder.ts'
 import type { Authenticate as AmqpAuthenticate } from '../../../src/amqp/endpoint/ports.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import type { AmqpStore } from '../../../src/broker/amqp/amqp-store.ts'
 import type { MqttStore } from '../../../src/broker/mqtt/mqtt-store.ts'
 import { authenticator as mqttAuthenticator } from '../../../src/mqtt/access/authenticate.ts'
-import { Holder as MqttHolder } from '../../../src/mqtt/session/holder.ts'
+import { MqttHolder } from '../../../src/mqtt/session/holder.ts'
 import type { Authenticate as MqttAuthenticate } from '../../../src/mqtt/session/ports.ts'
 import { admitting } from '../../support/sim-amqp-endpoint.ts'
 import { ALLOW_ALL } from '../../support/sim-mqtt.ts'
