@@ -10,7 +10,7 @@ import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const ROUND_EVERY_MS = 500
-/** A command ends with the connection that brings the rows that it changes to this number. */
+/** A command ends no further connections once it changes this many rows. */
 export const ENDED_ROWS_TARGET = CLAIMS_PER_CONNECTION_MAX
 
 export interface AmqpMaintenanceOptions {

@@ -1,6 +1,6 @@
 /**
- * What the member that holds AMQP connections needs of the broker group that stores their state. The leader takes its
- * batches. Any member serves the reads from its own applied state.
+ * The interface between a member that holds AMQP connections and the home group, which stores their state. Batches go to the
+ * leader. Any member serves the reads from its own applied state.
  */
 import type { Signal } from '../../base/signal.ts'
 import type { Batch, Cursor, Receipt, Request, Result } from '../machine/amqp/operations.ts'
@@ -8,11 +8,11 @@ import type { Batch, Cursor, Receipt, Request, Result } from '../machine/amqp/op
 /** Every method throws `BrokerError`, and may be repeated after any error. */
 export interface AmqpStore {
   submit(batch: Batch<Request>, signal: Signal): Promise<Submitted>
-  /** The messages of the first receipts, as many as fit a page and at least one. `undefined` stands for a deleted one. */
+  /** Reads the messages of as many leading receipts as fit a page, and at least one. A deleted message is `undefined`. */
   read(request: ReadRequest, signal: Signal): Promise<readonly (Outgoing | undefined)[]>
-  /** The next messages that match the selector of a link that copies. */
+  /** Reads the next matching messages for a browser or a plain topic subscriber. */
   scan(request: ScanRequest, signal: Signal): Promise<ScanPage>
-  /** What has changed after the index. If nothing has, it waits for a bounded time. */
+  /** Long-polls for the changes after `request.index`. */
   changes(request: ChangesRequest, signal: Signal): Promise<Changes>
 }
 
@@ -23,8 +23,8 @@ export interface AtIndex {
 
 export interface Submitted extends AtIndex {
   /**
-   * Those of the first requests, and at least one if the batch has any. The others were not applied. `undefined` if the
-   * connections of this incarnation have been ended.
+   * The results of the leading requests that were applied, at least one unless the batch is empty. The remaining requests were
+   * not applied. `undefined` if the connections of this incarnation have been ended.
    */
   readonly results: readonly Result[] | undefined
 }
@@ -43,19 +43,19 @@ export interface ScanRequest extends AtIndex {
 export interface Outgoing {
   /** The encoded sections, with the delivery count in the header. */
   readonly bytes: Uint8Array
-  /** Its absolute expiry time, or 0. */
+  /** The absolute expiry time of the message, or 0. */
   readonly expiresAtMs: number
 }
 
 export interface ScanPage {
   readonly messages: readonly Outgoing[]
   /**
-   * One for each message, of attempt 1. It claims nothing: `read` finds the message by it with any attempt, so that a
-   * topic subscriber gets it again after a rollback.
+   * One receipt for each message, with attempt 1. No claim backs these receipts; they let `read` fetch a message again when a
+   * topic subscriber rolls back.
    */
   readonly receipts: readonly Receipt[]
   readonly cursor: Cursor
-  /** Otherwise another scan may find more at once. */
+  /** Whether the scan reached the end of every queue. If not, another scan may find more at once. */
   readonly isExhausted: boolean
   /** The messages that retention deleted before the link read them. */
   readonly skipped: number
@@ -66,12 +66,15 @@ export interface ChangesRequest extends AtIndex {
   readonly member: string
 }
 
-/** It covers only the connections of the requesting member. */
+/** The changes that the requesting member needs for its connections. */
 export interface Changes extends AtIndex {
   /** The links that may have new messages. */
   readonly ready: readonly number[]
   /** Ids of ended connections and links, whoever ended them. */
   readonly ended: readonly number[]
-  /** If the member no longer knows all changes since the index: every connection and link that exists. */
+  /**
+   * The ids of all connections and links of the requesting member. Set only if the journal no longer reaches back to the
+   * requested index.
+   */
   readonly existing: readonly number[] | undefined
 }

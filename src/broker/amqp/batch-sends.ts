@@ -37,14 +37,14 @@ export interface BatchSendsOptions {
 }
 
 export class BatchSends {
-  /** For each stored message that has a JMS message id, what its identity covers. */
+  /** The inputs of the deduplication key of each stored message that has a JMS message id. */
   readonly identities = new Map<Uint8Array, IdentityParts>()
   readonly #options: BatchSendsOptions
   readonly #destinations: Destinations
   readonly #allowance: TemporaryAllowance
   readonly #idPrefix: string
   #count = 0
-  /** What the admitted messages add to the data that retention keeps. */
+  /** The number and size of the delayed messages admitted in this batch, which retention will have to keep. */
   #timers = 0
   #timerBytes = 0
   #hasCheckedResources = false
@@ -62,7 +62,7 @@ export class BatchSends {
     this.#idPrefix = batchIdPrefix(batch)
   }
 
-  /** All messages of one send or transaction, or why none is taken. It is asynchronous only for delayed ones. */
+  /** Converts all messages of one send or transaction, or refuses them all. Returns a promise only if a message is delayed. */
   convert(
     transfers: readonly Transfer[],
     connection: Connection,
@@ -121,7 +121,10 @@ export class BatchSends {
     return converted
   }
 
-  /** Judged once for the batch. Settlements are exempt, because consumers must be able to work off a backlog. */
+  /**
+   * Refuses sends while disk space or memory is exhausted, checking once for each batch. Settlements are exempt, because
+   * consumers must be able to work off a backlog.
+   */
   #resourceRefusal(): Refused | undefined {
     if (this.#hasCheckedResources) return this.#exhaustion
     this.#hasCheckedResources = true
@@ -148,7 +151,10 @@ export class BatchSends {
 
 const containerHashes = new WeakMap<Connection, number>()
 
-/** The container id chooses the queue of a connection, so that its order also holds through a failover. */
+/**
+ * Chooses a queue by priority, message group or container id. The container id survives a reconnect, so a client's messages
+ * stay in order through a failover.
+ */
 function queueIdOf(
   topic: TopicView,
   { priority, groupHash }: ConvertedTransfer,

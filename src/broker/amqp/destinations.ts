@@ -23,7 +23,7 @@ import type { MachineView, TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
-/** Whether the user of a connection has a permission on a topic, or without one on any topic. */
+/** Whether the user of a connection has a permission on `topic`, or on at least one topic if `topic` is omitted. */
 export type May = (
   client: Pick<ConnectionFields, 'user' | 'peerAddress'>,
   action: Action,
@@ -42,15 +42,15 @@ export type Target =
   | { readonly topic: TopicView; readonly temporary?: undefined }
   | { readonly topic?: undefined; readonly temporary: Temporary }
 
-/** Serves one batch. After `prepare`, its methods throw the `BrokerError` that refuses a request. */
+/** Resolves the addresses of one batch. `prepare` runs first; the other methods throw a `BrokerError` to refuse a request. */
 export class Destinations {
   readonly #options: DestinationsOptions
   readonly #signal: Signal
-  /** By address. Most batches name few. */
+  /** A cache of topic names by address. */
   readonly #topicNames = new Map<string, string>()
-  /** By topic: the other broker groups that have it. */
+  /** For each topic name, the other broker groups that have the topic. */
   readonly #elsewhere = new Map<string, readonly string[]>()
-  /** By topic: why it could not be looked up or created. */
+  /** For each topic name, the error of a failed lookup or creation. */
   readonly #failures = new Map<string, BrokerError>()
 
   constructor(options: DestinationsOptions, signal: Signal) {
@@ -88,7 +88,7 @@ export class Destinations {
     return { topic }
   }
 
-  /** `apply` checks the rest: temporaries, subscriptions and limits. */
+  /** Checks the selector and the topic of a receiving link. `apply` checks temporaries, subscriptions and limits. */
   checkSource({ address, selector, mode, subscription }: Source, connection: Connection): void {
     parseSelector(selector)
     if (isTemporaryAddress(address)) return
@@ -110,7 +110,10 @@ export class Destinations {
     if (refusal !== undefined) throw refusal
   }
 
-  /** The member that has authorized the client may be in another broker group, which knows no origin of the topic. */
+  /**
+   * Checks the permission on a dead letter or retry topic again. The member that authorized the client may be in another broker
+   * group, which does not know the topic's origin.
+   */
   #requireDerived({ fields }: Connection, action: Action, { name }: TopicView): void {
     const isDerived = name.startsWith(DEAD_LETTER_PREFIX) || isRetryTopic(name)
     if (isDerived && fields.user !== '' && !this.#options.may(fields, action, name))
@@ -133,7 +136,7 @@ export class Destinations {
     )
   }
 
-  /** Empty for an address that is empty or too long. */
+  /** The topic name of an address; empty if the address is empty or too long. */
   #topicName(address: string): string {
     const known = this.#topicNames.get(address)
     if (known !== undefined) return known
@@ -152,7 +155,7 @@ export class Destinations {
       if (connections.every((connection) => this.#creationRefusal(name, connection) !== undefined)) return
       const topic = { name: checkNewTopic(name), messageType: TOPIC_TYPE_MIXED, queueCount: 1 }
       const { reply } = await log.propose(encodeCommand({ type: 'createTopic', ...topic }))
-      // Somebody else may have created it meanwhile, with other settings.
+      // A refusal does not matter if another request has created the topic meanwhile, even with other settings.
       if (view.topic(name) === undefined) expectReply(reply, 'topic')
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
@@ -160,7 +163,7 @@ export class Destinations {
     }
   }
 
-  /** The refusal is committed, so it needs no read barrier. */
+  /** Why the client may not create the missing topic. No read barrier is needed, because the refusal is committed with the batch. */
   #creationRefusal(name: string, { fields }: Connection): BrokerError | undefined {
     const { view, settings, may } = this.#options
     const others = this.#elsewhere.get(name) ?? []

@@ -4,7 +4,7 @@ import { outgoingOf } from '../message/amqp-outgoing.ts'
 import { plainMessage } from '../message/plain-message.ts'
 import type { Outgoing } from './amqp-store.ts'
 
-/** A page ends with the message that reaches it. */
+/** A page takes no more messages once it has this size. */
 const PAGE_BYTES_TARGET = 512 * 1024
 
 export class OutgoingPage {

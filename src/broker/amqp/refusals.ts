@@ -2,7 +2,7 @@
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import { type Refusal, type Refused, refusedAs } from '../machine/amqp/operations.ts'
 
-/** A text can quote a client's input, and the log stores it twice. */
+/** The longest text of a refusal. The text can quote a client's input, and is stored in both the operation and its result. */
 const TEXT_LENGTH_MAX = 400
 
 const REFUSAL_OF: Partial<Record<ErrorCode, Refusal>> = {

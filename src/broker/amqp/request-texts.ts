@@ -4,7 +4,7 @@ import { checkText } from '../../base/text/request-rules.ts'
 import type { Refused, Request } from '../machine/amqp/operations.ts'
 import { refusalOf } from './refusals.ts'
 
-/** `Destinations` checks the addresses of sends, which the log does not store. */
+/** Refuses a request with an invalid name or selector. The addresses of sends do not enter the log, and `Destinations` checks them. */
 export function textRefusal(request: Request): Refused | undefined {
   try {
     if (request.type === 'open') checkText('a container id', request.containerId, NAME_BYTES_MAX)

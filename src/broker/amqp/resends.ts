@@ -1,7 +1,8 @@
 /**
- * Decides which AMQP sends can be resends. AMQP marks none, and an application may send one message twice, as a worker does
- * that returns a job to its queue. The key of a message therefore covers its connection, and a send is looked up only under
- * the lost connections of its client. A sole connection, as that of Qpid JMS, opens only after its predecessor has ended.
+ * Decides which AMQP sends can be resends. AMQP has no flag for a resend, and an application may send one message twice on
+ * purpose, for example to return a job to its queue. The key of a message therefore covers its connection, and a send is looked
+ * up only under the lost connections of its client. A sole connection, as that of Qpid JMS, opens only after its predecessor
+ * has ended.
  */
 import { viewOf } from '../../base/bytes.ts'
 import type { Deduplicator, MixedSend } from '../dedupe/deduplicator.ts'
@@ -11,14 +12,14 @@ import { keyAt, type MessageKey } from '../machine/dedupe/message-key.ts'
 import type { MachineView } from '../machine/view.ts'
 import { amqpPartOf } from '../message/amqp-part.ts'
 
-/** A container id with more open connections is not searched. */
+/** Resends are not detected for a container id with more open connections than this. */
 const CONTAINER_CONNECTIONS_MAX = 16
-/** Further resends of one connection are stored. */
+/** The most resends that are dropped for one connection. Further resends are stored as new messages. */
 const RESENDS_PER_CONNECTION_MAX = 4_096
 /** The annotation that the AMQP JMS mapping adds to every send. */
 const JMS_ANNOTATION = 'x-opt-jms-dest'
 
-/** What `storeTransfer` has combined with identity A and B by XOR. Both are 0 below `RESOURCES_LEVEL`. */
+/** The values that `storeTransfer` has mixed by XOR into identity A and B of the stored header. Both are 0 below `RESOURCES_LEVEL`. */
 export interface IdentityParts {
   readonly connection: number
   readonly sectionsHash: number
@@ -38,7 +39,10 @@ export class Resends {
     this.#options = options
   }
 
-  /** The keys of the sends of one batch, and those that their originals would have. */
+  /**
+   * For each send of a batch, its deduplication key, and the keys under which a lost connection would have stored the same
+   * message.
+   */
   keysOf(
     sends: readonly Send<StoredTransfer>[],
     identities: ReadonlyMap<Uint8Array, IdentityParts>,
@@ -62,7 +66,7 @@ export class Resends {
     })
   }
 
-  /** Call it once the send with this key has been answered as a resend. */
+  /** Records that the send with this key was dropped as a resend. */
   dropped(connectionId: number, key: MessageKey): void {
     const connection = this.#options.view.amqp.connections.get(connectionId)
     if (connection === undefined) return
@@ -77,11 +81,11 @@ export class Resends {
 
 /** A sending connection during one batch. */
 interface Sender {
-  /** The ids of the connections whose sends it may repeat. */
+  /** The ids of the client's lost connections, whose sends this connection may repeat. */
   readonly lost: readonly number[]
-  /** Whether its container may have received the message that it sends. */
+  /** Whether the client also receives, and so may be sending back a message that it was delivered. */
   readonly receives: boolean
-  /** Hashes of the keys of its earlier sends in the batch. */
+  /** The key hashes of the connection's earlier sends in the batch. */
   readonly keys: Set<number>
 }
 
@@ -92,7 +96,10 @@ function senderOf({ amqp }: MachineView, connection: Connection): Sender {
   return { lost: amqp.lost.ofSameClient(connection), receives, keys: new Set() }
 }
 
-/** A JMS client gives every send a new message id, also that of a received message. Qpid JMS always asks to be sole. */
+/**
+ * Whether a JMS client sent the message. Such a client gives every send a new message id, even when it forwards a received
+ * message. Qpid JMS always opens its connection with `isSole`.
+ */
 function isOfJmsClient({ fields }: Connection, stored: Uint8Array): boolean {
   const head = fields.isSole ? amqpPartOf(stored)?.head : undefined
   return head !== undefined && Buffer.from(head.buffer, head.byteOffset, head.length).includes(JMS_ANNOTATION)

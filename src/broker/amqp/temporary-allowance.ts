@@ -2,7 +2,7 @@
  * Bounds the bytes that users write to the log through temporaries, which need no permission. These bytes stay until
  * retention deletes them, and shorten the retention of every topic.
  *
- * A user with Pub on a topic can write to the log anyway, and so can ask the readers of that topic for replies. All other
+ * A user with Pub on a topic can write to the log anyway and is exempt, as are replies from the readers of a request's topic. All other
  * sends share a small part of the retention size in each retention period. Only the leader counts, so a new one starts anew.
  */
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
@@ -32,7 +32,7 @@ interface Period {
 
 export class TemporaryAllowance {
   readonly #options: TemporaryAllowanceOptions
-  /** The latest topics with a request whose reply address is a temporary of the connection. */
+  /** For each connection, the topics of the latest requests whose reply address is one of the connection's temporaries. */
   readonly #requestTopics = new WeakMap<Connection, Set<string>>()
   #period: Period | undefined
 
@@ -71,7 +71,10 @@ export class TemporaryAllowance {
     return undefined
   }
 
-  /** A period ends when its first bytes have expired, by age or by size. So the log holds the bytes of two at most. */
+  /**
+   * The current accounting period. A period ends when its first bytes have expired by age or size, so the log holds at most two
+   * allowances.
+   */
   #currentPeriod(): Period {
     const { view, settings, retentionBytes } = this.#options
     const period = this.#period

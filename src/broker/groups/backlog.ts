@@ -5,7 +5,7 @@ import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 
-/** For each queue, the offset before which messages count. A queue that is missing has none that count. */
+/** For each queue, the offset up to which the backlog is counted. A queue that is not in the map is not counted. */
 export type QueueEnds = ReadonlyMap<QueueNumber, number>
 
 /** The consumer groups of each topic. */
@@ -64,12 +64,15 @@ export function liteBacklogs(
   return backlogs.filter(({ messages }) => messages > 0)
 }
 
-/** The largest first, at most `BACKLOGS_LISTED_MAX`. */
+/** The `BACKLOGS_LISTED_MAX` largest backlogs, in descending order. */
 export function largest(backlogs: readonly TopicBacklog[]): readonly TopicBacklog[] {
   return backlogs.toSorted((a, b) => b.messages - a.messages).slice(0, BACKLOGS_LISTED_MAX)
 }
 
-/** 0 exactly if the group has finished every message before `end`; otherwise an upper bound. */
+/**
+ * An upper bound on the messages before `end` that the group has not finished. It is 0 exactly if the group has finished all of
+ * them.
+ */
 function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: number): number {
   const consumer = view.consumer(group, queue)
   if (consumer === undefined && isHiddenFrom(view, group, queue)) return 0
@@ -84,7 +87,10 @@ function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: 
   return Math.min(lag, Math.max(0, end - consumer.committed))
 }
 
-/** A classic group that arrived after a topic shrank never sees the queues from the read count on. */
+/**
+ * Whether the group's routes omit the queue. A classic group that arrived after a topic shrank sees only the queues below
+ * `readQueueNums`.
+ */
 function isHiddenFrom(view: MachineView, group: GroupId, queue: QueueNumber): boolean {
   const { topicId = 0, queueId = 0 } = view.queue(queue) ?? {}
   const topic = view.topicById(topicId)

@@ -55,8 +55,8 @@ export class ClusterChanges {
   }
 
   /**
-   * Stores a placement if the stored one has `expectedEpoch` (0: none; `null`: any lower epoch) or is equal to it. Throws
-   * CONDITION_FAILED otherwise, and TOPIC_NOT_FOUND. No send that the placement forbids follows it in the log.
+   * Stores a placement if the current one has `expectedEpoch` (0: no placement; `null`: any lower epoch) or already equals the
+   * new one. Throws CONDITION_FAILED otherwise, and TOPIC_NOT_FOUND. No send that the placement forbids follows it in the log.
    */
   setPlacement(topic: string, expectedEpoch: number | null, placement: Placement): Promise<void> {
     return this.#propose({ type: 'setPlacement', topic, expectedEpoch, placement })

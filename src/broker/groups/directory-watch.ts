@@ -13,7 +13,10 @@ export class DirectoryWatch implements WatchedGroupDirectory {
   readonly #listeners = new Set<() => void>()
   #reportedVersion: number
 
-  /** `clusterId` is that of the member's identity. Without one, the group is never outdated. */
+  /**
+   * `clusterId` comes from the member's identity, and reveals a restore if the directory has another id. Omitting it disables
+   * that check.
+   */
   constructor(directory: DirectoryView, clusterId?: string) {
     this.#clusterId = clusterId
     this.#directory = directory
@@ -47,7 +50,7 @@ export class DirectoryWatch implements WatchedGroupDirectory {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** The owner calls this after it has applied entries. */
+  /** Notifies the listeners if the entries that were just applied changed the directory. */
   applied(): void {
     if (this.#reportedVersion === this.#directory.version) return
     this.#reportedVersion = this.#directory.version

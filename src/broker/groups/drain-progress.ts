@@ -7,7 +7,7 @@ import { endsOf, largest, liteBacklogs, readersByTopic, topicBacklogs } from './
 export interface DrainProgress {
   /** Unfinished messages, once for each consumer group, or once if they have no reader. */
   readonly messages: number
-  /** Pending delayed messages. Those of a deleted topic will never be delivered, so they do not count. */
+  /** Pending delayed messages. The messages of a deleted topic will never be delivered, so they do not count. */
   readonly timers: number
   /** Open transactions, parked ones included. */
   readonly transactions: number
@@ -17,11 +17,14 @@ export interface DrainProgress {
   readonly forwards: number
   /** The largest parts of `messages` and `deadLetters`, at most `BACKLOGS_LISTED_MAX`. */
   readonly largest: readonly TopicBacklog[]
-  /** All counts are 0. In a draining group they stay 0, unless a consumer group is added or its offsets are reset. */
+  /** Whether all counts are 0. In a draining group they stay 0, unless a consumer group is added or its offsets are reset. */
   readonly isEmpty: boolean
 }
 
-/** One consistent view of the applied state; pass a read barrier first. Walks every queue of every consumer group. */
+/**
+ * Counts the remaining data in the applied state, visiting every queue of every consumer group. The caller passes a read
+ * barrier first.
+ */
 export function drainProgress(view: MachineView): DrainProgress {
   const readers = readersByTopic(view)
   const all = [...view.topics()].flatMap((topic) =>

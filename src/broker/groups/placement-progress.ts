@@ -12,7 +12,7 @@ import { acceptedTypes, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import { endsOf, largest, liteBacklogs, type QueueEnds, readersByTopic, topicBacklogs } from './backlog.ts'
 
-/** The noted ends, by topic and by the number of forwards that lead to it. */
+/** The queue ends that the leader noted, keyed by `DEPTH/TOPIC_ID`. The depth is the number of forwards from the placed topic. */
 type Marks = Map<string, QueueEnds>
 
 export class PlacementProgress {
@@ -27,7 +27,7 @@ export class PlacementProgress {
     this.#barrier = barrier
   }
 
-  /** Linearizable. `undefined` if this group does not have the topic. Throws NOT_LEADER. */
+  /** Reads the progress of a topic linearizably; `undefined` if this group does not have the topic. Throws NOT_LEADER. */
   async read(name: string): Promise<ShardProgress | undefined> {
     await this.#barrier()
     const view = this.#view
@@ -62,8 +62,9 @@ export class PlacementProgress {
 }
 
 /**
- * A forward stays within its broker group, so the keys of its target move with those of its source. The ends of a target
- * are noted once the forwards before it have copied everything from before the fence.
+ * The backlogs of a topic and of the topics that it forwards to. A forward stays within its broker group, so the keys of its
+ * target move with those of its source. The ends of a target are noted once the forwards before it have copied everything from
+ * before the fence.
  */
 function orderedBacklogs(
   view: MachineView,

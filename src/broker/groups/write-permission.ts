@@ -34,12 +34,15 @@ export class WritePermission {
     this.#options = options
   }
 
-  /** Call it before the group is closed for sends. A group that is closed already gets no new grace period. */
+  /**
+   * Starts the grace period for stale routes before the group is closed for sends. A group that is already closed gets no new
+   * period.
+   */
   async beforeClosingGroup(): Promise<void> {
     if (!isGroupClosed(this.#options.view)) await this.#beginGrace(ROUTE_GRACE_LEASE)
   }
 
-  /** The same, before a topic loses its write permission. */
+  /** Starts the grace period for stale routes before a topic loses its write permission. */
   async beforeClosingTopic(name: string): Promise<void> {
     const topic = this.#options.view.topic(name)
     if (topic !== undefined && isWritable(topic)) await this.#beginGrace(topicGraceLease(topic.id))
@@ -54,8 +57,8 @@ export class WritePermission {
   }
 
   /**
-   * Gives or takes the write permission of the whole group, and returns the index of the entry. A drain is not
-   * affected. Throws NOT_IMPLEMENTED below `ECOSYSTEM_LEVEL`.
+   * Grants or revokes the write permission of the whole group, and returns the index of the entry. A drain is not affected.
+   * Throws NOT_IMPLEMENTED below `ECOSYSTEM_LEVEL`.
    */
   async setGroupWritable(request: RequestKey, writable: boolean): Promise<LogIndex> {
     const { view, log, logger } = this.#options
@@ -81,7 +84,7 @@ export class WritePermission {
       const { reply } = await log.propose(encodeCommand({ type: 'setLeases', ttlMs, names: [lease] }))
       expectReply(reply, 'done')
     } catch (error) {
-      // A full group stores no send anyway, and it must be possible to drain it.
+      // A group with full disks needs no grace period, because it stores no sends. The error must not prevent a drain.
       if (!(error instanceof BrokerError && error.code === 'DISK_FULL')) throw error
     }
   }

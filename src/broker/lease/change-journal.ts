@@ -1,4 +1,4 @@
-/** The recent changes of MQTT or AMQP feeds and connections on one member, by the entry up to which they were applied. */
+/** One member's record of the MQTT or AMQP feeds and connections that changed recently, by log index. Holders long-poll it. */
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 
@@ -27,7 +27,7 @@ export class ChangeJournal {
     for (const wake of this.#waiting) wake()
   }
 
-  /** The ids that may have changed after an entry; `undefined` if that is too long ago. */
+  /** The ids that may have changed after an entry; `undefined` if the journal no longer reaches back to that entry. */
   after(index: number): Set<number> | undefined {
     if (index < this.#completeAfter) return undefined
     const first = this.#records.findLastIndex((record) => record.index <= index) + 1

@@ -37,7 +37,10 @@ const ROUND_EVERY_MS = 1_000
 /** An expired lease is kept this long, so that its feature sees the expiry. */
 const EXPIRED_RETENTION_MS = 60_000
 const NAMES_PER_COMMAND_MAX = 1_024
-/** A new leader counts the time since the last entry as an outage, so a term loses at most this much of a lease's age. */
+/**
+ * The longest time without a log entry while leases exist. A new leader counts the time since the last entry as an outage, so a
+ * failover extends a lease by at most this much.
+ */
 const UNSTAMPED_MS_MAX = 5_000
 const UNSTAMPED_SHARE_MAX = 0.1
 
@@ -73,7 +76,10 @@ export class Leases {
     this.#job.stop()
   }
 
-  /** Takes effect on this leader immediately, and on later leaders once it resolves. Await it before replying. */
+  /**
+   * Renews leases. The renewal holds on this leader at once, and on later leaders once the promise resolves, so await it before
+   * replying.
+   */
   async renew(names: readonly string[], { ttlMs, slackMs }: LeaseTerms): Promise<void> {
     const { view, timeWithLeader } = this.#options
     const expiresAt = timeWithLeader() + ttlMs
@@ -84,7 +90,10 @@ export class Leases {
       await this.#propose({ type: 'setLeases', ttlMs: ttlMs + slackMs, names: outdated })
   }
 
-  /** For a name that is known to be held; negative once the lease has expired. An unknown lease starts now. */
+  /**
+   * The time left on a lease that the caller knows to be held; negative once it has expired. A lease without a known deadline
+   * starts now.
+   */
   remainingMs(name: string, terms: LeaseTerms): number {
     const now = this.#options.timeWithLeader()
     const recorded = this.#options.view.leases.get(name)?.expiresAt

@@ -27,7 +27,7 @@ export async function endLostHolders<Holder extends NumberedRow<HolderFields<unk
       )
     while (!holder.gone && fields.leaseDue <= timeWithLeader()) {
       await endSome(holder)
-      // The entry may have been stamped just before the lease ended.
+      // If the entry's timestamp was just before the expiry, `apply` kept the lease. The next round tries again.
       if (fields.leaseDue !== 0) break
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Shares of a limit that only the leader knows, such as memory. The growth of an operation counts from its admission,
- * because a few batches that are not applied yet could otherwise take the room that their owner must leave.
+ * Enforces each owner's share of a limit that only the leader knows, such as memory. An operation is charged from its admission
+ * until it is applied; otherwise several batches in flight could together exceed the share.
  */
 import {
   type Demand,
@@ -10,7 +10,7 @@ import {
   type Owner,
 } from '../../base/access/fair-share.ts'
 
-/** Only new connections can use this share of the memory of MQTT or AMQP. */
+/** The fraction of the MQTT or AMQP memory budget that is reserved for new connections. */
 export const CONNECT_RESERVE_SHARE = 1 / 32
 
 export class PendingGrowth {
@@ -18,7 +18,10 @@ export class PendingGrowth {
   readonly #byBatch = new Map<object, (readonly [Owner, number])[]>()
   #total = 0
 
-  /** As `overShare`. Growth that fits counts until `release`. */
+  /**
+   * Reserves `demand.growth` until `release`. If the growth does not fit, returns the owner whose share is exceeded, as
+   * `overShare` does.
+   */
   take(batch: object, demand: Required<Demand>, owner: Owner, applied: HoldingsView): Owner | undefined {
     const { capacity, total, growth } = demand
     if (growth <= 0) return undefined
@@ -35,7 +38,7 @@ export class PendingGrowth {
     return undefined
   }
 
-  /** Call it when the batch has been applied or has failed. */
+  /** Frees the reservations of a batch that has been applied or has failed. */
   release(batch: object): void {
     for (const [owner, growth] of this.#byBatch.get(batch) ?? []) this.#count(owner, -growth)
     this.#byBatch.delete(batch)

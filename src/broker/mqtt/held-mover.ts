@@ -13,7 +13,10 @@ export interface HeldMoverOptions {
   readonly reader: MessageReader
 }
 
-/** Repeats until none is left, because a will that is published meanwhile can be retained at its old position. */
+/**
+ * Moves up every held message below `target`. The search repeats until it finds none, because a will that is published
+ * meanwhile can be retained at its old position.
+ */
 export async function moveHeld({ view, log, reader }: HeldMoverOptions, target: LogPosition): Promise<void> {
   for (;;) {
     const below = [...view.mqtt.held.values()].filter(({ fields }) => fields.position < target)

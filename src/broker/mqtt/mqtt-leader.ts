@@ -41,7 +41,10 @@ import { type Publication, storePublication } from '../message/mqtt-message.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { Submitted } from './mqtt-store.ts'
 
-/** A connect or a close can rewrite or delete every subscription of its session. A batch ends once it has this many. */
+/**
+ * A connect or a close can rewrite or delete every subscription of its session. A batch ends once it affects this many
+ * subscriptions.
+ */
 const SUBSCRIPTIONS_PER_BATCH = 4_096
 
 export interface MqttLeaderOptions extends HomeLeaderOptions {
@@ -58,7 +61,7 @@ export interface MqttLeaderOptions extends HomeLeaderOptions {
 interface Conversion {
   /** Makes message ids unique, together with the index of the operation. */
   readonly idPrefix: string
-  /** Why none of its publishes is taken. */
+  /** The refusal for every publish in the batch, while disk space or memory is exhausted. */
   readonly publishRefusal: Refusal | undefined
 }
 
@@ -124,14 +127,17 @@ export class MqttLeader {
       .some((one) => one !== undefined && this.#topicOf(one) === MQTT_DEFAULT_TOPIC)
   }
 
-  /** If it is refused, so are the messages that need it. */
+  /** Creates the default topic. If the creation is refused, `#store` refuses the messages that need the topic. */
   async #createDefaultTopic(): Promise<void> {
     const type = MESSAGE_TYPE_NORMAL
     const topic = { name: MQTT_DEFAULT_TOPIC, messageType: type, queueCount: defaultQueueCount(type) }
     await this.#options.log.propose(encodeCommand({ type: 'createTopic', ...topic }))
   }
 
-  /** Wills are exempt: a subscriber with one must be able to connect and work off its backlog. */
+  /**
+   * Refuses publishes while disk space or memory is exhausted. Wills are exempt, so that a subscriber can connect and consume
+   * its backlog.
+   */
   #publishRefusal({ operations }: Batch<Publication>): Refusal | undefined {
     const { hasSpace, memory } = this.#options
     if (!operations.some(({ type }) => type === 'publish')) return undefined
@@ -157,7 +163,10 @@ export class MqttLeader {
     return typeof message === 'string' ? refusedAs(message) : { ...operation, message }
   }
 
-  /** A client that has used its share can still connect, unless its will would become another retained message. */
+  /**
+   * Reserves the memory that an operation adds, and returns whether it fits. A client that has used its share can still
+   * connect, unless its will would become another retained message.
+   */
   #takeMemory(operation: Operation<Publication>, conversion: Conversion): boolean {
     const growth = this.#memoryGrowth(operation) + this.#receiptGrowth(operation)
     if (growth === 0) return true
@@ -191,7 +200,10 @@ export class MqttLeader {
     return session + heldMessageBytes(publicationOf(operation)?.name ?? '', this.#ownerOf(operation))
   }
 
-  /** Only receipts that a client hoards count, so that a shortage of memory does not stop ordinary publishes of QoS 2. */
+  /**
+   * The memory charged for a new QoS 2 receipt. Only receipts beyond the in-flight limit count, so that a memory shortage does
+   * not stop ordinary publishes.
+   */
   #receiptGrowth(operation: Operation<Publication>): number {
     if (operation.type !== 'publish' || operation.receipt === 0) return 0
     const receipts = this.#options.view.mqtt.byConnection.get(operation.connection)?.fields.receipts
@@ -208,7 +220,7 @@ export class MqttLeader {
     )
   }
 
-  /** The will of the session, or the retained message of the name. */
+  /** The held message that the operation replaces: the session's will, or the retained message of the same name. */
   #replacedBy(operation: Operation<Publication>): HeldMessage | undefined {
     const { byClientId, held, retained } = this.#options.view.mqtt
     if (operation.type === 'publish') return retained.get(operation.message.name)
@@ -253,7 +265,7 @@ function publicationOf(operation: Operation<Publication>): Publication | undefin
   return operation.type === 'publish' ? operation.message : undefined
 }
 
-/** Whether it stores a will or a retained message. */
+/** Whether the operation stores a will or a retained message. */
 function holdsMessage(operation: Operation<Publication>): boolean {
   if (operation.type === 'connect') return operation.will !== undefined
   return operation.type === 'publish' && operation.message.isRetained && operation.message.payload.length > 0

@@ -1,4 +1,7 @@
-/** The leader's job for MQTT: it ends what is due, and trims filter queues to what their subscriptions still need. */
+/**
+ * The leader's job for MQTT. It expires leases, wills, sessions and retained messages, and trims filter queues to the messages
+ * that their subscriptions still need.
+ */
 import { queueOffset } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
@@ -22,7 +25,10 @@ const STEPS_PER_COMMAND = 128
 const SUBSCRIPTIONS_PER_COMMAND = 1_024
 /** Trimming fewer pointers than a page would free nothing. */
 const TRIMMED_MIN = 128
-/** A new leader counts the time since the last entry as an outage, so a session loses at most this much of its age. */
+/**
+ * The longest time without a log entry while sessions exist. A new leader counts the time since the last entry as an outage, so
+ * a failover delays a session's expiry by at most this much.
+ */
 const UNSTAMPED_MS_MAX = 60_000
 
 export interface MqttMaintenanceOptions {

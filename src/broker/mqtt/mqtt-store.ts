@@ -1,6 +1,6 @@
 /**
- * What the member that holds MQTT connections needs of the broker group that stores their state. The leader takes its
- * batches. Any member serves the reads from its own applied state, so deliveries cost the leader nothing.
+ * The interface between a member that holds MQTT connections and the home group, which stores their state. Batches go to the
+ * leader. Any member serves the reads from its own applied state, so deliveries cost the leader nothing.
  */
 import type { Signal } from '../../base/signal.ts'
 import type { Eviction } from '../machine/mqtt/mqtt-rows.ts'
@@ -10,7 +10,7 @@ import type { MqttMessage, Publication } from '../message/mqtt-message.ts'
 /** Every method throws `BrokerError`, and may be repeated after any error. */
 export interface MqttStore {
   submit(batch: Batch<Publication>, signal: Signal): Promise<Submitted>
-  /** `undefined` if the connection has ended. */
+  /** Reads the session of a connection; `undefined` if the connection has ended. */
   session(
     request: AtIndex & { readonly connection: number },
     signal: Signal,
@@ -20,11 +20,11 @@ export interface MqttStore {
     signal: Signal,
   ): Promise<FeedPage>
   /**
-   * The lowest ids in `[start, end)` of the retained messages that match, ascending. Each is a feed of one message.
-   * The result may be empty if no subscription is owed the range any longer.
+   * The lowest ids in `[start, end)` of the retained messages that match, ascending. `read` accepts each id as a feed of one
+   * message. The result may be empty if no subscription waits for the range any longer.
    */
   retained(request: AtIndex & RetainedRange, signal: Signal): Promise<readonly number[]>
-  /** What has changed after the index. If nothing has, it waits for a bounded time. */
+  /** Long-polls for the changes after `request.index`. */
   changes(request: AtIndex, signal: Signal): Promise<Changes>
 }
 
@@ -42,8 +42,8 @@ export interface RetainedRange {
 
 export interface Submitted extends AtIndex {
   /**
-   * Those of the first operations, and at least one if the batch has any. The others were not applied. `undefined` if
-   * the connections of this incarnation have been ended.
+   * The results of the leading operations that were applied, at least one unless the batch is empty. The remaining operations
+   * were not applied. `undefined` if the connections of this incarnation have been ended.
    */
   readonly results: readonly Result[] | undefined
 }
@@ -81,7 +81,10 @@ export interface FeedPage {
   readonly end: number
 }
 
-/** Its `expiryMs` is what remained when it was read. At 0 it has expired, and only completes a delivery that has begun. */
+/**
+ * A message whose `expiryMs` is the time that remained at the read. At 0 the message has expired, and is sent only to complete
+ * a delivery that has begun.
+ */
 export interface FeedMessage extends MqttMessage {
   /** Orders the messages of different feeds, modulo 2^32. */
   readonly order: number
@@ -91,6 +94,6 @@ export interface Changes extends AtIndex {
   /** False if the member no longer knows all changes since the requested index. */
   readonly isComplete: boolean
   readonly feeds: readonly { readonly feed: number; readonly end: number }[]
-  /** Connections that must close. It also lists the ids of deleted feeds. */
+  /** The connections that must close. The ids of deleted feeds appear here too, because they cannot be told from ended connections. */
   readonly evicted: readonly { readonly connection: number; readonly eviction: Eviction }[]
 }

@@ -1,6 +1,6 @@
 /**
- * Lists the retained messages that subscriptions are owed. A long search belongs to its subscription and not to a call:
- * it keeps its cursor when the call times out, and the repeated call waits for the same search.
+ * Lists the retained messages that match a new subscription. A long search belongs to its subscription and not to a call: it
+ * keeps its cursor when the call times out, and the repeated call waits for the same search.
  */
 import type { Clock } from '../../base/ports.ts'
 import { CONNECTIONS, type Owner, type Scheduler } from '../../base/scheduler.ts'
@@ -99,7 +99,7 @@ class SearchCursor {
   readonly #range: RetainedRange
   readonly #scheduler: Scheduler
   #ids: number[] = []
-  /** Falls once `countMax` lower ids are known. */
+  /** The end of the id range that is still of interest. It is lowered once `countMax` smaller ids have been found. */
   #end: number
 
   constructor(nodes: Iterable<HeldMessage | undefined>, range: RetainedRange, scheduler: Scheduler) {

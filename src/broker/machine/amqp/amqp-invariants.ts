@@ -97,7 +97,7 @@ function checkLink(state: MachineState, link: Link, rule: Rule): void {
     )
   }
   rule(topics.byId.has(topicId), 'a link has a topic')
-  // A lookup reads nothing, and can find a subscription whose end a bulk operation delays.
+  // A lookup link is exempt: it reads nothing, and can attach to a subscription whose deletion waits for a bulk operation.
   rule(groupId === 0 || isLookup || readsItsTopic(state, link), 'the group of a link reads its topic')
   rule(groups.byId.get(groupId)?.fifo !== true, 'the group of a link is not FIFO')
   rule(

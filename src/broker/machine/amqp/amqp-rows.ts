@@ -56,7 +56,10 @@ export class Connection extends NumberedRow<ConnectionFields> {
   readonly holder: Holder
   readonly links = new Set<Link>()
   readonly temporaries = new Set<Temporary>()
-  /** Whether it has had a receiving link since it was opened or loaded. For the leader; `apply` must not depend on it. */
+  /**
+   * Whether the connection has had a receiving link since it was opened or loaded. The flag is not stored, so `apply` must not
+   * depend on it; the leader uses it to recognize resends.
+   */
   hasHadLink = false
 
   constructor(id: number, fields: ConnectionFields, holder: Holder) {
@@ -66,11 +69,11 @@ export class Connection extends NumberedRow<ConnectionFields> {
 }
 
 export interface SubscriptionFields {
-  /** Empty if the name is global. */
+  /** The container id that scopes the subscription's name; empty if the name is global. */
   readonly containerId: string
-  /** Its `subscription` has the name. */
+  /** The source of the link that created the subscription. `source.subscription` has the subscription's name. */
   readonly source: Source
-  /** Empty if it was created without access control. */
+  /** The user who created the subscription; empty without access control. */
   readonly user: string
   readonly topicId: number
   readonly groupId: number
@@ -89,7 +92,7 @@ export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
   }),
 }
 
-/** A named subscription. Its progress is that of its consumer group. */
+/** A durable or shared subscription. A consumer group stores its progress. */
 export class Subscription extends NumberedRow<SubscriptionFields> {
   readonly links = new Set<Link>()
 
@@ -97,19 +100,19 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
     return this.fields.source.subscription?.isDurable === true
   }
 
-  /** It is not durable, and its last link has ended. */
+  /** Whether the subscription is due for deletion, because it is not durable and its last link has ended. */
   get isAbandoned(): boolean {
     return !this.isDurable && this.links.size === 0
   }
 
-  /** Whether a link can take its messages. */
+  /** Whether the subscription has a consumer. A lookup link does not count. */
   get isActive(): boolean {
     for (const { fields } of this.links) if (!fields.isLookup) return true
     return false
   }
 }
 
-/** The ended subscriptions whose dead letters a topic holds. The id of the row is that of the topic. */
+/** The user and source topics of the deleted subscriptions that filled a dead letter topic. The row has that topic's id. */
 export interface DeadLetterOriginFields {
   user: string
   topics: readonly string[]
@@ -133,9 +136,9 @@ export interface TemporaryFields {
   readonly kind: 'queue' | 'topic'
   readonly address: string
   readonly queue: number
-  /** For a queue: the next message that was never examined. */
+  /** The offset of the first message that no link has examined. A temporary topic does not use it. */
   cursor: number
-  /** By offset, ascending. Rule: all are in the queue, before the cursor. */
+  /** The unconsumed messages by offset, ascending. Rule: every offset is in the queue and below the cursor. */
   readonly claims: Map<number, TemporaryClaim>
 }
 
@@ -184,7 +187,7 @@ export interface LinkFields {
   readonly temporary: number
   /** The id of the named subscription, or 0. */
   readonly subscription: number
-  /** See `Lookup`. */
+  /** Whether the link was attached only in order to unsubscribe (see `Lookup`). */
   readonly isLookup: boolean
 }
 
@@ -210,19 +213,19 @@ export class Link extends NumberedRow<LinkFields> {
     this.connection = connection
   }
 
-  /** Names what it reads in `Effects.amqpChanged`: the id of its temporary, or the negated id of its topic. */
+  /** The key under which `Effects.amqpChanged` reports new messages for this link: its temporary's id, or its topic's id negated. */
   get feed(): number {
     return this.fields.temporary || -this.fields.topicId
   }
 
-  /** Whether a `grant` can give it messages. */
+  /** Whether the link consumes messages through claims. Browsers and plain topic subscribers only read copies. */
   get isClaiming(): boolean {
     const { source, isLookup } = this.fields
     return !isLookup && (source.mode === 'queue' || source.mode === 'subscription')
   }
 }
 
-/** The owner of a connection with its links and temporaries, or of a subscription. */
+/** The owner that is charged for a subscription, or for a connection and its links and temporaries. */
 export function ownerOf({ user, containerId }: Pick<ConnectionFields, 'user' | 'containerId'>): Owner {
   return { user, clientId: containerId }
 }

@@ -1,6 +1,6 @@
 /**
- * The rows of AMQP and their indexes. The `add` methods serve both `apply` and the loader, so they touch no row.
- * Rule: every map and set of rows is in the order of their ids, so `apply` may depend on that order.
+ * The rows of AMQP and their indexes. The `add` methods serve both `apply` and the loader, so the caller marks a new row as
+ * changed. Rule: every map and set of rows is in the order of their ids, so `apply` may depend on that order.
  */
 import { Holdings } from '../../../base/access/fair-share.ts'
 import { isJmsGroup } from '../../../base/amqp/names.ts'
@@ -28,7 +28,7 @@ import type { Request, Result, Source } from './operations.ts'
 const CONNECTION_BYTES = 1_200
 const LINK_BYTES = 600
 const SUBSCRIPTION_BYTES = 2_500
-/** With its queue and one full page. */
+/** A temporary's estimate includes its queue and one full page of pointers. */
 const TEMPORARY_BYTES = 5_000
 const CHARACTER_BYTES = 2
 
@@ -45,7 +45,7 @@ interface Groups {
   readonly byId: ReadonlyMap<GroupId, { readonly name: string; readonly topics: readonly TopicId[] }>
 }
 
-/** What the shell reads. It must not change the rows. */
+/** The AMQP state that code outside the state machine may read. Readers must not change the rows. */
 export type AmqpView = Readonly<
   Pick<
     AmqpState,
@@ -69,25 +69,25 @@ export type AmqpView = Readonly<
 >
 
 export class AmqpState {
-  /** It is stored from its first change on. */
+  /** The id counter. Its row is not stored until the first id is taken. */
   readonly counters = new NumberedRow(COUNTERS, 0, { lastId: 0 })
   readonly holders = new Map<number, Holder>()
   readonly connections = new Map<number, Connection>()
   readonly byContainerId = new Map<string, Set<Connection>>()
   readonly lost: LostConnections
   readonly links = new Map<number, Link>()
-  /** See `Link.feed`. */
+  /** The links by the topic or temporary that they read (`Link.feed`). */
   readonly byFeed = new Map<number, Set<Link>>()
   readonly subscriptions = new Map<number, Subscription>()
   readonly byGroup = new Map<GroupId, Subscription>()
-  /** By the id of the dead letter topic, in no defined order. */
+  /** The origins by the id of their dead letter topic. Unlike the other maps, this one has no defined order. */
   readonly deadLetterOrigins = new Map<TopicId, NumberedRow<DeadLetterOriginFields>>()
   readonly temporaries = new Map<number, Temporary>()
   readonly byAddress = new Map<string, Temporary>()
   readonly byQueue = new Map<QueueNumber, Temporary>()
   /** The estimated memory of the rows on each member, without the claims. */
   memoryBytes = 0
-  /** What each user and client holds of the limits. */
+  /** How much of each shared limit every user and client uses. */
   readonly holdings: Readonly<Record<AmqpTable | 'memoryBytes', Holdings>> = {
     connections: new Holdings(),
     links: new Holdings(),
@@ -116,7 +116,7 @@ export class AmqpState {
     return false
   }
 
-  /** Whether the consumer group belongs to JMS. Before the first AMQP connection, its name has no special meaning. */
+  /** Whether the consumer group belongs to JMS. Before the first AMQP connection, no group name is reserved. */
   reserves(group: string): boolean {
     return this.counters.fields.lastId > 0 && isJmsGroup(group)
   }
@@ -135,12 +135,12 @@ export class AmqpState {
     if (this.byFeed.has(feed)) this.#changed.add(feed)
   }
 
-  /** Call it when a connection may have regained room for claims. */
+  /** Wakes all links of a connection that may have dropped below its limit of claims. */
   markLinksReady({ links }: Connection): void {
     for (const { feed } of links) this.markReady(feed)
   }
 
-  /** See `Effects.amqpChanged`. `arrived` has the topics with new or returned messages. */
+  /** Returns and clears the ids for `Effects.amqpChanged`. `arrived` has the topics with new or returned messages. */
   takeChanged(arrived: ReadonlySet<TopicId>): readonly number[] {
     if (this.links.size > 0) for (const id of arrived) this.markReady(-this.#originOf(id))
     if (this.#changed.size === 0) return NO_IDS
@@ -209,7 +209,7 @@ export class AmqpState {
     this.#rows.remove(subscription)
   }
 
-  /** Call it when a topic is deleted. */
+  /** Removes the origin row of a deleted topic, if the topic has one. */
   removeDeadLetterOrigin(topicId: TopicId): void {
     const origin = this.deadLetterOrigins.get(topicId)
     this.deadLetterOrigins.delete(topicId)
@@ -235,7 +235,10 @@ export class AmqpState {
     this.#rows.remove(temporary)
   }
 
-  /** Call it when the minimum offset of a queue has risen. A temporary loses the messages below it, even held ones. */
+  /**
+   * Updates a temporary after its queue was trimmed. The claims below the new minimum offset are dropped, even if a client
+   * holds them.
+   */
   trimmed({ queue, minOffset }: Queue): void {
     const temporary = this.byQueue.get(queue)
     if (temporary === undefined) return
@@ -261,14 +264,17 @@ export class AmqpState {
     return this.temporaries.get(fields.temporary) ?? this.subscriptions.get(fields.subscription)
   }
 
-  /** The topic whose links read this topic, which differs for a retry topic. Only its name has a `+` (`retry-topics.ts`). */
+  /**
+   * Maps a retry topic to its source topic, and any other topic to itself. Only a retry topic has a `+` in its name
+   * (`retry-topics.ts`).
+   */
   #originOf(id: TopicId): TopicId {
     const name = this.#topics.byId.get(id)?.name ?? ''
     return name.includes('+') ? (this.#topics.named(name.slice(name.indexOf('+') + 1))?.id ?? id) : id
   }
 }
 
-/** The memory that a request can add. The source of a lookup is not known yet. */
+/** The estimated memory that a request can add. A lookup is counted without its source, which only `apply` finds. */
 export function memoryGrowthOf(request: Request): number {
   if (request.type === 'open') return bytesOfConnection(request)
   if (request.type === 'createTemporary') return TEMPORARY_BYTES

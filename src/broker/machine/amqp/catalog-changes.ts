@@ -26,7 +26,10 @@ export function followCatalog(state: MachineState, { type }: Command): void {
     for (const feed of amqp.byFeed.keys()) amqp.markReady(feed)
 }
 
-/** A subscription that a bulk operation protects is deleted after that operation's last step. */
+/**
+ * Removes the links and subscriptions whose topic or group is gone. A subscription whose group a bulk operation still needs is
+ * deleted after that operation's last step.
+ */
 function endDangling(state: MachineState): void {
   const { amqp, topics } = state
   for (const link of amqp.links.values()) {

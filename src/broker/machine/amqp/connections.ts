@@ -10,7 +10,10 @@ import { releaseAll } from './settle.ts'
 import { tableRefusal } from './table-limits.ts'
 import { endTemporary } from './temporaries.ts'
 
-/** A connection that has the container id does not keep it beyond its holder's lease. */
+/**
+ * Opens a connection. A conflicting connection with the same container id causes a refusal while its holder's lease is valid,
+ * and is ended otherwise.
+ */
 export function open(state: MachineState, holder: Holder, operation: Open): Result {
   const { amqp } = state
   const { containerId, isSole, user, peerAddress } = operation

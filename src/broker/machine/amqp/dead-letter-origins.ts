@@ -12,10 +12,10 @@ import type { MachineState } from '../state.ts'
 import { type Connection, DEAD_LETTER_ORIGINS, type Subscription } from './amqp-rows.ts'
 import { type Refused, refusedAs, type SubscriptionKey } from './operations.ts'
 
-/** The owner can replace a subscription with one of another topic any number of times. The latest topics are kept. */
+/** The number of most recent source topics that a row keeps. A user can move a subscription to another topic any number of times. */
 const ORIGIN_TOPICS_MAX = 4
 
-/** Call it when a subscription ends. */
+/** Records the user and topic of a subscription that is being deleted, if the subscription has a dead letter topic. */
 export function keepOrigin({ amqp, level, rows, topics }: MachineState, { fields }: Subscription): void {
   const { source, containerId, user } = fields
   if (level < RESOURCES_LEVEL || source.subscription === undefined) return
@@ -33,7 +33,10 @@ export function keepOrigin({ amqp, level, rows, topics }: MachineState, { fields
   rows.touch(origin)
 }
 
-/** Refuses a new subscription that would inherit another user's dead letters, or whose user has left too many behind. */
+/**
+ * Refuses a new subscription that would inherit another user's dead letters, or whose user has left too many dead letter topics
+ * behind.
+ */
 export function originRefusal(
   { amqp, topics }: MachineState,
   { fields: { containerId, user } }: Connection,

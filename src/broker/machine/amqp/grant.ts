@@ -11,7 +11,7 @@ import { type Grant, type GrantPart, type Receipt, refusedAs, type Result } from
 import { consumerOf, isVisible, temporaryRoom } from './positions.ts'
 import { trimTemporary } from './temporaries.ts'
 
-/** The receipts are in the order of the parts, and within a part the returned messages come first. */
+/** Claims the granted messages. The receipts follow the order of the parts; within a part, redeliveries come first. */
 export function grant(state: MachineState, connection: Connection, operation: Grant): Result {
   const link = state.amqp.links.get(operation.link)
   if (link?.connection !== connection) return refusedAs('ended', 'the link has been ended')
@@ -32,7 +32,7 @@ export function grant(state: MachineState, connection: Connection, operation: Gr
   return { type: 'taken', receipts, isExhausted }
 }
 
-/** `undefined` if the part is no longer valid. */
+/** Applies one part of a grant to a consumer group. Returns `undefined`, and changes nothing, if the part is no longer valid. */
 function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt[] | undefined {
   const consumer = consumerOf(state, link, part.queue)
   if (consumer === undefined) return undefined
@@ -44,7 +44,7 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
   const returned = returnedOf(part, inFlight, (claim) => isVisible(state, claim))
   if (returned === undefined) return undefined
   for (const claim of returned.expired) endClaim(state, claim)
-  // Another link may have waited for them, because of their message groups.
+  // The expired messages may have blocked later messages of their message groups for another link.
   if (returned.expired.length > 0) state.amqp.markReady(link.feed)
   for (const claim of returned.again) claim.attempt++
   let batch: ClaimBatch | undefined
@@ -94,7 +94,10 @@ function grantOfTemporary(state: MachineState, temporary: Temporary, part: Grant
   return receipts
 }
 
-/** A part that names only claims does not depend on the cursor. One that names nothing only checks it. */
+/**
+ * Whether the new messages of a part start at the cursor, lie in the queue and fit in `room`. A part that names only existing
+ * claims is valid at any cursor; an empty part still requires the cursor to match.
+ */
 function isInRange(part: GrantPart, cursor: number, nextOffset: number, room: number): boolean {
   const { start, end, offsets, passed } = part
   if (start === end && part.again.length + part.expired.length > 0)
@@ -117,7 +120,7 @@ function returnedOf<Stored>(
   return { again: found.slice(0, again.length), expired: found.slice(again.length) }
 }
 
-/** Those to deliver and those to pass, ascending. */
+/** The offsets that get a new claim, ascending: the messages to deliver, and the messages left for other links. */
 function newOffsets({ offsets, passed }: GrantPart): QueueOffset[] {
   const all = [...offsets, ...passed].map((offset) => queueOffset(offset))
   return passed.length === 0 ? all : all.sort((one, other) => one - other)

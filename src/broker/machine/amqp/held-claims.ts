@@ -11,13 +11,13 @@ import type { Connection } from './amqp-rows.ts'
 const PREFIX = utf8('AMQP 1.0')
 const NO_CLAIMS: ReadonlySet<Claim> = new Set()
 
-/** Rule: the caller adds a claim to it. */
+/** Finds or creates the claim batch of a connection. Rule: the caller adds a claim, because a batch must not stay empty. */
 export function batchOf(state: MachineState, connection: Connection): ClaimBatch {
   const request = requestOf(connection)
   return openBatch(state, request, request.subarray(PREFIX.length))
 }
 
-/** The order differs between members. */
+/** The claims that a connection holds. Their order differs between members, so `apply` must not depend on it. */
 export function claimsOf(state: MachineState, connection: Connection): ReadonlySet<Claim> {
   const batches = state.batches.get(keyText(requestOf(connection)))
   const client = keyText(new Writer(8).uint64(connection.id).done())

@@ -13,8 +13,8 @@ import type { MachineState } from '../state.ts'
 import { type Refused, refusedAs } from './operations.ts'
 
 /**
- * The id of the group, which is created if it is missing, and then reads the topic. An existing group keeps its policy,
- * but starts at the oldest message if `from` says so or its policy is a time.
+ * Subscribes the named consumer group to the topic, creating the group if necessary, and returns the group's id. An existing
+ * group keeps its policy, but starts at the oldest message if `from` is `earliest` or the group's start policy is a timestamp.
  */
 export function readingGroup(
   state: MachineState,

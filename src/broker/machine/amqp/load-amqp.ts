@@ -29,7 +29,7 @@ export const AMQP_TABLES = [
   DEAD_LETTER_ORIGINS,
 ].map(({ number }) => number)
 
-/** The tables in the order of their references. Queues must be loaded. */
+/** The readers of the AMQP tables, each after the tables that it refers to. The queues must be loaded first. */
 export function amqpReaders(sink: RowSink): TableReader[] {
   const { amqp } = sink.state
   const loader = new NumberedLoader(sink, 'AMQP')

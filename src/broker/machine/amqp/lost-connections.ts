@@ -19,7 +19,7 @@ interface LostFields {
   readonly connection: number
   /** The CRC-32 of the container id, a NUL and the user. */
   readonly client: number
-  /** In time with a leader. */
+  /** When the connection was lost, on the `timeWithLeader` clock. */
   readonly lostMs: number
 }
 
@@ -31,7 +31,7 @@ export const LOST: NumberedTable<LostFields> = {
 }
 
 export class LostConnections {
-  /** Rule: both are in the order of the rows' ids, which is that of the losses. */
+  /** Rule: `#all` and the lists of `#byClient` are ordered by row id, and so by the time of the loss. */
   readonly #all = new Set<LostRow>()
   readonly #byClient = new Map<number, LostRow[]>()
   readonly #rows: RowTracker
@@ -54,7 +54,7 @@ export class LostConnections {
     this.expire(timeWithLeader)
   }
 
-  /** Also serves the loader, so it touches no row. */
+  /** Indexes a row without marking it as changed, because the loader also calls this method. */
   add(id: number, fields: LostFields): LostRow {
     const row = new NumberedRow(LOST, id, fields)
     this.#all.add(row)

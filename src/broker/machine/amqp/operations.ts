@@ -7,14 +7,17 @@
 export interface Batch<Item> {
   /** The broker group and id of the member. */
   readonly member: string
-  /** Random, and new whenever the member has lost its connections. */
+  /** A random number that the member replaces whenever it has lost its connections. */
   readonly incarnation: number
-  /** Counts from 0. The first batch is empty, because a late repeat of it cannot be recognized. */
+  /** The number of the batch, from 0. Batch 0 is empty, because a late repeat of it cannot be recognized. */
   readonly sequence: number
   readonly operations: readonly Item[]
 }
 
-/** Its result is `opened`, or the refusal `inUse`, which the member may retry while the other holder's lease runs out. */
+/**
+ * Opens a connection. The result is `opened`, or the refusal `inUse` if another connection has the container id. The member may
+ * retry, because the lease of that connection's holder may be about to expire.
+ */
 export interface Open {
   readonly type: 'open'
   readonly containerId: string
@@ -29,7 +32,10 @@ export interface Open {
 export interface Close {
   readonly type: 'close'
   readonly connection: number
-  /** The application may have seen the claimed messages, so they return as redelivered. */
+  /**
+   * Whether the connection broke without a `close` frame. The application may have seen the claimed messages, so they return as
+   * redelivered.
+   */
   readonly isLost: boolean
 }
 
@@ -38,11 +44,14 @@ export interface Detach {
   readonly type: 'detach'
   readonly connection: number
   readonly link: number
-  /** Also deletes its durable subscription. While that has another link, the link ends and the result is `inUse`. */
+  /**
+   * Whether to delete the link's durable subscription too. If the subscription has another consumer, only the link ends and the
+   * result is `inUse`.
+   */
   readonly unsubscribes: boolean
 }
 
-/** Its result is `created`. */
+/** Creates a temporary queue or topic. The result is `created`. */
 export interface CreateTemporary {
   readonly type: 'createTemporary'
   readonly connection: number
@@ -65,8 +74,9 @@ export interface Receipt {
 }
 
 /**
- * Rule: only appended to. `release` counts neither a delivery nor an attempt, `excuse` only a delivery, and `fail` both.
- * `reject` makes a dead letter.
+ * How a delivery ends. `accept` consumes the message and `reject` makes it a dead letter. The other outcomes return the
+ * message: `release` as if it had not been delivered, `excuse` marked as redelivered, and `fail` also with one attempt used up.
+ * Rule: the log stores the index of an outcome, so new outcomes go at the end.
  */
 export const OUTCOMES = ['accept', 'release', 'fail', 'reject', 'excuse'] as const
 
@@ -79,7 +89,7 @@ export interface Settlement extends Receipt {
   readonly outcome: (typeof OUTCOMES)[number]
 }
 
-/** Skips the receipts that the connection no longer holds. */
+/** Applies the outcomes of deliveries. A receipt that the connection no longer holds is skipped. */
 export interface Settle {
   readonly type: 'settle'
   readonly connection: number
@@ -92,7 +102,7 @@ export interface Send<Message> {
   readonly message: Message
 }
 
-/** Applies everything, or is refused and changes nothing. The connection must hold every receipt. */
+/** Commits the sends and settlements of a transaction atomically. The commit is refused unless the connection holds every receipt. */
 export interface Commit<Message> {
   readonly type: 'commit'
   readonly connection: number
@@ -103,9 +113,9 @@ export interface Commit<Message> {
 /** A named subscription. */
 export interface SubscriptionKey {
   readonly name: string
-  /** Otherwise the name belongs to the connection's container id. */
+  /** Whether all clients share the name. Otherwise the name is scoped to the connection's container id. */
   readonly isGlobal: boolean
-  /** A subscription that is not durable ends with its last link. The two kinds have separate names. */
+  /** A subscription that is not durable ends with its last link. Durable and non-durable names are separate namespaces. */
   readonly isDurable: boolean
 }
 
@@ -117,12 +127,12 @@ export interface Source {
   /** Rule: defined exactly for the mode `subscription`. */
   readonly subscription: SubscriptionKey | undefined
   readonly isShared: boolean
-  /** Empty for none. */
+  /** The JMS message selector; empty if the link has none. */
   readonly selector: string
   readonly noLocal: boolean
 }
 
-/** Its result is `attached`. The leader creates the topic and the consumer group first, if it may. */
+/** Attaches a receiving link. The result is `attached`. The leader creates the topic and the consumer group first, if it may. */
 export interface Attach {
   readonly type: 'attach'
   readonly connection: number
@@ -143,7 +153,7 @@ export interface Transfer {
   readonly bytes: Uint8Array
 }
 
-/** A message as the leader has converted it. */
+/** A message that the leader has converted to the stored format. */
 export interface StoredTransfer {
   /** 0 for a message to a temporary. */
   readonly topicId: number
@@ -163,7 +173,10 @@ export interface Take {
   readonly countMax: number
 }
 
-/** The leader's choice for a `Take`. A part that is no longer valid is skipped, and the result is then not `isExhausted`. */
+/**
+ * The messages that the leader has chosen for a `Take`, with one part for each queue. `apply` skips a part that is no longer
+ * valid, and then clears `isExhausted` in the result.
+ */
 export interface Grant {
   readonly type: 'grant'
   readonly connection: number
@@ -199,7 +212,7 @@ export interface Nothing {
   readonly type: 'nothing'
 }
 
-/** Rule: only appended to. */
+/** The reasons for a refusal. Rule: the log stores the index of a reason, so new reasons go at the end. */
 export const REFUSALS = [
   'ended',
   'inUse',
@@ -215,7 +228,10 @@ export const REFUSALS = [
 
 export type Refusal = (typeof REFUSALS)[number]
 
-/** The operation changed nothing. As an operation it records the leader's refusal, so a repeat gets the same result. */
+/**
+ * The result of an operation that changed nothing. The leader also logs a `Refused` in place of a request that it refuses, so
+ * that a repeated batch gets the same result.
+ */
 export interface Refused {
   readonly type: 'refused'
   readonly refusal: Refusal
@@ -238,7 +254,7 @@ export type Request = Unconverted | Attach | Resolve | Take | Send<Transfer> | C
 
 export type Operation = Unconverted | Attach | Grant | Send<StoredTransfer> | Commit<StoredTransfer>
 
-/** Where a link that copies messages continues. Only the store interprets it. */
+/** The next offset in each queue for a browser or a plain topic subscriber. The holder treats the cursor as opaque. */
 export type Cursor = readonly { readonly queue: number; readonly offset: number }[]
 
 export type Result =
@@ -255,7 +271,7 @@ export interface AmqpBatch extends Batch<Operation> {
   readonly type: 'amqpBatch'
 }
 
-/** The steps of the leader and of operators. Each is skipped if its subject has changed meanwhile. */
+/** Changes that the leader or an operator initiates. A step is skipped if its target has changed since the proposal. */
 export interface AmqpMaintain {
   readonly type: 'amqpMaintain'
   readonly steps: readonly Step[]
@@ -265,7 +281,7 @@ export type Step =
   /** Ends these connections of a holder whose lease has expired, and deletes the holder once it has none. */
   | { readonly type: 'endHolder'; readonly holder: number; readonly connections: readonly number[] }
   | { readonly type: 'disconnect'; readonly connection: number }
-  /** Also ends its links. */
+  /** Deletes a subscription and ends its links. */
   | { readonly type: 'deleteSubscription'; readonly subscription: number }
 
 export type AmqpCommand = AmqpBatch | AmqpMaintain

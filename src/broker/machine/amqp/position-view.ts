@@ -4,31 +4,34 @@ import type { QueueOffset } from '../../../base/brand.ts'
 /** An unconsumed message before a cursor. */
 export interface PositionClaim {
   readonly offset: number
-  /** That of its last `Receipt`. `attemptOf` yields the number of deliveries so far, which is 0 if it was only passed. */
+  /**
+   * The `attempt` of the claim's last `Receipt`. `attemptOf` extracts the number of deliveries, which is 0 for a message that
+   * links have only passed over.
+   */
   readonly attempt: number
-  /** The connection that holds it; 0 if no AMQP connection does. */
+  /** The id of the AMQP connection that holds the claim, or 0. */
   readonly connection: number
-  /** A grant can deliver it or end it as expired. */
+  /** Whether the message is available, so that a grant can deliver it or drop it as expired. */
   readonly isVisible: boolean
 }
 
-/** A snapshot of the progress in one queue. It is valid until the next entry is applied. */
+/** A view of the progress of a consumer group or a temporary in one queue, valid until the next entry is applied. */
 export interface Position {
-  /** As in a `Receipt`. */
+  /** The id of the consumer group or of the temporary queue. */
   readonly group: number
   readonly queue: number
-  /** 0 for a temporary. It differs from the link's for the group's retry topic. */
+  /** The topic of the queue, which is the link's topic or the group's retry topic; 0 for a temporary. */
   readonly topicId: number
   readonly queueId: number
   readonly cursor: QueueOffset
   readonly nextOffset: QueueOffset
   /** The number of offset resets. */
   readonly resets: number
-  /** How many new messages a grant may deliver and pass in this queue. */
+  /** How many more claims a grant may create in this queue. */
   readonly room: number
   /** Whether any claim is visible. */
   readonly hasVisible: boolean
-  /** In ascending order. */
+  /** The claims by ascending offset. */
   claims(): Iterable<PositionClaim>
   claimAt(offset: number): PositionClaim | undefined
 }

@@ -18,7 +18,8 @@ export function settle(
   settlements: readonly Settlement[],
 ): void {
   if (settlements.length === 0) return
-  // A reset or a deletion may have ended the claims of a connection that was full.
+  // The links may be waiting for room if the connection is at its limit of claims, or was until a reset or a deletion ended
+  // some.
   const mayHaveWaited =
     settlements.some((receipt) => heldOf(state, connection, receipt) === undefined) ||
     claimsOf(state, connection).size >= CLAIMS_PER_CONNECTION_MAX ||
@@ -44,9 +45,10 @@ export function holdsAll(state: MachineState, connection: Connection, receipts: 
 }
 
 /**
- * Returns the claims of a connection that ends. If it was lost, the application may have seen any of them, so all count as
- * delivered. Only the first of each group uses up an attempt, or else one message that crashes its consumer would turn the
- * whole prefetch into dead letters. If the member was lost and not the client, none does.
+ * Releases the claims of a connection that ends. If the connection was lost, the application may have seen any of the messages,
+ * so all count as delivered. Only the first message of each consumer group uses up an attempt; otherwise one message that
+ * crashes its consumer would turn the whole prefetch into dead letters. If the member failed and not the client, no attempt is
+ * used.
  */
 export function releaseAll(state: MachineState, connection: Connection, isLost: boolean): void {
   const charged = new Set<number>()
@@ -72,18 +74,21 @@ function settleOfGroup(state: MachineState, connection: Connection, settlement: 
   const { groupId, waiting, queue } = claim.consumer
   state.groups.byId.get(groupId)?.consumed.add(state.now, 1, 0)
   endClaim(state, claim)
-  // A passed message may have waited for this one, which is of its message group.
+  // The accepted message may have blocked a later message of the same message group.
   if (waiting.peek() !== undefined) state.arrived.add(queue.topicId)
 }
 
-/** A temporary has no dead letters, so it discards a message that is rejected or has no attempts left. */
+/**
+ * Returns whether the connection held the delivery. A temporary has no dead letters, so it discards a message that is rejected
+ * or has no attempts left.
+ */
 function settleOfTemporary(connection: Connection, temporary: Temporary, settlement: Settlement): boolean {
   const claim = heldOfTemporary(connection, temporary, settlement)
   if (claim === undefined) return false
   const { outcome } = settlement
   claim.isHeld = false
   if (outcome === 'release') claim.attempt--
-  // A temporary has no uncounted deliveries, so it keeps one attempt to mark the message as redelivered.
+  // A temporary has one counter for deliveries and attempts. The counter stays at least 1 to mark the message as redelivered.
   else if (outcome === 'excuse') claim.attempt = Math.max(1, claim.attempt - 1)
   else if (outcome !== 'fail' || claim.attempt >= DELIVERY_ATTEMPTS_DEFAULT)
     temporary.fields.claims.delete(claim.offset)
@@ -116,7 +121,7 @@ function heldOfTemporary(
   return claim?.isHeld === true && claim.attempt === receipt.attempt ? claim : undefined
 }
 
-/** An order that is the same on every member. */
+/** Orders claims by the time of their delivery, in the same way on every member. */
 function byDelivery(one: Claim, other: Claim): number {
   return (
     one.firstClaimedAt - other.firstClaimedAt ||

@@ -46,7 +46,7 @@ export function subscribe(
   return create(state, connection, source, key, topic)
 }
 
-/** Refuses the subscription of another user. */
+/** Finds a subscription by its name. Returns a refusal if the subscription belongs to another user. */
 export function findSubscription(
   { amqp, groups }: MachineState,
   { fields: { containerId, user } }: Connection,
@@ -58,7 +58,10 @@ export function findSubscription(
   return refusedAs('otherUser', `subscription ${key.name} belongs to another user`)
 }
 
-/** A bulk operation must find its group and its topic when it completes, and that may be the group's retry topic. */
+/**
+ * Whether the subscription can be deleted now. Its consumer group and retry topic are deleted with it, and a running bulk
+ * operation may need either until its last step.
+ */
 export function isDeletable({ bulk, groups }: MachineState, { fields }: Subscription): boolean {
   if (bulk === undefined) return true
   const { command } = bulk
@@ -67,7 +70,7 @@ export function isDeletable({ bulk, groups }: MachineState, { fields }: Subscrip
   return groups.named(command.type === 'deleteGroup' ? command.name : command.group)?.id !== fields.groupId
 }
 
-/** Deletes it with its links and its group. The dead letters stay. Rule: it `isDeletable`. */
+/** Deletes a subscription with its links and its consumer group. The dead letters stay. */
 export function endSubscription(state: MachineState, subscription: Subscription): void {
   state.amqp.removeSubscription(subscription)
   keepOrigin(state, subscription)

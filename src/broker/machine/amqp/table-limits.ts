@@ -14,7 +14,10 @@ const LIMITS: Readonly<Record<AmqpTable, readonly [capacity: number, noun: strin
   temporaries: [limits.AMQP_TEMPORARIES_MAX, 'temporary destinations'],
 }
 
-/** Why the client may not add a row in place of `replacedCount` others. Rule: the text is stored, so it is part of the format. */
+/**
+ * Returns a refusal if the client may not add a row to the table, given that `replacedCount` rows are removed first. Rule: the
+ * text of the refusal is stored, so it is part of the format.
+ */
 export function tableRefusal(
   state: MachineState,
   table: AmqpTable,

@@ -42,7 +42,7 @@ export function createTemporary(
   return { type: 'created', address }
 }
 
-/** Also ends its links. */
+/** Deletes a temporary of this connection, and ends the links that read it. */
 export function deleteTemporary(state: MachineState, connection: Connection, address: string): Result {
   const temporary = state.amqp.byAddress.get(address)
   if (temporary === undefined) return NO_TEMPORARY
@@ -58,7 +58,10 @@ export function endTemporary(state: MachineState, temporary: Temporary): void {
   removeLightQueue(state, temporary.queue)
 }
 
-/** Deletes the pointers that no link can read any more. The cursors in a topic are unknown while it has links. */
+/**
+ * Deletes the pointers that no link can read any more. A temporary topic is not trimmed while it has links, because the log
+ * does not record their cursors.
+ */
 export function trimTemporary(state: MachineState, { fields, queue, links }: Temporary): void {
   const [firstOpen = fields.cursor] = fields.claims.keys()
   const end = fields.kind === 'topic' && links.size === 0 ? queue.nextOffset : firstOpen

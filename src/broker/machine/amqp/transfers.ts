@@ -12,7 +12,10 @@ import { type Commit, DONE, type Refused, refusedAs, type Result, type StoredTra
 import { holdsAll, settle } from './settle.ts'
 import { NO_TEMPORARY } from './temporaries.ts'
 
-/** Checks everything first, so a refusal changes nothing. `origin` is as for `applyAmqp`. */
+/**
+ * Stores the messages and applies the settlements. All checks come first, so a refusal changes nothing. `origin` is as for
+ * `applyAmqp`.
+ */
 export function commit(
   state: MachineState,
   connection: Connection,
@@ -37,7 +40,10 @@ export function commit(
   return DONE
 }
 
-/** Like a classic producer, the sender has chosen the queue and so the broker group, and its keys are not fenced. */
+/**
+ * Why a message cannot be stored, if it cannot. The placement of ordered keys is not checked: like a classic producer, the
+ * sender has already chosen the queue and so the broker group.
+ */
 function refusalOf(
   state: MachineState,
   { topicId, temporary, queueId, stored }: StoredTransfer,

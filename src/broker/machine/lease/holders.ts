@@ -1,8 +1,8 @@
 /**
- * The numbered batches through which a member's MQTT or AMQP connections reach the log, and the lease that they renew.
- *
- * A holder has one batch in flight, and repeats it until it has the results. The log keeps the last results of each
- * holder, so a repeat changes nothing, however late it comes (thesis 6.3).
+ * Applies the batches of a *holder*, which is a member in its role as the host of MQTT or AMQP connections. Two failures shape
+ * the design. A reply can be lost, so a holder has one numbered batch in flight and repeats it until it has the results; the
+ * holder's row keeps the last results, so a repeat is not applied again (thesis 6.3). And a member can die without closing its
+ * connections, so each batch renews a lease, and the leader ends the connections when the lease expires.
  */
 import { type Layout, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { HOLDER_LEASE_MS } from '../../../base/limits.ts'
@@ -12,10 +12,10 @@ import type { RowTracker } from '../rows/rows.ts'
 export interface HolderFields<Result> {
   readonly member: string
   readonly incarnation: number
-  /** The last batch and its results. */
+  /** The number of the last applied batch. `results` has the results of that batch. */
   sequence: number
   results: readonly Result[]
-  /** In time with a leader; 0 once the holder is lost. */
+  /** When the lease expires, on the `timeWithLeader` clock; `LEASE_REVOKED` once the holder is lost. */
   leaseDue: number
 }
 
@@ -49,7 +49,10 @@ interface Holders<Result, Holder> {
   newHolder(fields: HolderFields<Result>): Holder
 }
 
-/** Calls `apply` unless the batch is a repeat. Returns its results; `undefined` if it is stale or its holder is lost. */
+/**
+ * Applies a batch exactly once, by calling `apply`, and renews the holder's lease. Returns the results of the batch, or
+ * `undefined` if the batch is out of sequence or its holder is lost.
+ */
 export function applyNumbered<Result, Holder extends NumberedRow<HolderFields<Result>>>(
   state: LeaseState,
   protocol: Holders<Result, Holder>,
@@ -68,7 +71,10 @@ export function applyNumbered<Result, Holder extends NumberedRow<HolderFields<Re
   return fields.results
 }
 
-/** The first batch of an incarnation creates its holder, and ends the lease of the member's earlier ones. */
+/**
+ * Finds the holder of a batch. The first batch of an incarnation creates the holder, and revokes the leases of the member's
+ * earlier incarnations.
+ */
 function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
   { rows, timeWithLeader }: LeaseState,
   protocol: Holders<Result, Holder>,
@@ -87,7 +93,10 @@ function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
   return holder
 }
 
-/** If the lease has expired, calls `endConnections`, and deletes the holder if that returns 0 remaining connections. */
+/**
+ * Revokes a holder's lease if it has expired, and ends some of its connections. `endConnections` returns how many remain; the
+ * holder is deleted when none does.
+ */
 export function endHolder<Holder extends NumberedRow<HolderFields<unknown>>>(
   { rows, timeWithLeader }: LeaseState,
   holders: Map<number, Holder>,

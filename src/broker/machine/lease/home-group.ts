@@ -1,6 +1,6 @@
 /**
- * Which broker group of a cluster is the home group. A group records only whether it is, and a group without others
- * always is.
+ * Which broker group of a cluster is the home group. Each group records only whether it has the role itself, and a group
+ * outside a cluster always has it.
  *
  * A candidate is elected in three steps: its epoch is read, every other group yields, and the candidate takes the role if
  * its epoch is unchanged. Yielding raises the epoch. So of two overlapping elections, either one fails, or the first
@@ -18,7 +18,7 @@ interface GroupView {
   readonly brokerGroups: DirectoryView
 }
 
-/** A draining group is the home group only as long as it has state that would be stranded. */
+/** Whether this is the home group. A draining group keeps the role only while it has MQTT or AMQP state that would be stranded. */
 export function isHomeGroup(view: GroupView): boolean {
   const { groups, own } = view.brokerGroups
   if (groups.size < 2) return true
@@ -36,7 +36,7 @@ export function takeRole({ mqtt: { cluster }, rows }: MachineState, epoch: numbe
   rows.touch(cluster)
 }
 
-/** The home group yields only while it has no state. */
+/** Gives up the role of home group and raises the epoch, unless this is the home group and has MQTT or AMQP state. */
 export function yieldRole(state: MachineState): void {
   const { mqtt, rows } = state
   const { fields } = mqtt.cluster
@@ -48,8 +48,8 @@ export function yieldRole(state: MachineState): void {
 }
 
 /**
- * Call it before a group is recorded. An election does not cover the cluster that this group joins, nor what happened in
- * its cluster before it rejoins under a new cluster id.
+ * Cancels this group's election as home group if recording `group` makes it join a cluster, or rejoin one under a new cluster
+ * id. That cluster may have elected another home group.
  */
 export function beforeRecording(state: MachineState, group: KnownGroup): void {
   const { groups, own } = state.brokerGroups

@@ -1,5 +1,5 @@
 /**
- * Named deadlines in time with a leader (`MachineState.timeWithLeader`), so a leader change does not restart them and an outage does not
+ * Named deadlines on the `MachineState.timeWithLeader` clock, so a leader change does not restart them and an outage does not
  * consume them. A name is opaque here and refers to no other row; the feature that uses it defines what expiry means.
  *
  * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
@@ -8,7 +8,7 @@ import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LEASE } from '../rows/tables.ts'
 
-/** Extends leases to at least `ttlMs` from now. With 0 it deletes those of them that have expired. */
+/** Extends the named leases to at least `ttlMs` from now. A `ttlMs` of 0 instead deletes the named leases that have expired. */
 export interface SetLeases {
   readonly type: 'setLeases'
   readonly ttlMs: number

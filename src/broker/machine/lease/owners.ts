@@ -2,7 +2,7 @@
 import { NO_OWNER, type Owner } from '../../../base/access/fair-share.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 
-/** Below `RESOURCES_LEVEL` there are no shares, so only the limits themselves apply. */
+/** Returns `NO_OWNER` below `RESOURCES_LEVEL`, where a limit applies only to the total and not to each user or client. */
 export function chargedOwner({ level }: { readonly level: number }, owner: Owner): Owner {
   return level >= RESOURCES_LEVEL ? owner : NO_OWNER
 }

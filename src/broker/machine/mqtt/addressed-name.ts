@@ -12,16 +12,19 @@ export const NAME_PROPERTY = 'originMqttTopic'
 export const DISPATCH_PROPERTY = 'INNER_MULTI_DISPATCH'
 
 const QUEUE_PREFIX = '%LMQ%'
-/** Fields of `Message` and of a map entry. */
+/** The protobuf field numbers of the user properties in `Message`, and of the key and value in a map entry. */
 const USER_PROPERTY = 2
 const KEY = 1
 const VALUE = 2
-/** It keeps a byte order mark. Otherwise a key with one would pass for a property that the send has not checked. */
+/**
+ * The decoder keeps a byte order mark. Otherwise a key that starts with one would match a property here, although the checks of
+ * the send did not recognize it.
+ */
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
- * `undefined` if the message names no valid name. A delayed or transactional message has none, because its bytes are not
- * in the entry that makes it visible.
+ * The MQTT name in a message's properties; `undefined` if there is no valid name. A delayed or transactional message never has
+ * a name, because its bytes are not in the entry that makes it visible.
  */
 export function addressedName(stored: Uint8Array): string | undefined {
   const header = readStoredHeader(stored)
@@ -34,7 +37,7 @@ export function addressedName(stored: Uint8Array): string | undefined {
   return candidates.find((candidate) => nameFault(candidate) === undefined)
 }
 
-/** The last value of each name; empty if the bytes are not a message. */
+/** The user properties of a stored message; empty if the bytes are malformed. The last value of a repeated key wins. */
 export function userPropertiesOf(stored: Uint8Array): Map<string, string> {
   const properties = new Map<string, string>()
   const { headerBytes = 0, rawLength = 0 } = readStoredHeader(stored) ?? {}
@@ -58,7 +61,7 @@ export function userPropertiesOf(stored: Uint8Array): Map<string, string> {
   return properties
 }
 
-/** A queue writes each `/` as `%`, and ends with one more. */
+/** Converts the names of light message queues to MQTT names: `%LMQ%orders%eu%` becomes `orders/eu`. */
 function dispatchedNames(queues: string): string[] {
   return queues
     .split(',')

@@ -12,7 +12,7 @@ import type { MqttView } from './mqtt-state.ts'
 import { fanOut } from './publish.ts'
 import { topicOfName } from './topic-of-name.ts'
 
-/** Call it for a flagged message that a send has appended to a queue of `topic`. */
+/** Routes a message with the `isAddressed` flag to MQTT subscribers, after a send has appended it to a queue of `topic`. */
 export function passOn(state: MachineState, topic: string, stored: Uint8Array, position: number): void {
   if (state.level < MQTT_LEVEL) return
   const name = nameInTopic(stored, topic, (first) => state.topics.named(first))
@@ -23,8 +23,9 @@ export function passOn(state: MachineState, topic: string, stored: Uint8Array, p
 }
 
 /**
- * The name of a message, if that belongs to the topic of its send. So a producer reaches only the names of a topic to
- * which it may send, and a consumer that copies a device's message to another topic does not publish it again.
+ * The MQTT name of a message, provided that the name maps to the topic to which the message was sent. So a producer reaches
+ * only the names of a topic to which it may send, and a consumer that copies a device's message to another topic does not
+ * publish it again.
  */
 export function nameInTopic(
   stored: Uint8Array,

@@ -1,7 +1,7 @@
 /** Which messages of a filter's queue its subscriptions have not finished. */
 import type { Filter, Share, Subscription } from './mqtt-rows.ts'
 
-/** The first offset of a filter's queue that is still needed. It only moves up. */
+/** The first offset of a filter's queue that is still needed. The result never decreases. */
 export function neededFrom({ queue, subscriptions, shares }: Filter): number {
   let first: number = queue.nextOffset
   for (const one of subscriptions) {
@@ -15,7 +15,10 @@ export function neededFrom({ queue, subscriptions, shares }: Filter): number {
   return first
 }
 
-/** How many of the queue's offsets `[start, end)` a subscription that is not shared would lose. QoS 0 promises none. */
+/**
+ * How many messages in `[start, end)` an unshared subscription has not finished. Unsent messages do not count at QoS 0, which
+ * promises no delivery.
+ */
 export function owedToSubscription(subscription: Subscription, start: number, end: number): number {
   const { options, offset } = subscription.fields
   const unsent = options.qos === 0 ? 0 : Math.max(0, end - Math.max(offset, start))
@@ -44,7 +47,7 @@ export function unfinishedOfMember(member: Subscription): number[] {
   )
 }
 
-/** The offsets in a subscription's feed of the messages that a successor would send again. */
+/** The feed offsets of a subscription's unacknowledged messages, which the session's next connection would send again. */
 export function unacknowledgedOf({ id, session }: Subscription): number[] {
   const offsets: number[] = []
   for (const { subscription, isRetained, stage, source } of session.fields.deliveries.values())

@@ -8,7 +8,7 @@ interface Node<Value> {
   children: Map<string, Node<Value>> | undefined
 }
 
-/** The nodes that a search has yet to visit. Each has `depth` levels, and counts only if it lies below `from`. */
+/** The nodes at one `depth` that a search has yet to visit. A node is skipped unless it is a descendant of `from`. */
 interface Branches<Value> {
   readonly nodes: Iterator<Node<Value>>
   readonly depth: number
@@ -17,10 +17,10 @@ interface Branches<Value> {
 
 export class LevelTree<Value> {
   size = 0
-  /** Without the root. */
+  /** The number of nodes, excluding the root. */
   nodeCount = 0
   readonly #root: Node<Value> = { parent: undefined, level: '', value: undefined, children: undefined }
-  /** For each depth, the nodes by their level. A level that only one node has needs no set. */
+  /** For each depth, the nodes by the text of their level. A single node is stored without a set, to save memory. */
   readonly #index: Map<string, Node<Value> | Set<Node<Value>>>[] = []
 
   get(text: string): Value | undefined {
@@ -29,7 +29,7 @@ export class LevelTree<Value> {
     return node?.value
   }
 
-  /** Rule: the text has no value yet. */
+  /** Adds a value under a name or filter that has none yet. */
   add(text: string, value: Value): void {
     let node = this.#root
     for (const [depth, level] of text.split('/').entries()) {
@@ -46,13 +46,13 @@ export class LevelTree<Value> {
     this.size++
   }
 
-  /** Rule: the text has a value. */
+  /** Deletes the value of a name or filter, which must have one. */
   delete(text: string): void {
     this.#prune(this.#root, text.split('/'), 0)
     this.size--
   }
 
-  /** In a tree of filters: those that match a name. */
+  /** For a tree of filters: returns the values of the filters that match a name. */
   filtersOf(name: string): Value[] {
     const found: Value[] = []
     const levels = name.split('/')
@@ -72,8 +72,9 @@ export class LevelTree<Value> {
   }
 
   /**
-   * In a tree of names: those that a filter matches, in no defined order. Every other node that is visited yields
-   * `undefined`, so that the caller can pause a long search. A name that is added or deleted meanwhile may be left out.
+   * For a tree of names: yields the values of the names that a filter matches, in no defined order. Every other node that is
+   * visited yields `undefined`, so that the caller can pause a long search. A name that is added or deleted meanwhile may be
+   * left out.
    */
   *search(filter: string): Generator<Value | undefined> {
     const levels = filter.split('/')

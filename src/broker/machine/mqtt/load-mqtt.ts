@@ -22,7 +22,7 @@ export const MQTT_TABLES = [COUNTERS, CLUSTER, HOLDERS, HELD, SESSIONS, FILTERS,
   ({ number }) => number,
 )
 
-/** The tables in the order of their references. Queues must be loaded. */
+/** The readers of the MQTT tables, each after the tables that it refers to. The queues must be loaded first. */
 export function mqttReaders(sink: RowSink): TableReader[] {
   const {
     state: { mqtt },

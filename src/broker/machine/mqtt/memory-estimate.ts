@@ -6,15 +6,15 @@ import type { Owner } from '../../../base/access/fair-share.ts'
 
 const SESSION_BYTES = 1_000
 const SUBSCRIPTION_BYTES = 480
-/** With its queue and one full page. */
+/** A filter's estimate includes its queue and one full page of pointers. */
 const FILTER_BYTES = 4_500
 const HELD_BYTES = 320
-/** A level of a filter or a retained name that no other has, with the map of its parent and its entry in the index. */
+/** One node of a `LevelTree`, including its parent's map of children and its entry in the index. */
 const LEVEL_BYTES = 330
 const CHARACTER_BYTES = 2
 export const RECEIPT_BYTES = 160
 const DELIVERY_BYTES = 100
-/** The entries of one client in the holdings. */
+/** The counters of one client in `MqttState.holdings`. */
 const OWNER_BYTES = 160
 
 type Counted = Readonly<
@@ -38,7 +38,8 @@ export function estimateMemoryBytes(mqtt: Counted): number {
   )
 }
 
-// What the owner of a row is charged. Every level of a name counts, even if other names have it too.
+// This function and the following ones give the memory that is charged to a row's owner. Every level of a name is charged, even
+// if other names share its tree node.
 
 export function sessionBytes(clientId: string): number {
   return SESSION_BYTES + OWNER_BYTES + clientId.length * CHARACTER_BYTES

@@ -34,7 +34,7 @@ export interface CounterFields {
   lastQueue: number
   /** Counts the messages that entered a filter queue, modulo 2^32. Their pointers carry it in place of a tag hash. */
   order: number
-  /** Messages that retention removed before they were relayed, or finished by a share or a subscription of QoS 1 or 2. */
+  /** The number of messages that retention deleted while a relay, a share or a subscription of QoS 1 or 2 still needed them. */
   lost: number
   /** The time of the latest loss; 0 without one. */
   lostAt: number
@@ -45,14 +45,14 @@ export const COUNTERS: NumberedTable<CounterFields> = {
   layout: struct({ lastId: NUMBER, lastQueue: NUMBER, order: NUMBER, lost: NUMBER, lostAt: NUMBER }),
 }
 
-/** This broker group's part in the MQTT of its cluster. */
+/** This broker group's state for the election of the home group and for relaying messages to it. */
 export interface ClusterFields {
-  /** See `election.ts`. */
+  /** Whether this group was elected as the home group (`election.ts`). */
   isElected: boolean
   epoch: number
   /** The number of the relay queue; 0 until it is needed. */
   relayQueue: number
-  /** How far the home group has taken the relay queues of the others. */
+  /** In the home group: for each other group, the offset up to which its relay queue has been received. */
   sources: readonly (RelaySource & { readonly end: number })[]
 }
 
@@ -109,21 +109,21 @@ export interface SessionFields {
   user: string
   address: string
   version: number
-  /** Both are 0 while the session has no connection. */
+  /** The ids of the connection and of its holder. Both are 0 while the session is offline. */
   connection: number
   holder: number
   eviction: Eviction
-  /** The last start or end of a connection. */
+  /** When the session last connected or disconnected. */
   changedAt: number
   expiryMs: number
   willDelayMs: number
   /** The id of a held message, or 0. */
   will: number
-  /** The time with a leader at which the last connection ended. */
+  /** When the last connection ended, on the `timeWithLeader` clock. */
   offlineSince: number
-  /** By packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
+  /** The client's QoS 2 publishes that await their PUBREL, by packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
   readonly receipts: Map<number, PublishIdentity | undefined>
-  /** By packet id, in the order in which they were sent. */
+  /** The messages that the client has not acknowledged, by packet id, in the order in which they were sent. */
   readonly deliveries: Map<number, Delivery>
   lost: number
   /** The user may not publish the will at present. */
@@ -161,7 +161,7 @@ export const SESSIONS: NumberedTable<SessionFields> = {
 }
 
 export class Session extends NumberedRow<SessionFields> {
-  /** By text, in the order of their ids. */
+  /** The subscriptions by `Subscription.text`, in the order of their ids. */
   readonly subscriptions = new Map<string, Subscription>()
 }
 
@@ -178,10 +178,13 @@ export const FILTERS: NumberedTable<FilterFields> = {
 /** A distinct filter. Its light queue gets a pointer to each matching message. Rule: it has a subscription or a share. */
 export class Filter extends NumberedRow<FilterFields> {
   readonly queue: Queue
-  /** Those that are not shared. */
+  /** The unshared subscriptions to this filter. */
   readonly subscriptions = new Set<Subscription>()
   readonly shares: Share[] = []
-  /** The subscription whose session holds the filter: the oldest that is not shared, or else that of the oldest share. */
+  /**
+   * The subscription whose session is charged for the filter: the oldest unshared one, or else the oldest member of the oldest
+   * share.
+   */
   charged: Subscription | undefined = undefined
 
   constructor(id: number, fields: FilterFields, queue: Queue) {
@@ -215,7 +218,7 @@ export const SHARES: NumberedTable<ShareFields> = {
 /** A shared subscription. Rule: it has a member. */
 export class Share extends NumberedRow<ShareFields> {
   readonly filter: Filter
-  /** In the order of their ids. */
+  /** The subscriptions that divide the messages, in the order of their ids. */
   readonly members: Subscription[] = []
 
   constructor(id: number, fields: ShareFields, filter: Filter) {
@@ -227,7 +230,7 @@ export class Share extends NumberedRow<ShareFields> {
 export interface SubscriptionFields {
   readonly session: number
   readonly filter: number
-  /** 0 if it is not shared. */
+  /** The id of the share; 0 for an unshared subscription. */
   readonly share: number
   options: SubscriptionOptions
   /** See `Cursor`. */
@@ -237,7 +240,7 @@ export interface SubscriptionFields {
   /** The feed of a share's member: its offset `assignedStart + i` is the queue's offset `assigned[i]`. */
   assignedStart: number
   readonly assigned: number[]
-  /** Those of `assigned` that another connection may have sent. They are skipped if their QoS is 0. */
+  /** The offsets in `assigned` that another connection may already have sent. A message of QoS 0 among them is skipped. */
   reassigned: number[]
   window: number
   /** The share assigns nothing to this member. See `Suspend`. */
@@ -280,7 +283,7 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
     this.share = share
   }
 
-  /** As the client wrote it. */
+  /** The filter as the client wrote it, including a `$share/NAME/` prefix. */
   get text(): string {
     const { text } = this.filter.fields
     return this.share === undefined ? text : `$share/${this.share.fields.name}/${text}`
@@ -300,7 +303,7 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
 export interface HeldFields extends Owner {
   readonly isWill: boolean
   readonly name: string
-  /** A will is also retained when it is published. */
+  /** The RETAIN flag. A will with this flag becomes a retained message when it is published. */
   readonly isRetained: boolean
   readonly expiryMs: number | undefined
   readonly topicId: number

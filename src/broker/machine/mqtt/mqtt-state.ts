@@ -1,4 +1,7 @@
-/** The rows of MQTT and their indexes. The `add` methods serve both `apply` and the loader, so they touch no row. */
+/**
+ * The rows of MQTT and their indexes. The `add` methods serve both `apply` and the loader, so the caller marks a new row as
+ * changed.
+ */
 import { Holdings } from '../../../base/access/fair-share.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { QueueNumber } from '../primitives.ts'
@@ -28,7 +31,7 @@ import {
 import type { Result } from './operations.ts'
 import { Shapes } from './shapes.ts'
 
-/** What the shell reads. It must not change the rows. */
+/** The MQTT state that code outside the state machine may read. Readers must not change the rows. */
 export type MqttView = Readonly<
   Pick<
     MqttState,
@@ -54,7 +57,7 @@ export type MqttView = Readonly<
 >
 
 export class MqttState {
-  /** It is stored from its first change on. */
+  /** The row of the counters is not stored until one of them changes. */
   readonly counters = new NumberedRow(COUNTERS, 0, { lastId: 0, lastQueue: 0, order: 0, lost: 0, lostAt: 0 })
   readonly cluster = new NumberedRow(CLUSTER, 0, { isElected: false, epoch: 0, relayQueue: 0, sources: [] })
   /** See `addressed-sends.ts`. */
@@ -71,13 +74,13 @@ export class MqttState {
   readonly retained = new LevelTree<HeldMessage>()
   /** The size of the held messages in the log. */
   heldBytes = 0
-  /** The totals of all sessions. */
+  /** The numbers of receipts and deliveries in all sessions. */
   receipts = 0
   deliveries = 0
   /** The characters of client ids, filters, shared subscriptions and the names and owners of held messages. */
   textLength = 0
   readonly shapes = new Shapes()
-  /** What each user and client holds of the limits. */
+  /** How much of each shared limit every user and client uses. */
   readonly holdings = {
     sessions: new Holdings(),
     subscriptions: new Holdings(),
@@ -155,7 +158,7 @@ export class MqttState {
     this.#rows.touch(session)
   }
 
-  /** A session from before access control gets a user, who takes over its holdings. */
+  /** Assigns a user to a session that has none, and charges the session's rows to that user. */
   setUser(session: Session, user: string): void {
     const count = (sign: number): void => {
       this.#countSession(session, sign)
@@ -253,7 +256,7 @@ export class MqttState {
     this.holdings.memoryBytes.add(fields, sign * subscriptionBytes(text))
   }
 
-  /** Call it when the subscriptions of the filter have changed. See `Filter.charged`. */
+  /** Updates `Filter.charged`, and moves the charge, after the filter's subscriptions have changed. */
   #chargeFilter(filter: Filter): void {
     const [oldest = filter.shares.find(({ members }) => members.length > 0)?.members[0]] =
       filter.subscriptions

@@ -6,13 +6,16 @@
 
 export type Qos = 0 | 1 | 2
 
-/** The operations of one member's connections. `Message` is what the leader has not or has converted yet. */
+/**
+ * The operations of one member's connections. `Message` is `Publication` on the way to the leader, and `StoredPublication` in
+ * the log.
+ */
 export interface Batch<Message> {
   /** The broker group and id of the member. */
   readonly member: string
-  /** Random, and new whenever the member has lost its connections. */
+  /** A random number that the member replaces whenever it has lost its connections. */
   readonly incarnation: number
-  /** Counts from 0. The first batch has no operations, because a late repeat of it cannot be recognized. */
+  /** The number of the batch, from 0. Batch 0 is empty, because a late repeat of it cannot be recognized. */
   readonly sequence: number
   readonly operations: readonly Operation<Message>[]
 }
@@ -22,14 +25,14 @@ export interface MqttBatch extends Batch<StoredPublication> {
   readonly type: 'mqttBatch'
 }
 
-/** A message as the leader has converted it. */
+/** A message that the leader has converted to the stored format. */
 export interface StoredPublication {
   readonly name: string
   readonly isRetained: boolean
   /** The Message Expiry Interval. */
   readonly expiryMs: number | undefined
   readonly topicId: number
-  /** Chooses among the queues that the topic has at publication, which for a will is much later. */
+  /** Selects the topic's queue at publication. A queue id would not do, because a topic can be resized before a will is published. */
   readonly queueHash: number
   /** See `stored-message.ts`. */
   readonly stored: Uint8Array
@@ -49,8 +52,9 @@ export type Operation<Message> =
   | Refused
 
 /**
- * Starts a connection. If the session has one, it is asked to close and the result is `inUse`: the member then repeats
- * the operation, in the end with `force`. This gives the old connection time to record what its client acknowledged.
+ * Starts a connection. If the session is already connected, the old connection is asked to close and the result is `inUse`: the
+ * member then repeats the operation, in the end with `force`. This gives the old connection time to record what its client
+ * acknowledged.
  */
 export interface Connect<Message> {
   readonly type: 'connect'
@@ -71,14 +75,17 @@ export interface Close {
   readonly type: 'close'
   readonly connection: number
   readonly discardsWill: boolean
-  /** Replaces that of the session. */
+  /** A new Session Expiry Interval; `undefined` keeps the current one. */
   readonly sessionExpiryMs: number | undefined
 }
 
 export interface Publish<Message> {
   readonly type: 'publish'
   readonly connection: number
-  /** The packet id to record for QoS 2, otherwise 0. Rule: the holder releases a recorded id first, or nothing is stored. */
+  /**
+   * The packet id to record for QoS 2, otherwise 0. A publish whose id is already recorded stores nothing, so the holder must
+   * release an id before reusing it.
+   */
   readonly receipt: number
   /** The position of an earlier operation in the batch. If that one is refused, this one gets the same result. */
   readonly requires?: number | undefined
@@ -117,11 +124,11 @@ export interface SubscriptionOptions {
   readonly identifier: number
 }
 
-/** Creates a subscription, or replaces its options and keeps its place. */
+/** Creates a subscription. An existing subscription gets the new options and keeps its cursor. */
 export interface Subscribe {
   readonly type: 'subscribe'
   readonly connection: number
-  /** With `$share/NAME/` if it is shared. */
+  /** The filter, with the prefix `$share/NAME/` for a shared subscription. */
   readonly text: string
   readonly options: SubscriptionOptions
   readonly sendsRetained: 'always' | 'ifNew' | 'never'
@@ -136,7 +143,7 @@ export interface Unsubscribe {
 }
 
 /**
- * Records what was sent and acknowledged since the last one, in the order of the fields.
+ * Records what was sent and acknowledged since the connection's previous `Progress`. The fields are applied in their order.
  * Rule: a message before a cursor is either finished or among the session's deliveries.
  */
 export interface Progress {
@@ -154,23 +161,23 @@ export interface Delivery {
   readonly packetId: number
   readonly stage: 'awaitsPuback' | 'awaitsPubrec' | 'awaitsPubcomp'
   readonly subscription: number
-  /** The message was sent because of a SUBSCRIBE, and `source` is the id of the retained message. */
+  /** Whether this is a retained message that was sent in response to a SUBSCRIBE. */
   readonly isRetained: boolean
-  /** Otherwise it is an offset in the subscription's feed. */
+  /** The id of the retained message if `isRetained`; otherwise the message's offset in the subscription's feed. */
   readonly source: number
 }
 
 /** How far a subscription has been sent. */
 export interface Cursor {
   readonly subscription: number
-  /** The next offset of its feed. */
+  /** The next offset to send from the subscription's feed. */
   readonly offset: number
   /** The retained messages with ids in `[retainedStart, retainedEnd)` are still to be sent. */
   readonly retainedStart: number
   readonly retainedEnd: number
 }
 
-/** Rule: only appended to. */
+/** The reasons for a refusal. Rule: the log stores the index of a reason, so new reasons go at the end. */
 export const REFUSALS = [
   'ended',
   'inUse',
@@ -208,7 +215,7 @@ export type Result =
   /** A feed is the sequence of messages of a filter, or those that a share has assigned to one subscription. */
   | { readonly type: 'subscribed'; readonly feed: number; readonly cursor: Cursor }
 
-/** The leader's own steps. Each is skipped if its subject has changed meanwhile. */
+/** Changes that the leader or an operator initiates. A step is skipped if its target has changed since the proposal. */
 export interface MqttMaintain {
   readonly type: 'mqttMaintain'
   readonly steps: readonly Step[]

@@ -53,7 +53,7 @@ export function release(state: MachineState, session: Session, { receipt }: Rele
   return DONE
 }
 
-/** What `apply` keeps of a message of this entry; `undefined` if it is malformed. */
+/** Extracts the fields needed to distribute or hold a message of the current entry; `undefined` if the message is malformed. */
 export function describe(
   state: MachineState,
   publication: StoredPublication,
@@ -84,7 +84,10 @@ export function describe(
   }
 }
 
-/** Subscribers get the message even if its topic has been deleted meanwhile. A will's pointers are late. */
+/**
+ * Appends a message to its topic, if the topic still exists, and to the matching filters, and updates the retained message of
+ * its name. A will was stored earlier, so its pointers carry the time of publication.
+ */
 export function distribute(state: MachineState, message: HeldFields): void {
   const { mqtt, rows, now } = state
   const { name, position, size } = message
@@ -122,7 +125,7 @@ export function fanOut(
   for (const filter of filters) {
     const offset = filter.queue.append(rows, position, size, counters.order, sinceSeconds)
     if (filter.subscriptions.size > 0) mqtt.markChanged(filter.id)
-    // A share with a backlog has no member with room.
+    // A share that already had a backlog is skipped, because none of its members has room.
     for (const share of filter.shares) if (share.fields.cursor === offset) assignWaiting(state, share)
   }
 }
@@ -135,7 +138,10 @@ export function hold(state: MachineState, fields: HeldFields): number {
   return message.id
 }
 
-/** A will is checked at its CONNECT and never dropped later, so wills can exceed the limit by one for each session. */
+/**
+ * Whether retaining the message would exceed the limit on retained messages. A will is checked only at its CONNECT, so wills
+ * can exceed the limit by one for each session.
+ */
 export function exceedsRetainedLimit(
   { mqtt: { retained, holdings } }: MachineState,
   message: HeldFields,

@@ -11,7 +11,7 @@ import type { MqttView } from './mqtt-state.ts'
 import type { RelayBatch, RelaySource } from './operations.ts'
 import { fanOut } from './publish.ts'
 
-/** `origin` is as for `applyMqtt`. */
+/** Passes the messages that were not received before to the matching filters. `origin` is as for `applyMqtt`. */
 export function relay(
   state: MachineState,
   { source, start, end, messages }: RelayBatch,
@@ -39,14 +39,14 @@ export function relayed(state: MachineState, end: number): void {
   trimQueue(state, queue, queueOffset(Math.min(end, queue.nextOffset)), true)
 }
 
-/** The offset before which this group has taken the relay queue of a source, or without one its own. */
+/** The offset up to which this group has received the relay queue of `source`, or its own relay queue if `source` is `undefined`. */
 export function relayedEnd(mqtt: MqttView, source: RelaySource | undefined): number | undefined {
   if (source === undefined) return mqtt.relayQueue?.minOffset
   const { name, clusterId } = source
   return mqtt.cluster.fields.sources.find((one) => one.name === name && one.clusterId === clusterId)?.end
 }
 
-/** A restored group uses offsets again, under a new cluster id. */
+/** Whether the directory has the source under this cluster id. The id matters because a restored group reuses offsets. */
 function isRecorded({ brokerGroups }: MachineState, { name, clusterId }: RelaySource): boolean {
   return brokerGroups.groups.get(name)?.clusterId === clusterId
 }

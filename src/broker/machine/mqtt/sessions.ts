@@ -16,7 +16,10 @@ import { describe, distribute, exceedsRetainedLimit, hold } from './publish.ts'
 import { assignWaiting, returnAssigned } from './shares.ts'
 import { endSubscription } from './subscriptions.ts'
 
-/** A will that is due is published in the same entry, so it never follows a message of the new connection. */
+/**
+ * Creates or resumes a session. If the previous connection's will is due, it is published in the same entry, so it never
+ * follows a message of the new connection.
+ */
 export function connect(
   state: MachineState,
   holder: Holder,
@@ -96,7 +99,7 @@ export function endConnection(state: MachineState, session: Session): void {
   expireSession(state, session)
 }
 
-/** The time with a leader at which an offline session next needs `expireSession`; infinite while it has a connection. */
+/** When a session next needs `expireSession`, on the `timeWithLeader` clock; infinite while the session is connected. */
 export function dueOf({ fields }: Session): number {
   if (fields.connection !== 0) return Number.POSITIVE_INFINITY
   return (

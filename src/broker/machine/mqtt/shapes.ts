@@ -1,4 +1,7 @@
-/** The wildcard shapes of the filters with each first level. An owner holds each shape in which it has a filter. */
+/**
+ * Counts the distinct shapes (number of levels and places of wildcards) among the filters that share a first level, in order to
+ * limit them. An owner is charged for every shape in which it has a filter.
+ */
 import { Holdings, largestOf, overShare, type Owner } from '../../../base/access/fair-share.ts'
 import { MQTT_SHAPES_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { firstLevelOf, shapeOf } from '../../../base/mqtt/names.ts'
@@ -36,7 +39,7 @@ export class Shapes {
     return this.#fullest.length
   }
 
-  /** The largest holder in the first level with the most shapes. Each shape counts for its main owner. */
+  /** The owner with the most shapes under the first level that has the most. A shape counts for the owner of most of its filters. */
   get largest(): Owner {
     const shapes = new Holdings()
     for (const filters of this.#fullest) shapes.add(filters.largest, 1)

@@ -23,7 +23,7 @@ export function assignWaiting(state: MachineState, share: Share): void {
   }
 }
 
-/** Frees the room of the messages that a member has finished. */
+/** Removes the finished messages from a share member's window, and assigns waiting messages in their place. */
 export function settleAssigned(state: MachineState, member: Subscription): void {
   const { fields, share } = member
   if (share === undefined) return
@@ -36,11 +36,11 @@ export function settleAssigned(state: MachineState, member: Subscription): void 
   assignWaiting(state, share)
 }
 
-/** Takes back what a member has not finished. Call it once the member is offline or suspended, or has left the share. */
+/** Returns a member's unfinished messages to its share. The member must be offline or suspended, or have left the share. */
 export function returnAssigned(state: MachineState, member: Subscription): void {
   const { fields, share, session } = member
   if (share === undefined || fields.assigned.length === 0) return
-  // What retention has removed was counted as lost then.
+  // Messages that retention has deleted are not returned. `beforeTrim` has counted them as lost.
   const unfinished = unfinishedOfMember(member).filter((offset) => offset >= share.filter.queue.minOffset)
   for (const { packetId, subscription } of session.fields.deliveries.values()) {
     if (subscription !== member.id) continue

@@ -37,7 +37,10 @@ import {
 } from './operations.ts'
 import { assignWaiting, returnAssigned, settleAssigned } from './shares.ts'
 
-/** A new subscription starts at the end of its queue. The retained messages that exist now are owed to it. */
+/**
+ * Creates or updates a subscription. A new subscription starts at the end of its filter's queue, and gets the retained messages
+ * that exist now if `sendsRetained` allows.
+ */
 export function subscribe(state: MachineState, session: Session, operation: Subscribe): Result {
   if (operation.options.qos === 2 && splitShare(operation.text).share !== '') return refusedAs('malformed')
   const known = session.subscriptions.get(operation.text)
@@ -69,7 +72,7 @@ export function unsubscribe(state: MachineState, session: Session, { text }: Uns
   return DONE
 }
 
-/** The other members of the share get what a suspended member has not finished. */
+/** Suspends or resumes a member of a share. The other members get the unfinished messages of a suspended member. */
 export function suspend(state: MachineState, session: Session, operation: Suspend): Result {
   const member = state.mqtt.subscriptions.get(operation.subscription)
   if (member?.session !== session || member.share === undefined) return refusedAs('noSubscription')
@@ -91,7 +94,7 @@ export function endSubscription(state: MachineState, subscription: Subscription)
   removeLightQueue(state, filter.queue)
 }
 
-/** A cursor never moves back or past the end of its feed. */
+/** Records a session's deliveries and cursors. A cursor never moves back or past the end of its feed. */
 export function progress(state: MachineState, session: Session, operation: Progress): Result {
   const { deliveries } = session.fields
   if (exceedsInFlight(session, operation, unfinishedMaxAt(state.level))) return refusedAs('malformed')
@@ -105,7 +108,7 @@ export function progress(state: MachineState, session: Session, operation: Progr
     if (subscription?.session !== session) continue
     const { fields } = subscription
     fields.offset = Math.max(fields.offset, Math.min(cursor.offset, subscription.feedEnd))
-    // Another end belongs to an earlier SUBSCRIBE.
+    // A cursor with a different `retainedEnd` reports on an earlier SUBSCRIBE, so its retained range is ignored.
     if (cursor.retainedEnd === fields.retainedEnd) fields.retainedStart = cursor.retainedStart
     state.rows.touch(subscription)
   }
@@ -126,7 +129,7 @@ function exceedsInFlight({ fields }: Session, { finished, deliveries }: Progress
   return packetIds.size > countMax
 }
 
-/** Call it before `trim` raises the minimum of a light queue. Moves the cursors below it, and counts the losses. */
+/** Prepares a light queue for a trim: advances the cursors that are below `minOffset`, and counts the unfinished messages as lost. */
 export function beforeTrim(
   state: MachineState,
   { queue, minOffset: before }: Queue,

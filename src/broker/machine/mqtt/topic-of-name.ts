@@ -2,7 +2,7 @@
 import { firstLevelOf, mayNameTopic, MQTT_DEFAULT_TOPIC } from '../../../base/mqtt/names.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 
-/** The first level if that is an ordinary topic without a namespace, and otherwise the default topic. */
+/** Returns the name's first level if an ordinary topic without a namespace is so named, and otherwise the default topic. */
 export function topicOfName(
   name: string,
   named: (topic: string) => { readonly messageType: number } | undefined,
