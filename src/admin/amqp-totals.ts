@@ -10,7 +10,7 @@ import { visitRows } from './visit-rows.ts'
 export type AmqpTotals = Omit<AmqpSummary, 'brokerGroup' | 'members'>
 type Backlog = Pick<AmqpQueue, 'backlog' | 'inFlight'>
 
-/** Yields between queues, so the totals are not those of one entry. */
+/** Sums up the AMQP state. The function yields between queues, so entries may be applied while it counts. */
 export async function amqpTotals(view: MachineView, scheduler: Scheduler): Promise<AmqpTotals> {
   const { connections, links, subscriptions, temporaries } = view.amqp
   const sums = { backlog: 0, inFlight: 0 }

@@ -50,7 +50,7 @@ function compare(one: Place, other: Place): number {
   return other.weight - one.weight || (one.key < other.key ? -1 : Number(one.key > other.key))
 }
 
-/** A key is a user's text, but a cursor can be pasted into a shell. */
+/** Encodes a place as a cursor. The key is arbitrary text, so base64url keeps the cursor safe to paste into a shell. */
 function cursorOf({ weight, key }: Place): string {
   return `${weight}.${Buffer.from(key).toString('base64url')}`
 }

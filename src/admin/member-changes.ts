@@ -1,8 +1,7 @@
 /**
- * Changes of the members as the leader makes them. A new member first listens as a learner, and votes as soon as it has
- * caught up. That it is to vote, and whose place it takes, stands in the log with it: whoever leads goes on with it.
- *
- * Rule: an id is given once. A member with an empty folder under an id that has voted could vote twice.
+ * Membership changes on the leader. A new member joins as a learner and is promoted once it has caught up. The log records the
+ * pending promotion and the voter to replace, so a new leader continues the change. Rule: an id is never reused, because a
+ * member with an empty data directory could vote twice in one term under an old id.
  */
 import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, nodeId } from '../base/brand.ts'
@@ -19,18 +18,18 @@ import {
 import type { DLedgerServer } from '../dledger/server.ts'
 import type { RaftStatus, Target } from '../raft/types.ts'
 
-/** Learners that are to vote are looked at so often. */
+/** The interval between attempts to promote a learner. */
 const LOOK_MS = 200
-/** What is in the log of a leader that hands over gets this long to be answered before. */
+/** How long a leadership transfer waits for pending proposals to be answered. */
 const SETTLE_MS = 1_000
 /** The longest DNS name, a colon and a port. */
 const ENDPOINT_LENGTH_MAX = 259
 
-/** A member that is to come. */
+/** A member to add. */
 export interface NewMember extends MemberAddresses {
-  /** It only ever listens. */
+  /** Whether the member stays a learner permanently. */
   readonly listens: boolean
-  /** The voter that goes when this one votes; 0: nobody. */
+  /** The voter to remove when this member is promoted, or 0. */
   readonly replaces: NodeId | 0
 }
 
@@ -38,13 +37,13 @@ export interface MemberChangesOptions {
   readonly ownId: NodeId
   readonly log: Pick<DLedgerServer<unknown>, 'leading' | 'status' | 'requests' | 'handOver'>
   readonly members: KnownMembers
-  /** Connects to a member that is to come; resolves with the id of its data folder. */
+  /** Connects to a member before it is added, and resolves with the id of its data directory. */
   readonly meet: (candidate: MemberAddresses) => Promise<string>
   /** Resolves with why member `id` does not answer at the peer address; `undefined` if it does. */
   readonly probe: (id: NodeId, peer: string) => Promise<string | undefined>
-  /** The data folder of a member that was met, or nothing. */
+  /** The id of a member's data directory, from its handshake; empty if unknown. */
   readonly folderOf: (id: NodeId) => string
-  /** A member that was not heard for so many ticks does not answer. */
+  /** The number of ticks without a response after which a member counts as down. */
   readonly silentTicks: number
   readonly clock: Clock
   readonly logger: Logger
@@ -59,7 +58,7 @@ export class MemberChanges {
     this.#options = options
   }
 
-  /** This member leads from now on, or no more: it brings learners on their way to vote, or leaves that to others. */
+  /** Starts or stops promoting learners when this member gains or loses the leadership. */
   lead(leading: boolean): void {
     this.#cancelLook()
     if (leading) this.#lookLater()
@@ -70,8 +69,8 @@ export class MemberChanges {
   }
 
   /**
-   * Makes a member that is running, with an empty folder, a learner. Resolves when that is committed; it votes later. The
-   * same again changes nothing. Throws BAD_REQUEST, ILLEGAL_OPERATION, PEER_REFUSED, NOT_LEADER, BUSY.
+   * Adds a running member with an empty data directory as a learner, and resolves when that change is committed. The promotion
+   * follows later. Idempotent. Throws BAD_REQUEST, ILLEGAL_OPERATION, PEER_REFUSED, NOT_LEADER and BUSY.
    */
   async add(member: NewMember): Promise<void> {
     await this.#alone(async () => {
@@ -89,9 +88,9 @@ export class MemberChanges {
   }
 
   /**
-   * Changes the addresses of a member; an empty one stays. Resolves when that is committed. The member must answer at a
-   * new peer address first: the entry takes effect before it commits, so a wrong address could cost the group the quorum
-   * that it needs to correct it. Throws as `add`.
+   * Changes the addresses of a member; an empty address is left unchanged. Resolves when that is committed. The member must
+   * answer at a new peer address first: the entry takes effect before it commits, so a wrong address could cost the group the
+   * quorum that it needs to correct it. Throws as `add`.
    */
   async update({ id, peer, client }: MemberAddresses): Promise<void> {
     await this.#alone(async () => {
@@ -134,7 +133,7 @@ export class MemberChanges {
     throw new BrokerError('PEER_REFUSED', message)
   }
 
-  /** Resolves when the member is left out, committed. One that was left out before stays out. Throws as `add`. */
+  /** Removes a member, and resolves when that change is committed. Idempotent. Throws as `add` does. */
   async remove(id: NodeId): Promise<void> {
     await this.#alone(async () => {
       const { voters, learners } = this.#current()
@@ -149,7 +148,7 @@ export class MemberChanges {
     })
   }
 
-  /** Lets another voter lead, 0: whoever has most of the log. Throws ILLEGAL_OPERATION, TIMEOUT, NOT_LEADER. */
+  /** Transfers the leadership to a voter; 0 selects the most up-to-date one. Throws ILLEGAL_OPERATION, TIMEOUT and NOT_LEADER. */
   async transfer(to: NodeId | 0): Promise<void> {
     const { log, ownId } = this.#options
     if (!log.leading) throw notLeader('none')
@@ -180,7 +179,7 @@ export class MemberChanges {
     if (taken !== undefined) throw refused(`member ${taken.id} already uses one of these addresses`)
   }
 
-  /** A group whose voters do not answer could not even take its change back. */
+  /** Throws unless a majority of both the old and the new voters responds. Without a quorum, the change could not even be undone. */
   #checkAlive(voters: readonly NodeId[]): void {
     const status = this.#options.log.status
     for (const decide of [voters, status.configuration.configuration.voters]) {
@@ -205,7 +204,7 @@ export class MemberChanges {
     return this.#options.log.status.configuration.configuration
   }
 
-  /** One change at a time. */
+  /** Runs a membership change. Throws BUSY while another one is in progress. */
   async #alone(change: () => Promise<void>): Promise<void> {
     if (!this.#options.log.leading) throw notLeader('none')
     if (this.#isBusy) throw new BrokerError('BUSY', 'another membership change is in progress; try again')
@@ -217,11 +216,11 @@ export class MemberChanges {
     }
   }
 
-  /** Makes these the members; `changed` are the details of one that differ from what is known. */
+  /** Commits a new configuration. `changed` has the details of a member that is added or updated. */
   async #change({ voters, learners }: Target, changed?: MemberDetails): Promise<void> {
     const { log, members } = this.#options
     const known = members.inLog
-    // Who leaves is to be reached until the change is over: its vote may be needed for it.
+    // The addresses of departing voters are kept, because the joint configuration may need their votes.
     const ids = new Set([...voters, ...learners, ...this.#current().voters])
     const details = [...ids].map((id) => {
       return changed?.id === id ? changed : this.#detailsOf(id, known)
@@ -258,7 +257,7 @@ export class MemberChanges {
     })
   }
 
-  /** Makes a learner that is to vote, and has caught up, a voter, in the place of another one if it says so. */
+  /** Tries to promote a pending learner, and to remove the voter that it replaces. Raft refuses until the learner has caught up. */
   async #look(): Promise<void> {
     const learner = this.#members().find(({ role, goal }) => role === 'learner' && goal === 'voter')
     if (learner === undefined || this.#isBusy || !this.#options.log.leading) return
@@ -272,7 +271,7 @@ export class MemberChanges {
   }
 }
 
-/** Throws ILLEGAL_OPERATION when the id belongs to a member that is reached elsewhere or has another part. */
+/** Throws ILLEGAL_OPERATION unless a repeated `add` has the addresses and the role of the existing member. */
 function checkSame(known: KnownMember, { id, peer, client, listens, replaces }: NewMember): void {
   const isSame = known.peer === peer && known.client === client
   const isOnItsWay = known.role !== 'learner' || (known.goal === 'none') === listens

@@ -89,7 +89,7 @@ export class MemberQueries {
     return new MemberQueries(directory, index, reader, options)
   }
 
-  /** Call it before the log closes. */
+  /** Stops the indexing and closes the index. Rule: the log is still open. */
   async close(): Promise<void> {
     this.#stop.abort()
     await this.#running

@@ -7,7 +7,7 @@ import { visitRows } from './visit-rows.ts'
 
 export type MqttTotals = Omit<MqttSummary, 'brokerGroup' | 'members'>
 
-/** Visits every subscription and held message, and yields in between, so the totals are not those of one entry. */
+/** Sums up the MQTT state. The function yields between rows, so entries may be applied while it counts. */
 export async function mqttTotals(mqtt: MqttView, scheduler: Scheduler): Promise<MqttTotals> {
   const sums = { shares: 0, backlog: 0, inFlight: 0, retainedBytes: 0 }
   await visitRows(scheduler, [...mqtt.sessions.values()], (session) => {
@@ -43,7 +43,7 @@ export function totalBacklog(subscriptions: Iterable<Subscription>): number {
   return backlog
 }
 
-/** The messages that wait to be sent. An offline session is owed none of QoS 0. */
+/** The messages that wait to be sent. A QoS 0 subscription has no backlog while its session is offline. */
 export function backlogOf({ fields, session, feedEnd }: Subscription): number {
   return fields.options.qos === 0 && session.fields.connection === 0 ? 0 : feedEnd - fields.offset
 }

@@ -1,7 +1,7 @@
 /** Runs the loop of a listing or a total under the member's scheduler. */
 import { ADMINISTRATION, ITEM_UNITS, type Scheduler } from '../base/scheduler.ts'
 
-/** The state can change between two rows. */
+/** Visits the rows and yields to the event loop when the budget is spent, so the state can change between two rows. */
 export async function visitRows<Row>(
   scheduler: Scheduler,
   rows: Iterable<Row>,

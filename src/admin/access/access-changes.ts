@@ -18,7 +18,7 @@ import { parseSource } from './source-address.ts'
 
 const REQUEST_ID_LENGTH_MAX = 128
 
-/** A change as a client requests it. It survives JSON, so a follower can forward it. */
+/** A change as a client requests it. The type is serializable as JSON, so a follower can forward it. */
 export type ChangeRequest =
   | ({ readonly change: 'createUser' } & Omit<CreateUserRequest, 'brokerGroups'>)
   | ({ readonly change: 'updateUser' } & Omit<UpdateUserRequest, 'brokerGroups'>)

@@ -44,9 +44,9 @@ export class BackupDirectory {
   /** Oldest first. */
   readonly listed: readonly Listed[]
   readonly #sizes: ReadonlyMap<string, number>
-  /** Those of the size that their name gives, by first index, and the longest first. */
+  /** The complete log files, whose size matches their name. They are sorted by first index, and then by descending length. */
   readonly #logFiles: readonly LogFile[]
-  /** The entries that those files hold, by chain. */
+  /** The ranges of entries in `#logFiles`, by chain. */
   readonly #runs: ReadonlyMap<string, readonly Run[]>
 
   private constructor(path: string, sizes: ReadonlyMap<string, number>, manifests: readonly Listed[]) {
@@ -84,7 +84,7 @@ export class BackupDirectory {
     return new BackupDirectory(path, sizes, manifests)
   }
 
-  /** The bytes of all states and log files. */
+  /** The total size of the `.state` and log files. */
   get bytes(): number {
     return [...this.#sizes.values()].reduce((sum, size) => sum + size, 0)
   }
@@ -180,12 +180,15 @@ export async function groupPaths(root: string): Promise<string[]> {
   return paths
 }
 
-/** Whether a backup writes the entry of a group's directory that has this name. */
+/** Whether a file of this name in a group's directory belongs to the backups. */
 export function isBackupEntry(name: string): boolean {
   return name === LOCK || isDataName(name) || manifestIdOf(name) !== undefined
 }
 
-/** Runs `change` as the only writer of a group's directory, which is created if needed. Throws BUSY otherwise. */
+/**
+ * Runs `change` as the only writer of a group's directory, which is created if needed. Throws BUSY if another writer holds the
+ * lock.
+ */
 export async function withBackupLock<T>(path: string, change: () => Promise<T>): Promise<T> {
   await makeDirectoryDurably(path)
   const lock = await tryKernelLock(join(path, LOCK))
@@ -209,7 +212,7 @@ async function readManifest(path: string, id: string, size: number): Promise<Lis
   }
 }
 
-/** The runs without a gap in each chain. A year of backups has tens of thousands of files, but few runs. */
+/** Merges the adjacent and overlapping runs of each chain. A year of backups has tens of thousands of files, but few runs. */
 function merged(runs: readonly Run[]): Map<string, Run[]> {
   const chains = new Map<string, Run[]>()
   for (const run of runs.toSorted((a, b) => a.first - b.first)) {

@@ -97,14 +97,14 @@ export function logName({ chain, first, last, bytes }: LogFile): string {
   return `${chain}.${first}-${last}.${bytes}.records`
 }
 
-/** `undefined` for any other file. */
+/** Parses the name of a log file; `undefined` for any other name. */
 export function logFileOf(name: string): LogFile | undefined {
   const [, chain, first, last, bytes] = LOG_NAME.exec(name) ?? []
   if (chain === undefined) return undefined
   return { chain, first: Number(first), last: Number(last), bytes: Number(bytes) }
 }
 
-/** Whether this is a state, a log file or an unfinished file of a backup. Rule: pruning deletes nothing else. */
+/** Whether this is a `.state` file, a log file or an unfinished file of a backup. Rule: pruning deletes nothing else. */
 export function isDataName(name: string): boolean {
   return DATA_NAME.test(name)
 }

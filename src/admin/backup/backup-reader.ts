@@ -19,7 +19,7 @@ export interface PointChoice {
 export interface RestorePoint {
   readonly backup: Backup
   readonly timeMs: number
-  /** With a digest only where a backup ends. */
+  /** The last entry to restore. Its digest is known only if a backup ends at that entry. */
   readonly last: LogPoint & { readonly digest?: string }
 }
 
@@ -29,7 +29,10 @@ export interface TimeRange {
   readonly lastMs: number
 }
 
-/** Throws BAD_REQUEST if the directory has no such point, and DATA_DAMAGED. Never substitutes an older point. */
+/**
+ * Finds the chosen restore point. Throws BAD_REQUEST if the directory has no such point, and DATA_DAMAGED. Never substitutes an
+ * older point.
+ */
 export async function choosePoint(directory: BackupDirectory, choice: PointChoice): Promise<RestorePoint> {
   if (choice.time !== undefined) return pointAt(directory, choice.time)
   const listed = directory.listed.findLast(({ id }) => id === (choice.backup ?? id))
@@ -56,7 +59,7 @@ export function timeRanges(directory: BackupDirectory): TimeRange[] {
   return ranges
 }
 
-/** Every record is verified on the way. Throws DATA_DAMAGED. */
+/** Yields the frames of a restore point, verifying every record. Throws DATA_DAMAGED. */
 export async function* framesAt(
   directory: BackupDirectory,
   point: RestorePoint,
@@ -96,7 +99,7 @@ export async function* framesAt(
   yield { type: 'end', rows, logBytes, ...(peers && { peers }) }
 }
 
-/** The newest backup up to `timeMs`, extended by the entries of the next backup up to the first one that is later. */
+/** The restore point for a time: the newest backup up to `timeMs`, plus the next backup's entries that are not later than `timeMs`. */
 async function pointAt(directory: BackupDirectory, timeMs: number): Promise<RestorePoint> {
   const { complete } = directory
   const at = complete.findLastIndex(({ savedAtMs }) => savedAtMs <= timeMs)

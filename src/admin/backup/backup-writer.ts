@@ -30,7 +30,7 @@ import { follow, splitRawRecords } from './record-chain.ts'
 import type { Continuation } from './snapshot-online.ts'
 import { verifySnapshot } from './snapshot-verify.ts'
 
-/** A state keeps its log from being pruned, so it is also replaced in a group that writes little. */
+/** The rows are stored again at this age even if the group writes little, because the log after them cannot be pruned. */
 const STATE_AGE_MS_MAX = 24 * 3_600_000
 const SOURCE = 'the data from the member'
 
@@ -49,7 +49,7 @@ export interface AddedBackup {
 export interface AddOptions {
   /** Starts a new chain in any case. */
   readonly isFull?: boolean | undefined
-  /** Prunes to this period first: on a full disk, no backup would succeed and lead to pruning. */
+  /** The retention period to prune to before the copy. Pruning only after a successful backup could never free a full disk. */
   readonly keepMs?: number | undefined
 }
 
@@ -77,7 +77,7 @@ export async function addBackup(
       return store(undefined, error.message)
     })
   } catch (error) {
-    // The first error is the one to report, and the next backup tries the removal again.
+    // Removes the partial files. A failure to do so must not hide the original error, and the next backup tries again.
     await BackupDirectory.read(path)
       .then((left) => makeRoom(left, Infinity))
       .catch(() => undefined)
@@ -126,7 +126,7 @@ async function storeFrames(
 
 /** Writes the files of one backup. */
 class BackupWriter {
-  /** What has been written to the state and the log files. */
+  /** The bytes written to the `.state` and log files. */
   bytes = 0
   readonly #path: string
   readonly #id: string
@@ -252,7 +252,7 @@ class PartFile {
     await renameDurably(this.path, join(this.#directory, name))
   }
 
-  /** May be repeated. */
+  /** Closing twice is harmless. */
   close(): Promise<void> {
     return this.#file.close()
   }

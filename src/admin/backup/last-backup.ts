@@ -67,7 +67,7 @@ export function backupWarnings(
   return [`the last backup of the broker group is older than ${hoursMax} h ${remedy}`]
 }
 
-/** Serves the leader's part. The returned function records a backup, or resolves to false below `OPERATIONS_LEVEL`. */
+/** Registers the leader's handler. The returned function records a backup, or resolves to false below `OPERATIONS_LEVEL`. */
 export function openBackupRecorder(options: LastBackupOptions): (savedAtMs: number) => Promise<boolean> {
   const { view, log, now, calls, logger } = options
   calls.serve(RECORD, async (savedAtMs) => {

@@ -1,4 +1,4 @@
-/** What verifying and restoring both require of a backup. Checksums show damage in transit, but not that a file makes sense. */
+/** The consistency checks that verifying and restoring a backup share. Checksums detect corruption, but not inconsistent contents. */
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
@@ -32,7 +32,7 @@ export function rowsError(cause: unknown): BrokerError {
   return damaged(`a row is invalid (${messageOf(cause)})`, cause)
 }
 
-/** What has followed the manifest so far. */
+/** Checks the frames after the manifest against the manifest and against each other. */
 class Contents {
   readonly #manifest: SnapshotManifest
   #rows = 0

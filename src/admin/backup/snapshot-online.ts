@@ -20,9 +20,12 @@ import type { FrozenState } from '../../dledger/snapshot/frozen-state.ts'
 import type { StateHead } from '../../dledger/snapshot/state-head.ts'
 import { savedPeers } from './restored-members.ts'
 
-/** How much of the log a frame holds; a larger record stands alone. */
+/** The target size of a log frame. A larger record gets a frame of its own. */
 const LOG_FRAME_BYTES = 1024 * 1024
-/** A member that has a leader applies its log within this many attempts, and its backup needs no tail. */
+/**
+ * How often to try for a snapshot that includes the whole log, so that the backup needs no tail. A member with a leader
+ * normally succeeds.
+ */
 const FREEZE_ATTEMPTS_MAX = 5
 const FREEZE_PAUSE_MS = 200
 
@@ -40,7 +43,7 @@ export type WriteChunks = (chunks: readonly Uint8Array[]) => Promise<boolean>
 /** The end of an earlier backup. */
 export interface Continuation {
   readonly clusterId: string
-  /** Its last entry, and the header CRC of that record, which identifies the whole log up to it. */
+  /** The last entry of that backup. `chain` is the header CRC of its record, which identifies the whole log up to that entry. */
   readonly index: number
   readonly chain: number
   /** The rows are left out while the applied log ends before this position. */

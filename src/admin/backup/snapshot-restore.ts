@@ -1,7 +1,7 @@
 /**
- * Makes a new data folder from a saved group. What was written is read back and compared: the tables must give
- * the digest that was saved, and every record of the log must be sound and the last one be the one that was
- * saved. The log tail stays unapplied until the first leader of the new group commits it. The caller writes the identity afterwards, the last step of a folder's making.
+ * Creates a data directory from a backup, and verifies it by reading it back: the tables must have the saved digest, and the
+ * log must be intact and end at the saved entry. The log tail stays unapplied until the first leader of the new group commits
+ * it. The caller completes the directory by writing the identity.
  */
 import { logIndex, logPosition, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -36,8 +36,8 @@ export interface NewFolder {
 }
 
 /**
- * Writes everything but the identity, durably. Throws DATA_DAMAGED when what was saved is not whole,
- * CONFIG_INVALID for segments of another size, FOLDER_REFUSED when the folder holds something already.
+ * Durably writes everything but the identity. Throws DATA_DAMAGED for a damaged backup, CONFIG_INVALID if the segment size
+ * differs, and FOLDER_REFUSED if the directory is not empty.
  */
 export async function restoreSnapshot(
   frames: AsyncIterable<SnapshotFrame>,
@@ -102,7 +102,7 @@ class LogWriter {
   }
 }
 
-/** Returns the log time of the state. */
+/** Verifies the restored tables against the manifest, and returns their log time. */
 async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<number> {
   const { machine, problems } = await loadMachine(kv).catch((error: unknown) =>
     Promise.reject(rowsError(error)),
@@ -122,7 +122,7 @@ async function finishLog(folder: NewFolder, manifest: SnapshotManifest): Promise
     index: logIndex(manifest.base.index),
     term: term(manifest.base.term),
     chain: manifest.base.chain,
-    // The restored group is another one: it begins with its own configuration.
+    // The restored group is a new Raft cluster, so it does not inherit the saved configuration.
     configuration: null,
   }
   if (base.position > 0) await writeLogBase(disk, base)
@@ -145,7 +145,7 @@ async function checkLog(
   const files = await SegmentFiles.open(disk, shape, base.position)
   try {
     const index = new RecordIndex(shape.segmentBytes, base)
-    // Nothing is cut here, so no page has to stay in memory.
+    // This log is never truncated, so the index need not keep its pages in memory.
     index.settle(Number.MAX_SAFE_INTEGER)
     const fault = await new LogScan(files, index, shape, () => Promise.resolve(undefined)).toFault()
     if (fault !== undefined)

@@ -27,15 +27,15 @@ export interface SavedFolder {
   readonly kv: Kv | undefined
   readonly identity: Pick<Identity, 'clusterId' | 'group' | 'members' | 'known' | 'foundedAt'>
   readonly clock: Clock
-  /** Limits of the log, without the size of its segments, which the folder tells. */
+  /** The limits of the log. The segment size is read from the data directory. */
   readonly limits: Omit<LogShape, 'segmentBytes'>
   /** Saves a log that is damaged after the applied index up to the damage, instead of refusing it. */
   readonly allowIncomplete?: boolean
 }
 
 /**
- * Hands the bytes of the saved group to `write`, one after the other. Throws DATA_DAMAGED when the log is damaged
- * where it was durable, or when no verified tables reach its start: then another member is saved.
+ * Passes the bytes of a backup file to `write`. Throws DATA_DAMAGED if the durable part of the log is damaged, or if no
+ * verified tables reach the start of the log; the operator must then save another member.
  */
 export async function saveSnapshot(
   folder: SavedFolder,
@@ -121,7 +121,7 @@ export async function verifiedTables(disk: Disk, kv: Kv | undefined): Promise<Ve
 /** The tables before the first entry. */
 async function* noRows(): KvRows {}
 
-/** The raw bytes of [start, end) of all segments, without the gaps at their ends. Returns how many there were. */
+/** Passes the log bytes in `[start, end)` to `save`, without the gaps at the ends of segments, and returns their number. */
 async function saveLog(
   files: SegmentFiles,
   { segmentBytes }: LogShape,

@@ -64,7 +64,10 @@ export function backlogPhrases(backlog: GroupBacklog): string[] {
   return phrases
 }
 
-/** A topic without any reader here is counted in the group's own backlog already. */
+/**
+ * The backlogs of consumer groups that read a topic in other broker groups, but not yet in this one. Topics without any local
+ * reader are skipped, because `drainProgress` counts them.
+ */
 function absentReaders(view: MachineView, clusterReaders: readonly TopicReaders[]): TopicBacklog[] {
   const everywhere = mergeReaders(clusterReaders)
   return readersIn(view).flatMap(({ topic, consumerGroups }) => {

@@ -6,7 +6,7 @@ import { isAdministrator } from '../../broker/machine/access/users.ts'
 import type { GroupInventory } from '../../rpc/generated/cluster-types.ts'
 import { type ClusterAccess, ownOf } from './survey.ts'
 
-/** So many users with the largest policies fit a peer frame. */
+/** The number of users that fit a peer frame even with the largest policies. */
 const USERS_PER_CALL = 4
 const CONSUMER_GROUPS_PER_CALL = 256
 const NAMES_SHOWN_MAX = 5
@@ -29,7 +29,7 @@ export async function copyCatalog(
     const users: User[] = []
     for (const batch of batches(names, USERS_PER_CALL))
       users.push(...(await access.at(from).exportUsers({ names: batch })))
-    // The target would refuse such a policy, but still delete the entries that it replaces.
+    // A target at too low a format level would refuse a policy, but still delete the entries that the policy replaces.
     const { level, feature } = policyLevelOf(users.flatMap(({ entries }) => entries))
     if (users.length > 0 && target.formatLevel < level) {
       const message = `the ${feature} of ${from} need format level ${level}, and ${to} is at level ${target.formatLevel}: upgrade all of its members first`

@@ -30,7 +30,10 @@ import {
 } from './survey.ts'
 import { forwardsIn, hasForward, templateOf } from './topic-copy.ts'
 
-/** Rule: the own group is current, and all groups have answered. Missing forwards are left to the caller. */
+/**
+ * Updates every outdated group, except for missing forwards, which the caller starts. Rule: this member's group is current, and
+ * all groups have answered.
+ */
 export async function catchUp(
   access: ClusterAccess,
   survey: Survey,
@@ -78,7 +81,10 @@ class CatchUp {
     if (!this.#dryRun) await onEach([group], change, make)
   }
 
-  /** Also copies the consumer groups. One that only the outdated group has is kept, because it may hold positions. */
+  /**
+   * Replaces the users of an outdated group, and copies the consumer groups to it. A consumer group that exists only there is
+   * kept, because it may have offsets.
+   */
   async replaceUsers(group: GroupInventory): Promise<void> {
     const [{ own }, { name }] = [this.#survey, ownOf(group)]
     const options = { onlyMissing: false, dryRun: this.#dryRun }
@@ -91,7 +97,7 @@ class CatchUp {
     )
   }
 
-  /** The quotas of topics that the catch-up creates are left to the caller. */
+  /** Replaces the settings of an outdated group. The caller copies the quotas of the topics that the catch-up creates. */
   async replaceSettings(group: GroupInventory): Promise<void> {
     const sources = [this.#survey.own, ...this.#current.values()]
     const copied = await copySettings(this.#access, [...new Set(sources)], group, {
@@ -102,7 +108,10 @@ class CatchUp {
     this.warnings.push(...copied.warnings)
   }
 
-  /** The current groups' copies decide the type, the settings and the placement; without any, the newest copy does. */
+  /**
+   * Gives a topic in the outdated groups the type, settings and placement that it has in the current groups. If no current
+   * group has the topic, the newest copy decides.
+   */
   async updateTopic(topic: ClusterTopic, readers: readonly string[]): Promise<void> {
     const { name } = topic.newest
     const { at } = this.#access

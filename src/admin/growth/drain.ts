@@ -23,7 +23,7 @@ import {
   topicsOf,
 } from './survey.ts'
 
-/** Does what is not done yet, so a repeat resumes the drain and shows its progress. */
+/** Starts, resumes or cancels a drain. Completed steps are skipped, so repeating the call shows the progress. */
 export async function drainGroup(
   access: ClusterAccess,
   request: DrainGroupRequest,
@@ -45,7 +45,7 @@ export async function drainGroup(
   return { changes, backlog, drained: isStopped && backlogPhrases(backlog).length === 0 }
 }
 
-/** What cannot leave a group that has answered. */
+/** The reasons why a group cannot be drained, such as data that no other group can take. The group must have answered the survey. */
 export function obstaclesToDrain(survey: Survey, group: string): string[] {
   const isAlternative = (name: string): boolean => name !== group && isActive(survey, name)
   if (![...survey.records.keys()].some(isAlternative)) return ['the cluster has no other active group']

@@ -85,7 +85,7 @@ function targetsOf(survey: Survey, names: readonly string[]): string[] {
   )
 }
 
-/** A forward stays within a broker group, so its target is extended with its source. */
+/** The requested topics and the targets of their forwards. A forward stays within a broker group, so its target is extended too. */
 function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsRequest): ClusterTopic[] {
   const known = topicsOf(survey)
   const reached = forwardsFrom(names, forwardsIn(survey.inventories.values())).map(({ to }) => to)
@@ -108,7 +108,7 @@ function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsReques
   return topics
 }
 
-/** By name, why topics cannot be extended: they have an obstacle, or are forwarded to one that has. */
+/** Why each topic cannot be extended, by name. A topic also inherits the obstacle of a topic to which it is forwarded. */
 function obstaclesOf(
   survey: Survey,
   topics: readonly ClusterTopic[],
@@ -127,7 +127,10 @@ function obstaclesOf(
   )
 }
 
-/** Nothing marks a JMS destination that has no consumer, so `--all` leaves out what looks like an automatically created one. */
+/**
+ * The reason for `--all` to skip a topic that looks like an automatically created JMS destination. A destination without a
+ * consumer can be recognized only by its settings.
+ */
 function asDestination({ inventories }: Survey, { newest, copies }: ClusterTopic): string | undefined {
   const isInHome = [...copies.keys()].every((group) => inventories.get(group)?.amqp !== undefined)
   if (!isInHome || newest.messageType !== TOPIC_TYPE_MIXED || newest.queueCount > 1) return undefined

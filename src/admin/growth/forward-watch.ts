@@ -43,7 +43,7 @@ export async function watchForwards(options: ForwardWatchOptions): Promise<void>
   }
 }
 
-/** Returns whether every group has answered. */
+/** Starts the forwards that other groups have for these topics. Returns whether every group has answered. */
 async function adoptForwards(
   { access, view, logger }: ForwardWatchOptions,
   topics: readonly string[],

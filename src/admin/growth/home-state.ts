@@ -8,7 +8,7 @@ export interface HomeState {
   readonly protocol: 'MQTT' | 'AMQP'
   /** Such as `2 sessions, 1 retained message`. */
   readonly counts: string
-  /** The commands that delete it. */
+  /** The CLI commands that delete the state. */
   readonly commands: string
 }
 

@@ -12,7 +12,7 @@ export interface JoinPlan {
   readonly joining: readonly GroupInventory[]
   /** The restored and recovered groups that catch up with the reference. */
   readonly rejoining: readonly GroupInventory[]
-  /** Whether the groups replace their lists, because a cluster id has changed. Rule: then none is `joining`. */
+  /** Whether a cluster id has changed, so that all groups replace their directories. Rule: `joining` is then empty. */
   readonly isRejoin: boolean
   /** All groups after the join. */
   readonly records: readonly GroupRecord[]
@@ -22,8 +22,8 @@ export interface JoinPlan {
 }
 
 /**
- * The group whose cluster the others join: a current one, or else the outdated one with the newest state. A group that
- * lists only itself has no cluster to defend, except against the groups that return to it.
+ * The group whose cluster the others join: a current one, or else the outdated one with the newest state. A group that lists
+ * only itself is preferred only if an outdated group lists it.
  */
 export function referenceOf(groups: readonly [GroupInventory, ...GroupInventory[]]): GroupInventory {
   const outdated = groups.filter(
@@ -216,7 +216,10 @@ function homeConflicts(one: GroupInventory, other: GroupInventory): string[] {
   ]
 }
 
-/** The only user of a group is the first user that its installation generated, and gives way to the cluster's. */
+/**
+ * The users that differ between two groups. A joining group's only user is no conflict: the installation generated that user,
+ * and the cluster's user of the same name replaces it.
+ */
 function userConflicts(reference: GroupInventory, one: GroupInventory, other: GroupInventory): string[] {
   const isReplaced = (group: GroupInventory, name: string): boolean =>
     group !== reference && group.users.length === 1 && reference.users.some((user) => user.name === name)

@@ -133,7 +133,7 @@ export class LeaderSteps implements GroupSteps {
     }
     const missing = groups.filter((group) => group !== own && !recorded.has(group.name))
     const isFirst = recorded.size < 2
-    // One entry holds all of it, so no group is seen to have joined without listing the others.
+    // The commands share one log entry, so the group never appears to have joined without listing the others.
     await Promise.all([
       ...(isFirst ? [changes.setGroup(own, name), this.#pinOrderedTopics(name)] : []),
       ...missing.map((group) => changes.setGroup(group, name)),
@@ -292,7 +292,7 @@ export class LeaderSteps implements GroupSteps {
     return this.#forwards.list().map(({ from, to }) => ({ from, to }))
   }
 
-  /** Until it meets other groups, this group has taken every ordered message of its topics. */
+  /** Places every ordered topic on this group as it joins a cluster, because all ordered messages so far are stored here. */
   async #pinOrderedTopics(own: string): Promise<void> {
     const { view, changes } = this.#options
     const topics = [...view.topics()].filter((topic) => isOrdered(topic) && !holdsOldMessages(topic.name))

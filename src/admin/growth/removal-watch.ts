@@ -36,7 +36,10 @@ export async function watchRemoval(options: RemovalWatchOptions, signal: AbortSi
   }
 }
 
-/** One refusal is not enough while another group admits this one: the refusing group may have missed the join. */
+/**
+ * Marks this group as draining if another group reports its removal and none admits it. One report alone is not enough, because
+ * the reporting group may have missed the join.
+ */
 export async function drainIfRemoved(options: Omit<RemovalWatchOptions, 'clock'>): Promise<void> {
   const own = options.directory.groups.get(options.ownGroup)
   if (own?.state !== 'active' || !options.isLeading()) return

@@ -22,12 +22,12 @@ import {
   topicsOf,
 } from './survey.ts'
 
-/** Only the removed group loses keys, and it is not waited for. */
+/** The fence timeout for moving the keys. Its value hardly matters: only the removed group loses keys, and it is not waited for. */
 const FENCE_MS = 30_000
 
 /**
- * The other groups forget the group before its keys get new owners, so that it cannot take them through the cluster
- * again. The own group forgets it last, so that a repeat finds it.
+ * The other groups forget the group before its keys get new owners, so that it cannot take them through the cluster again. This
+ * member's group forgets it last, so that an interrupted removal can be repeated.
  */
 export async function removeGroup(
   access: ClusterAccess,
@@ -51,7 +51,7 @@ export async function removeGroup(
   const losses = await lossesOf(access, survey, group)
   if (!force) requireDrained(survey, group, losses)
   if (!dryRun) {
-    // It stays draining, so clients that still reach it directly cannot send to it.
+    // The removed group stays draining, so clients that still reach it directly cannot send to it.
     if (survey.inventories.has(group)) await at(group).setState({ name: group, state: 'draining' })
     const forget = (name: string): Promise<void> => at(name).forget({ names: [group] })
     await onEach(
@@ -61,7 +61,7 @@ export async function removeGroup(
     )
     await forget(ownGroup)
   }
-  // A group that is down may be about to commit another change, so its placements wait for it or for its removal.
+  // A group that is down may be about to commit another placement, so no keys move until that group returns or is removed too.
   const silent = [...survey.failures.keys()].filter((name) => name !== group)
   const port = placementsIn(access, others.keys())
   const moves =

@@ -16,7 +16,7 @@ export interface SettingsCopy {
   readonly dryRun: boolean
 }
 
-/** Copies the settings of `sources`, of which the first decides; a further one only for topics that earlier ones lack. */
+/** Copies settings to `target`. A topic's settings come from the first source that has the topic, and all others from `sources[0]`. */
 export async function copySettings(
   access: ClusterAccess,
   sources: readonly GroupInventory[],

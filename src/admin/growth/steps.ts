@@ -1,4 +1,4 @@
-/** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results survive JSON. */
+/** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results are sent as JSON. */
 import type { User } from '../../base/access/access.ts'
 import type { SettingChange } from '../../base/attributes/settings.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
@@ -21,7 +21,7 @@ export interface TopicReaders {
 
 /** A further copy of a topic. */
 export interface NewTopic {
-  /** The settings. Its placement is ignored. */
+  /** The settings of the topic. The placement fields in this value are ignored. */
   readonly topic: TopicInventory
   readonly placement: Placement | undefined
   readonly readers: readonly string[]
@@ -31,11 +31,14 @@ export interface NewTopic {
 export interface GroupSteps {
   inventory(request: { readonly salt: string }): Promise<GroupInventory>
   readers(): Promise<readonly TopicReaders[]>
-  /** `readers` are those of the whole cluster: one that has not reached this group yet has consumed nothing here. */
+  /**
+   * Counts the group's unconsumed data. `readers` covers the whole cluster: a reader that is unknown here has consumed nothing
+   * here.
+   */
   backlog(request: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog>
-  /** Adds the groups that are missing. */
+  /** Adds the missing groups to the directory. */
   record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
-  /** Makes the list equal to `groups`, cluster ids included. */
+  /** Replaces the directory with `groups`, including their cluster ids. */
   replaceGroups(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
   /** With `isPlanned`, a group that starts to drain grants classic producers their route grace period. */
   setState(request: {
@@ -58,7 +61,10 @@ export interface GroupSteps {
   deleteUsers(request: { readonly names: readonly string[] }): Promise<void>
   exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupRequest[]>
   importConsumerGroups(request: { readonly groups: readonly GroupRequest[] }): Promise<void>
-  /** Skips the topics and users that the group lacks. Returns the names of the changes that would have deleted data. */
+  /**
+   * Applies setting changes, except for topics and users that the group lacks. Changes that would delete data are withheld, and
+   * their names returned.
+   */
   importSettings(request: {
     readonly changes: readonly SettingChange[]
   }): Promise<{ readonly withheld: readonly string[] }>
@@ -66,7 +72,7 @@ export interface GroupSteps {
   addTopic(request: NewTopic): Promise<void>
   deleteTopic(request: { readonly name: string }): Promise<void>
   forwards(): Promise<Pick<GroupInventory, 'forwards'>>
-  /** From the first offset. */
+  /** Starts a forward at the first offset of its source. */
   startForward(request: ForwardInventory): Promise<void>
   stopForward(request: ForwardInventory): Promise<void>
 }
@@ -104,7 +110,7 @@ const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>
   stopForward: step('stopForward', json(), EMPTY_JSON),
 }
 
-/** Serves the steps of this member, for when it leads. */
+/** Registers the handlers that run the steps while this member is the leader. */
 export function serveSteps(calls: Calls, steps: StepFunctions): void {
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It ties the handler to the call of the same step.
   const serve = <Name extends Step>(name: Name): void =>

@@ -8,10 +8,10 @@ import type { Signal } from '../../base/signal.ts'
 import type { PlacementPort } from '../placement/change-placement.ts'
 import type { GroupSteps, TopicReaders } from './steps.ts'
 
-/** What cluster-wide changes work with. */
+/** How the coordinator of a cluster-wide change reaches the broker groups. */
 export interface ClusterAccess {
   readonly ownGroup: string
-  /** The steps of a group's leader, the own one included. */
+  /** Returns the steps that run on a group's leader. The group may be this member's own. */
   readonly at: (group: string) => GroupSteps
   readonly clock: PlacementPort['clock']
   /** Aborts when the caller has gone. */
@@ -24,7 +24,7 @@ export interface Survey {
   readonly records: GroupDirectory['groups']
   /** The groups that answered, ordered by name. */
   readonly inventories: ReadonlyMap<string, GroupInventory>
-  /** The error of each other group. */
+  /** The error of each group that did not answer. */
   readonly failures: ReadonlyMap<string, BrokerError>
 }
 
@@ -77,7 +77,7 @@ export async function onEach<Result>(
   return results
 }
 
-/** The error for a change that is not done everywhere. Clients do not repeat its code on another member. */
+/** The error for a change that is not done everywhere. The code is one that clients do not retry on another member. */
 export function partialResult(
   what: string,
   done: readonly string[],
@@ -97,7 +97,7 @@ export function refusal(what: string, reasons: readonly string[]): BrokerError {
   )
 }
 
-/** A gRPC status message travels in a header, whose size is limited. */
+/** The most reasons that an error lists. A gRPC status message travels in a header of limited size. */
 const REASONS_MAX = 5
 
 /** Throws unless the own group has joined a cluster and all groups but `except` have answered and are current. */
@@ -106,7 +106,7 @@ export function requireComplete(survey: Survey, what: string, except?: string): 
   requireAnswers(survey, what, except)
 }
 
-/** Throws for a group whose state must not be acted on or spread. */
+/** Throws if the group is outdated, because its state must not be acted on or copied. */
 export function requireCurrent(group: GroupInventory, what: string): void {
   if (!isOutdated(group)) return
   throw refusal(what, [
@@ -150,7 +150,7 @@ export function recordOf({ records }: Survey, name: string): KnownGroup {
   throw new BrokerError('BAD_REQUEST', message)
 }
 
-/** A group's own record decides, because its leader enforces it. */
+/** Whether a group takes sends, according to its own record, which is the one that its leader enforces. */
 export function isActive({ inventories }: Survey, name: string): boolean {
   return inventories.get(name)?.own?.state === 'active'
 }
@@ -185,7 +185,7 @@ export function isUnsettled({ newest, copies }: ClusterTopic): boolean {
   )
 }
 
-/** The way to the placements in `groups`. A placement's other groups count as removed. */
+/** A `PlacementPort` for these groups. Any other group that a placement names counts as removed. */
 export function placementsIn({ at, clock }: ClusterAccess, groups: Iterable<string>): PlacementPort {
   return {
     groups: [...groups],

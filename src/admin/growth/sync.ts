@@ -73,7 +73,7 @@ export async function syncGroups(
   }
 }
 
-/** Only groups that answer are spread, so that an interrupted removal is not undone. */
+/** Updates the directory of `target`. Only the groups that answered are copied, so that an interrupted removal is not undone. */
 async function copyDirectory(
   { at }: ClusterAccess,
   survey: Survey,

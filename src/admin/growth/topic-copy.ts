@@ -22,7 +22,10 @@ import {
   topicsOf,
 } from './survey.ts'
 
-/** Makes the copies of one command. Its methods report what they did, or with `dryRun` what they would do. */
+/**
+ * Copies topics and forwards during one cluster-wide command. Its methods report what they did, or with `dryRun` what they
+ * would do.
+ */
 export class TopicCopier {
   readonly #access: ClusterAccess
   readonly #survey: Survey
@@ -37,7 +40,10 @@ export class TopicCopier {
     this.#dryRun = dryRun
   }
 
-  /** The placement is stored before the topic exists elsewhere, because without one the first group by name has the keys. */
+  /**
+   * Creates the topic in the targets that lack it. The placement is stored before the topic exists elsewhere, because without
+   * one the first group by name has the keys.
+   */
   async copyTopic(source: ClusterTopic, targets: readonly string[]): Promise<string[]> {
     const topic = templateOf(source)
     const { name } = topic
@@ -114,7 +120,7 @@ export function forwardsIn(inventories: Iterable<Pick<GroupInventory, 'forwards'
   return [...new Map(all.map((forward) => [`${forward.from} ${forward.to}`, forward])).values()]
 }
 
-/** The forwards that messages of these topics pass through. Each follows one that leads to its source. */
+/** The forwards that messages of these topics pass through. The order is breadth first. */
 export function forwardsFrom(
   topics: readonly string[],
   forwards: readonly ForwardInventory[],
@@ -156,7 +162,10 @@ export function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
   )
 }
 
-/** A new copy is read-only until its readers have subscribed, so a read-only copy may be an unfinished one. */
+/**
+ * Whether a copy is absent or unfinished. A new copy is read-only until its readers have subscribed, so an unused read-only
+ * copy counts as unfinished.
+ */
 function isMissing(copy: TopicInventory | undefined, template: TopicInventory): boolean {
   return (
     copy === undefined ||

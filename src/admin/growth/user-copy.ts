@@ -12,7 +12,10 @@ export function userDigest(user: User, salt: string, nowMs: number): string {
   return createHmac('sha256', salt).update(JSON.stringify(facts)).digest('base64url')
 }
 
-/** The commands that make `current` equal to `wanted`. No prefix of them grants what neither policy grants. */
+/**
+ * The commands that make `current` equal to `wanted`. The order ensures that no intermediate policy grants what neither the old
+ * nor the new one does.
+ */
 export function commandsToCopy(wanted: User, current: User | undefined, nowMs: number): AccessCommand[] {
   const { name, type: userType, isEnabled, entries } = wanted
   const head = (): { request: Uint8Array; name: string } => ({
@@ -51,7 +54,7 @@ export function commandsToCopy(wanted: User, current: User | undefined, nowMs: n
   ]
 }
 
-/** A previous secret can be stored only by rotating away from it. */
+/** The rotations that reproduce a user's secrets. A previous secret can be stored only by setting it and then rotating again. */
 function secretChanges(user: User, nowMs: number): SecretChange[] {
   const previous = previousOf(user, nowMs)
   if (previous === undefined) return [{ type: 'rotate', secret: user.secret, graceMs: 0 }]

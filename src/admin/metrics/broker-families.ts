@@ -49,7 +49,7 @@ function permissionOf({ log, machine }: Broker): number {
   return log.leading && !isGroupClosed(machine) ? READ | WRITE : READ
 }
 
-/** The timers of a deleted topic are left out: they will never be delivered. */
+/** Samples for the `max` topics with the largest counts, and one for the sum of the rest. Deleted topics are left out. */
 function largest(view: MachineView, counts: ReadonlyMap<TopicId, number>, max: number): Sample<number>[] {
   const samples = [...counts]
     .flatMap(([id, value]) => {

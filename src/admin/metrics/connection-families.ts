@@ -59,7 +59,7 @@ class Tally {
   }
 
   add(labels: Labels): void {
-    // Text that was cut inside a surrogate pair differs here, but not once the page is encoded as UTF-8.
+    // Labels are compared as UTF-8, because two texts that were cut inside a surrogate pair can encode to the same series.
     const key = Buffer.from(Object.values(labels).join('\0')).toString()
     const sample = this.#counts.get(key) ?? { labels, value: 0 }
     sample.value++

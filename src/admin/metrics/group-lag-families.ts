@@ -29,7 +29,7 @@ export function groupLags(
   return [...totals.values()].sort((a, b) => b.lag - a.lag).slice(0, GROUP_LAGS_MAX)
 }
 
-/** With a limit of 0, one series without a name has the sum. */
+/** The lag gauges by consumer group. If `labelSetsMax` is 0, one overflow series has the sum. */
 export function groupLagFamilies(named: readonly GroupLag[], labelSetsMax: number): Family[] {
   const lags = labelSetsMax === 0 && named.length > 0 ? [withoutNames(named)] : named
   const gauge = (name: string, help: string, field: 'lag' | 'inFlight'): Family => ({

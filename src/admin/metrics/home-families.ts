@@ -29,14 +29,14 @@ const AMQP_GAUGES: Gauges<AmqpTotals> = [
   ['inflight_messages', 'inFlight', 'Messages that AMQP connections hold and have not settled.'],
 ]
 
-/** For the leader. A broker group that has never stored MQTT state has none. */
+/** The MQTT gauges, which the leader reports; empty if the broker group has never stored MQTT state. */
 export async function mqttFamilies(mqtt: MqttView, scheduler: Scheduler): Promise<Family[]> {
   return mqtt.counters.fields.lastId === 0
     ? []
     : familiesOf('mqtt', MQTT_GAUGES, await mqttTotals(mqtt, scheduler))
 }
 
-/** For the leader. A broker group without AMQP state has none. */
+/** The AMQP gauges, which the leader reports; empty if the broker group has no AMQP state. */
 export async function amqpFamilies(view: MachineView, scheduler: Scheduler): Promise<Family[]> {
   return view.amqp.hasState ? familiesOf('amqp', AMQP_GAUGES, await amqpTotals(view, scheduler)) : []
 }

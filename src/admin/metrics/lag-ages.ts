@@ -22,20 +22,20 @@ interface Head {
 }
 
 interface Measured {
-  /** `undefined`: there was no such message. */
+  /** The ages as in `Ages`; `undefined` if no message was unconsumed or undelivered. */
   readonly lagMs: number | undefined
   readonly queueingMs: number | undefined
   readonly mono: number
   /** The offsets that were measured. */
   readonly heads: string
-  /** Whether they were still the oldest at the last scrape, so that the ages have grown with time. */
+  /** Whether `heads` was unchanged at the last scrape, so that the ages can be extrapolated from the elapsed time. */
   isCurrent: boolean
 }
 
 export class LagAges {
   readonly #broker: Pick<Broker, 'machine' | 'reader' | 'now' | 'storeTime' | 'scheduler'>
   readonly #clock: Clock
-  /** Rule: in the order of measurement. */
+  /** The last measurement of each subscription. Rule: the least recently measured subscription comes first. */
   readonly #measured = new Map<string, Measured>()
   #lookupsLeft = 0
 
@@ -44,7 +44,7 @@ export class LagAges {
     this.#clock = clock
   }
 
-  /** For a subscription that has moved and had no turn since, the ages at its last measurement. */
+  /** The current ages of a subscription, or the last measured ones if it has advanced and has not been measured again. */
   of({ key }: SubscriptionLag): Ages | undefined {
     const measured = this.#measured.get(key)
     if (measured === undefined) return undefined
@@ -79,7 +79,7 @@ export class LagAges {
     }
   }
 
-  /** Those never measured, then the least recently measured. */
+  /** The lagging subscriptions in the order in which to measure them: new ones first, then the least recently measured. */
   #inTurn(lags: readonly SubscriptionLag[]): SubscriptionLag[] {
     const lagging = new Map<string, SubscriptionLag>()
     for (const lag of lags) if (lag.queues.length > 0) lagging.set(lag.key, lag)
@@ -125,7 +125,7 @@ export class LagAges {
     this.#measured.set(key, { lagMs, queueingMs, mono: this.#clock.mono(), heads: text, isCurrent: true })
   }
 
-  /** A delayed, committed or redriven message is as old as its place in the queue. */
+  /** The age of a message, if the caches have it. A delayed, transactional or redriven message ages from when it entered the queue. */
   #ageInMemory({ queue, offset }: Head): number | undefined {
     const { reader } = this.#broker
     const entry = reader.cachedEntry(queue, offset)

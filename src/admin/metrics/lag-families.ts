@@ -12,7 +12,7 @@ import { OTHER, subscriptionLabels } from './labels.ts'
 
 /** One consumer group on one topic. */
 export interface SubscriptionLag {
-  /** Unique, and the same in every scrape. */
+  /** Identifies the subscription across scrapes. */
   readonly key: string
   readonly groupId: GroupId
   readonly group: string
@@ -20,9 +20,9 @@ export interface SubscriptionLag {
   readonly isRetry: boolean
   ready: number
   inFlight: number
-  /** The part in the topic's own queues. */
+  /** The lag and the in-flight count, excluding lite topics. */
   readonly withoutLite: { lag: number; inFlight: number }
-  /** The queues with a lag. Of a topic with more lite topics than a topic can have queues, the first ones. */
+  /** The queues that have a lag. The list is truncated for a topic with many lite topics. */
   readonly queues: QueueNumber[]
 }
 

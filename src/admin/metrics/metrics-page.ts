@@ -17,7 +17,7 @@ import { lagFamilies, measureLags, type SubscriptionLag } from './lag-families.t
 import { StorageGauges } from './storage-families.ts'
 import { overflowFamily, subscriptionFamilies, topicFamilies } from './traffic-families.ts'
 
-/** The page must report a hung disk, so after this time it uses the ages that it has. */
+/** How long a scrape waits for disk reads before it uses the previous values. The page must be served even if the disk hangs. */
 const READS_WAIT_MS = 250
 
 export interface MetricsPageOptions {
@@ -83,7 +83,7 @@ export class MetricsPage {
     return first + (await exposition(rocketMq, ofBroker, scheduler))
   }
 
-  /** A read that fails, as while the member closes, leaves the previous values. */
+  /** Refreshes the values that need disk reads. A failed read, for example while the member closes, leaves the previous values. */
   async #read(lags: readonly SubscriptionLag[]): Promise<void> {
     if (this.#reading !== undefined) return
     const reading = this.#ages

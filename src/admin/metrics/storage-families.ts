@@ -6,7 +6,7 @@ import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { Family } from '../../observe/prometheus.ts'
 
 const LABELS = { storage_type: 'local', storage_medium: 'disk' }
-/** Raft's own entries have no stamp. A scrape passes over at most this many. */
+/** The most entries that one scrape reads in search of the oldest timestamp. Raft's own entries have no timestamp. */
 const ENTRIES_PER_SCRAPE_MAX = 64
 
 export class StorageGauges {
@@ -20,7 +20,7 @@ export class StorageGauges {
     this.#log = log
   }
 
-  /** Reads the disk only after retention has removed the entry that it read before. */
+  /** Finds the timestamp of the oldest retained entry. The disk is read again only after retention has deleted that entry. */
   async refresh(): Promise<void> {
     const log = this.#log
     for (let looked = 0; looked < ENTRIES_PER_SCRAPE_MAX; looked++) {

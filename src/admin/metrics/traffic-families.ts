@@ -141,7 +141,7 @@ function topicRows(view: MachineView, traffic: Traffic): TopicRow[] {
   return rows
 }
 
-/** The types that the topic has stored, and always its own. */
+/** The size histogram for each message type that a topic has stored. The topic's declared type is always listed. */
 function sentByType({ topic, type, counts }: TopicRow): { labels: Labels; value: Histogram | undefined }[] {
   const types = new Set(counts.sizes.flatMap((_, stored) => [stored]))
   if (type !== undefined) types.add(type === TOPIC_TYPE_MIXED ? MESSAGE_TYPE_NORMAL : type)

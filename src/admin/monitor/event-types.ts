@@ -4,7 +4,7 @@ export type Severity = 'info' | 'warning' | 'error'
 
 interface EventDefinition {
   readonly severity: Severity
-  /** `{name}` stands for a field. The subject of a text without one is the member that recorded the event. */
+  /** The template, in which `{name}` stands for a field. A text that has no subject is about the member that recorded the event. */
   readonly text: string
 }
 
@@ -14,7 +14,7 @@ export const EVENT_TYPES = {
   memberStopping: { severity: 'info', text: 'is stopping' },
   memberRefused: { severity: 'error', text: 'was refused by its group: {reason}' },
   electionStarted: { severity: 'info', text: 'started an election for term {term}' },
-  /** Also has `cause`, as in `LeaderTerm`, if that is known. */
+  /** This event also has the field `cause`, as in `LeaderTerm`, if the cause is known. */
   leaderElected: { severity: 'info', text: 'member {leader} was elected leader in term {term}' },
   leadershipTransferred: {
     severity: 'info',

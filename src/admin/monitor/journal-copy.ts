@@ -41,7 +41,7 @@ export class JournalCopy implements MemberRecords {
     if (next.journalId !== this.cursor?.journalId) {
       this.#earlierTerms = [...this.#earlierTerms, ...this.#endedTerms()].slice(-TERMS_MAX)
     }
-    // The member read its clock between the two times. The estimate changes only as far as that requires.
+    // The member read its clock between `askedMs` and `answeredMs`. The skew estimate moves only enough to fit that interval.
     const skewMs = Math.min(Math.max(this.#skewMs, askedMs - nowMs), answeredMs - nowMs)
     const slotSkewMs = Math.round(skewMs / SAMPLE_INTERVAL_MS) * SAMPLE_INTERVAL_MS
     for (const sample of samples) {
@@ -65,7 +65,7 @@ export class JournalCopy implements MemberRecords {
     this.error = ''
   }
 
-  /** The member vouches for its last term only up to its last answer. */
+  /** The member's terms, with an open term closed at the time of its last answer, since nothing later is known. */
   #endedTerms(): TermRecord[] {
     return this.#currentTerms.map((term) => ({ ...term, endMs: term.endMs ?? this.heardMs }))
   }

@@ -62,7 +62,7 @@ export class Journal {
     })
   }
 
-  /** Follows the elections. */
+  /** Records the terms and election events that follow from a change of this member's role. */
   roleChanged(change: RoleFacts): void {
     const before = this.#role
     this.#role = change

@@ -43,7 +43,7 @@ export const EVENT_OF_PHRASE: ReadonlyMap<string, EventType> = new Map([
 ])
 export const ROLE_PHRASE = 'role changed'
 
-/** These come in bursts, which would push all other events out of the journal. Each is recorded once in `BURST_MS`. */
+/** These events come in bursts, which would push all other events out of the journal. Each is recorded once in `BURST_MS`. */
 const BURSTS: ReadonlySet<EventType> = new Set([
   'snapshotFailed',
   'recordDamaged',

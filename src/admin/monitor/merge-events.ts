@@ -6,7 +6,10 @@ import { type MemberEvent, type MemberRecords, type TermRecord, TERMS_MAX } from
 /** Members notice the same change of a connection within this time. */
 const SAME_INCIDENT_MS = 10_000
 
-/** The events that several members record: which are the same, and how far apart in time they can be. */
+/**
+ * The events that several members record. Two events are merged if their `kind` and `field` match and they are at most
+ * `withinMs` apart.
+ */
 const SHARED: ReadonlyMap<string, { kind: string; field: string; withinMs: number }> = new Map(
   (
     [

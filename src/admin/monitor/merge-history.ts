@@ -3,7 +3,7 @@ import type { ClusterHistory, HistoryPoint } from '../../rpc/generated/monitor-t
 import { type MemberRecords, type Sample, SAMPLE_INTERVAL_MS, SAMPLES_MAX } from './records.ts'
 import { PROBE_MS, slotOf } from './sampler.ts'
 
-/** The next call repeats this much, so that the samples of a member that answered late still reach the caller. */
+/** The overlap between consecutive history calls, so that the samples of a member that answered late still reach the caller. */
 const REPEATED_MS = 60_000
 
 const RATES = [

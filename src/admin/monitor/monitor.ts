@@ -23,7 +23,7 @@ import { sharedResult } from './shared-result.ts'
 import { keyOf, type KnownMember, StatusCollector, type StatusSource } from './status-collector.ts'
 import { statusReport } from './status-report.ts'
 
-/** Callers share a gathering for this long after its end. */
+/** How long the answers of the members are cached for further callers. */
 export const FRESH_MS = 1_000
 /** A member copies the journals of its own group this often, so that a leader's history survives its crash. */
 export const COPY_INTERVAL_MS = 15_000
@@ -50,7 +50,7 @@ export class Monitor {
   readonly #calls: MemberCalls
   readonly #copies = new Map<string, JournalCopy>()
   readonly #facts: () => Promise<{ readonly groups: readonly GroupFacts[]; readonly timeMs: number }>
-  /** Each resolves with the time at which its members were asked. No copy is in both. */
+  /** These two functions refresh disjoint sets of journal copies, and resolve with the time at which the members were asked. */
   readonly #copyOwnGroup: () => Promise<number>
   readonly #copyOtherGroups: () => Promise<number>
 
@@ -130,7 +130,10 @@ export class Monitor {
     return askedMs
   }
 
-  /** A removed member's copy stays while it has samples of the last hour. That of a removed group would leave gaps in the totals. */
+  /**
+   * Deletes the journal copy of a removed member once its samples have expired. The copies of a removed group are deleted at
+   * once, because they would leave gaps in the cluster's totals.
+   */
   #forgetRemoved(known: readonly KnownMember[], nowMs: number): void {
     for (const [key, copy] of this.#copies) {
       if (known.some((member) => keyOf(member) === key)) continue

@@ -39,7 +39,7 @@ const eventSchema = z.object({
 
 const termSchema = z.object({
   term: count,
-  /** 0 while the member knows none. */
+  /** 0 while the member knows no leader of the term. */
   leaderId: count,
   startMs: z.number(),
   endMs: figure,
@@ -56,7 +56,7 @@ export const excerptSchema = z.object({
   next: cursorSchema,
   samples: z.array(sampleSchema).max(SAMPLES_MAX),
   events: z.array(eventSchema).max(EVENTS_MAX),
-  /** All of them, because the last one changes. */
+  /** All retained terms, regardless of the cursor, because the latest record can still change. */
   terms: z.array(termSchema).max(TERMS_MAX),
 })
 

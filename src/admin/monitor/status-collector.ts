@@ -27,7 +27,7 @@ export interface StatusSource {
   encoded(withCatalogLists: boolean): Uint8Array
   /** Throws BAD_REQUEST. */
   decode(bytes: Uint8Array): MemberStatus
-  /** Differs after every change of the topics or consumer groups, and between members and their restarts. */
+  /** A tag that changes with the topics and consumer groups. Tags also differ between members and between restarts. */
   catalogTag(): string
   /** `DescribeMember` without credentials, for a member whose version lacks the status call. Rejects with `BrokerError`. */
   describeAt(endpoint: string): Promise<MemberStatus>
@@ -48,7 +48,7 @@ const STATUS_CALL = monitorCall('status', 72, z.object({ catalogTag: z.string() 
 export class StatusCollector {
   readonly #calls: MemberCalls
   readonly #source: StatusSource
-  /** Of the last gathering, by the key of the member that reported them. */
+  /** The catalogs from the last `collect`, by the key of the member that reported them. */
   #catalogs: ReadonlyMap<string, TaggedCatalog> = new Map()
   #drift: ReadonlyMap<string, CatalogLists> = new Map()
 
@@ -80,7 +80,7 @@ export class StatusCollector {
       answers.set(endpoint, answer)
       return answer
     }
-    // `gather` asks group by group, which would add up the timeouts.
+    // All members are asked at once here, because `gather` asks group by group, which would add up the timeouts.
     await Promise.allSettled([...known.keys()].map(describeMember))
     const groups = await gather([self.endpoint], { describeMember, describeCluster: async () => [] })
     this.#compare(catalogs)

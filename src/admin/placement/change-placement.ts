@@ -14,7 +14,10 @@ import { isSamePlacement } from '../../base/cluster/placement.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 
-/** How the coordinator reaches the groups. Calls must not end with the caller's signal, because a rollback follows it. */
+/**
+ * How the coordinator reaches the groups. Calls must not end with the caller's signal, because a cancelled change still has to
+ * roll back.
+ */
 export interface PlacementPort {
   /** All groups of the cluster. A group that a placement names and this list lacks has been removed and is not waited for. */
   readonly groups: readonly string[]
@@ -98,7 +101,8 @@ async function synchronize(port: PlacementPort, topic: string): Promise<Survey> 
       await copyTo(port, behind, topic, placement)
       return { topic, placement, holders }
     }
-    // The reads are no snapshot: one can show a new shard while another missed the placement that preceded the shard.
+    // The reads are not atomic: one can show a new shard while another missed the placement that preceded the shard. So the
+    // first placement is written only when two rounds agree.
     if (firstSeen === first)
       await tryWrite(port, first, topic, 0, { epoch: 1, groups: [first], next: undefined })
     firstSeen = first
@@ -212,7 +216,10 @@ function targetFault({ topic, placement, holders }: Survey, target: readonly str
   return missing && `broker group ${missing} does not have topic "${topic}"`
 }
 
-/** A consumer group that reads the topic elsewhere has not read what a group holds that it never reached. */
+/**
+ * The backlogs that keep keys from moving, as sentences. A consumer group that reads the topic only in other broker groups has
+ * all of a shard's messages left to read.
+ */
 function reasonsToWait(topic: string, copies: ReadonlyMap<string, ShardProgress>): string[] {
   const everywhere = [...new Set([...copies.values()].flatMap(({ readers }) => readers))]
   return [...copies].flatMap(([group, { blockers, readers, retained }]) => {

@@ -38,7 +38,7 @@ const GROUP_CONFIG = z.object({
 })
 
 export interface ParsedGroupConfig {
-  /** Valid, and in the form in which the catalog reports it. */
+  /** The validated policy, in the form in which the catalog reports it. */
   readonly policy: PolicyUpdate
   /** One sentence for each setting that has no equivalent. */
   readonly unsupported: readonly string[]

@@ -13,7 +13,7 @@ const NAMED_MAX = 5
 
 /** What the comparison adds to one group's verdict. */
 export interface ClusterFindings {
-  /** They make a healthy group degraded. */
+  /** The findings that make a healthy group degraded. */
   readonly faults: readonly Finding[]
   readonly warnings: readonly Finding[]
 }
@@ -26,7 +26,10 @@ export function newestState({ members, leaderId }: GroupVerdict): MemberStatus |
   )
 }
 
-/** Such a group has the metadata of its backup, which the rejoin replaces, so its differences are not drift. */
+/**
+ * Whether a group was restored or recovered and has not rejoined. The rejoin replaces its metadata, so its differences are not
+ * drift.
+ */
 export function awaitsRejoin(group: GroupVerdict): boolean {
   return newestState(group)?.problems.some(isRejoinReason) === true
 }
@@ -86,7 +89,7 @@ function downFindings({ group, members }: GroupVerdict, cli: string): Finding[] 
   ]
 }
 
-/** A group without a leader is unavailable to everybody, which its own verdict explains. */
+/** Reports the members that cannot reach another group. A group without a leader is skipped, because its own verdict explains that. */
 function linkFindings({ group, members }: GroupVerdict, all: readonly GroupVerdict[]): Finding[] {
   return all.flatMap((other) => {
     if (other.group === group || other.leaderId === 0) return []
@@ -144,7 +147,10 @@ function directoryFindings(
   })
 }
 
-/** While the recorded group is among `all`, the other one merely has its name. */
+/**
+ * Reports that a recorded group now has another cluster id. If the recorded group is still among `all`, `other` is unrelated
+ * and only has the same name.
+ */
 function replacedFindings(
   { name, clusterId }: RecordedGroup,
   other: GroupVerdict,
@@ -197,7 +203,7 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
   return findings
 }
 
-/** Reported for the group that lacks the forward, once however many others have it. */
+/** Reports each forward that other groups have and this group lacks, once. */
 function forwardFindings(own: CatalogSummary, others: readonly NamedCatalog[], cli: string): Finding[] {
   const advice = `run "${cli} cluster sync" to start the forward there, or stop it in all groups (${runbook('drift-between-groups')})`
   const ours = new Map(own.topics.map(({ name, forwards }) => [name, forwards?.topics]))
@@ -217,7 +223,10 @@ function placementText({ placement, placementEpoch }: TopicPlacementSummary): st
     : `the placement ${placement.join(', ')} (epoch ${placementEpoch})`
 }
 
-/** These are warnings, because an operator may give named groups their own consumer groups, users and settings. */
+/**
+ * Reports differences in configuration. They are only warnings, because an operator may give named groups their own consumer
+ * groups, users and settings.
+ */
 function settingFindings(own: CatalogSummary, others: readonly NamedCatalog[], cli: string): Finding[] {
   const advice = (noun: string): string =>
     `unless that is intended, repeat the "${cli} ${noun}" command for all groups (${runbook('drift-between-groups')})`

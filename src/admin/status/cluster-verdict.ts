@@ -43,8 +43,8 @@ export function judgeCluster(
 }
 
 /**
- * The cluster records the former addresses of a restored group until it has rejoined, and name servers list them until their
- * entries expire.
+ * Whether an unreachable group is only a stale listing of a restored one. The cluster records the former addresses of a
+ * restored group until it has rejoined, and name servers list them until their entries expire.
  */
 function isReplaced(group: GroupVerdict, all: readonly GroupVerdict[]): boolean {
   if (newestState(group) !== undefined || group.members.some(({ denied }) => denied !== undefined))

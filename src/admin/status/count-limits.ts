@@ -264,9 +264,9 @@ export class CountLimits {
   }
 }
 
-/** Of the queue that is nearest to the end of its classic message ids. */
+/** The highest percentage of its classic message ids that any queue has used. */
 function classicOffsetPercent(view: MachineView): number {
-  // Until then no queue has an end.
+  // The ids of a queue are limited only if its queue number is high, so the highest number tells whether any queue is.
   if (tokenOffsetsEnd(view.counts.queueNumbers) === Number.POSITIVE_INFINITY) return 0
   let share = 0
   for (const { queues } of view.topics()) {

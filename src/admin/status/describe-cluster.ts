@@ -71,7 +71,7 @@ export function digestOfGroups(groups: readonly Pick<RecordedGroup, 'name' | 'cl
   return digestOf(sorted.map(({ name, clusterId }) => [name, clusterId]))
 }
 
-/** Independent of the order of keys, which can differ between an applied row and a restored one. */
+/** A short hash of a value. It ignores the order of keys, which can differ between an applied row and a loaded one. */
 function digestOf(value: unknown): string {
   const sorted = (_key: string, one: unknown): unknown =>
     typeof one === 'object' && one !== null && !Array.isArray(one)

@@ -33,7 +33,7 @@ import { runbook } from './status-facts.ts'
 
 /** How a member serves classic clients. */
 export interface ClassicFacts {
-  /** As advertised. */
+  /** The advertised address of the classic listener. */
   readonly address: string
   /** What routes give as broker id 0 in place of the leader's address, or empty. */
   readonly stableAddress: string
@@ -76,7 +76,7 @@ export interface MemberFacts {
   readonly memoryRefusal?: string | undefined
   /** Why this member does not found its group yet, in sentences. */
   readonly foundingProblems: readonly string[]
-  /** What is odd about the clients, in sentences: known on the leader only. */
+  /** Warnings about the clients, as sentences. Only the leader has any. */
   readonly clientWarnings: readonly string[]
   /** Sentences about what needs attention but does not affect the verdict. */
   readonly warnings: readonly string[]
@@ -160,7 +160,7 @@ export function describeMember(
     nameServerFailures: facts.nameServerFailures,
     securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,
-    // Older members can hold the level back for any length of time.
+    // The first user is not reported as pending below `ACCESS_LEVEL`, because older members can delay that level indefinitely.
     firstUser: broker.machine.level < ACCESS_LEVEL ? '' : facts.firstUser,
     ...(facts.classic && {
       remotingEndpoint: facts.classic.address,
@@ -266,7 +266,7 @@ function problemsOf(facts: MemberFacts): string[] {
   return problems
 }
 
-/** The leader says what becomes of sends and of members without room, another member how it stands itself. */
+/** The problems of disk space. A follower reports only its own disk; the leader also reports refused sends and full followers. */
 function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
   if (!log.leading) {
     if (!diskGuard.low) return []
@@ -291,7 +291,7 @@ function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
   return problems
 }
 
-/** What is to be said of a member that does not belong to the group, yet or any more. */
+/** The problem to report if this member was removed from the group or has not been added yet. */
 function ownStanding({ members, config, storage }: MemberFacts): string[] {
   const id = config.id as NodeId
   if (members.isRemoved(id)) return ['this member was removed from the group: stop it permanently']

@@ -21,7 +21,7 @@ export interface DiskForecasterOptions {
   readonly logger: Logger
 }
 
-/** A log on its disk. */
+/** The inputs of a forecast: the log, its write rate, its retention and the free space. */
 export interface LogOutlook {
   /** The free space above the reserve. */
   readonly roomBytes: number
@@ -38,7 +38,7 @@ export interface LogOutlook {
 
 export class DiskForecaster {
   readonly #options: DiskForecasterOptions
-  /** The end of the applied log, while this member was following it. */
+  /** Recent samples of the end of the applied log, taken while this member was caught up. */
   #samples: { readonly mono: number; readonly end: number }[] = []
   /** The timestamp of the first entry of the log that begins at `start`. */
   #oldest: { readonly start: number; readonly stampMs: number } | undefined
@@ -108,13 +108,16 @@ export class DiskForecaster {
     ]
   }
 
-  /** A disk that is full already is a problem of the member, not a warning. */
+  /** Whether the disk will be full within `WARNING_HOURS`. A disk that is already full is reported as a problem instead. */
   get #isShort(): boolean {
     const fullInMs = this.forecast?.fullInMs ?? 0
     return fullInMs > 0 && fullInMs < WARNING_HOURS * HOUR_MS
   }
 
-  /** Starts over while the member is cut off or applies old entries, because catching up is not the group's write rate. */
+  /**
+   * Adds a sample. The earlier samples are discarded while the member is cut off or applies old entries, because catching up is
+   * not the group's write rate.
+   */
   #sample(): void {
     const { broker, clock } = this.#options
     const end = broker.log.retained.appliedEnd
@@ -124,7 +127,10 @@ export class DiskForecaster {
     if (this.#samples.push({ mono: clock.mono(), end }) > SAMPLES_MAX) this.#samples.shift()
   }
 
-  /** Reads the disk only after retention has deleted a segment. A failed read is repeated with the next sample. */
+  /**
+   * Reads the timestamp of the oldest entry, and again only after retention has deleted a segment. A failed read is repeated
+   * with the next sample.
+   */
   async #readOldest(): Promise<void> {
     const { retained } = this.#options.broker.log
     const { start } = retained.span

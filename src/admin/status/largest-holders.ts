@@ -3,7 +3,7 @@ import { largestOf, ownerText } from '../../base/access/fair-share.ts'
 import type { TopicId } from '../../broker/machine/primitives.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 
-/** Returns the empty string if no holder has a name. */
+/** Names the largest holder of one limit; empty if no holder has a name. */
 export type FindHolder = (view: MachineView) => string
 
 export function mqttHolder(table: keyof MachineView['mqtt']['holdings'] | 'shapes'): FindHolder {
@@ -28,7 +28,7 @@ export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']
   }
 }
 
-/** Of the data that retention always keeps. */
+/** The largest holder of the data that retention never deletes: delayed, half and held messages, and ledgers. */
 export function retainedHolder(view: MachineView): string {
   const bytesOf = (id: TopicId): number =>
     (view.timerBytesByTopic.get(id) ?? 0) + (view.transactionBytesByTopic.get(id) ?? 0)

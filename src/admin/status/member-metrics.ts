@@ -1,4 +1,4 @@
-/** A member's metrics, named as people of this field know them (prefix `rocketmq_dledger_`). */
+/** A member's own metrics, with the prefix `rocketmq_dledger_`. */
 import { logIndex } from '../../base/brand.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family } from '../../observe/prometheus.ts'
@@ -118,11 +118,11 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
   ]
 }
 
-/** What waits on this member, in the order of its way. */
+/** The gauges of the write pipeline, from queued commands to uncommitted bytes. */
 function queueGauges({ broker, storage }: MemberFacts): readonly Family[] {
   const { metrics, status } = broker.log
   const { waitingCount, waitingBytes, appendedBytes } = metrics.queue
-  // A state that was just taken is ahead of the log that is still open.
+  // After a snapshot was received, the commit index is ahead of the log that is still open.
   const committed = logIndex(Math.min(status.commitIndex, storage.log.lastIndex))
   const uncommitted = storage.log.end - storage.log.start.endOf(committed)
   return [

@@ -9,7 +9,7 @@ import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 
 const PREFIX = 'rocketmq_dledger_'
 
-/** One for each member. */
+/** The memory budget and the connection limits that all listeners of a member share. */
 export class Overload {
   readonly budget: ByteBudget
   readonly connections: ConnectionLimit

@@ -5,7 +5,7 @@ import type { ClassicRegistration, RegisterRequest } from '../../rpc/generated/n
 import { directoryDigest } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
 
-/** `apache.rocketmq.v2.Permission`. A registration omits it. */
+/** The default value of `apache.rocketmq.v2.Permission`, which a registration omits. */
 const READ_WRITE = 4
 
 /** The group as this member knows it, and the topics if it leads. */
@@ -14,7 +14,8 @@ export function registration(facts: MemberFacts): RegisterRequest {
   const classic = classicRegistration(facts)
   const { cluster, group, id } = config
   const { leader, term } = broker.log.role
-  // Also before it serves: name servers take the newest leader's word, and each topic it still applies pokes.
+  // A new leader registers its topics even before it serves, because name servers use the newest leader's list. Each topic that
+  // it applies later triggers another registration.
   const topics = leader === id ? [...broker.machine.topics()] : []
   const directory = broker.machine.brokerGroups
   return {

@@ -27,8 +27,8 @@ export function withoutRemoved(registered: readonly BrokerGroup[]): readonly Bro
 }
 
 /**
- * Of one state for each group that answers, those of removed groups: such a group is draining, a group that it records
- * has forgotten it, and only other removed groups still record it.
+ * Selects the removed groups, given one status for each group that answers. A group was removed if it is draining, a group in
+ * its directory no longer records it, and only other removed groups still do.
  */
 export function removedAmong(states: readonly MemberStatus[]): MemberStatus[] {
   const records = (one: MemberStatus, other: MemberStatus): boolean =>

@@ -1,4 +1,4 @@
-/** What `status` gathers and what it makes of it: plain data between gathering, judging and showing. */
+/** The plain data that `status` passes between its stages: gathering, judging and printing. */
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 
 /** A member that is further behind than this is catching up or stuck. */
@@ -7,15 +7,15 @@ export const LAG_ENTRIES_MAX = 1_000
 /** What kept a server that is running from serving `status`. */
 export type Denial = 'credentials' | 'tls'
 
-/** One member as seen from here: its own words, or why there are none. */
+/** The status that one member reported, or the reason why it did not answer. */
 export interface MemberFacts {
-  /** 0 while nobody told the member's id. */
+  /** 0 if the member's id is unknown. */
   readonly id: number
-  /** Where it was asked, `host:port`. */
+  /** The `host:port` at which the member was asked. */
   readonly endpoint: string
-  /** `undefined` when it did not answer. */
+  /** `undefined` if the member did not answer. */
   readonly status: MemberStatus | undefined
-  /** One sentence; empty when it answered. */
+  /** Why the member did not answer; empty if it did. */
   readonly error: string
   /** Set if the member is running but did not serve the call. */
   readonly denied?: Denial | undefined
@@ -23,7 +23,7 @@ export interface MemberFacts {
   readonly occupant?: { readonly id: number; readonly isForeign: boolean }
 }
 
-/** One broker group: all members that anybody named, answering or not, in the order of their ids. */
+/** One broker group with all its listed members, reachable or not, in the order of their ids. */
 export interface GroupFacts {
   readonly group: string
   readonly members: readonly MemberFacts[]
@@ -45,16 +45,16 @@ export interface Finding {
   readonly advice?: string
 }
 
-/** From good to bad. */
+/** The verdicts, from best to worst. */
 export const VERDICTS = ['healthy', 'degraded', 'refusing sends', 'no leader', 'unreachable'] as const
 
 /**
- * healthy: all is well. degraded: writes work, but something is wrong. refusing sends: the leader lacks disk space or
- * memory for any send. no leader: somebody answers, but nothing can be written now. unreachable: nobody answers.
+ * `healthy`: no problem was found. `degraded`: writes work despite a problem. `refusing sends`: the leader lacks disk space or
+ * memory for any send. `no leader`: members answer, but cannot commit. `unreachable`: no member answers.
  */
 export type Verdict = (typeof VERDICTS)[number]
 
-/** What one group's facts mean. */
+/** The verdict on one broker group, with its reasons and advice. */
 export interface GroupVerdict {
   readonly group: string
   readonly clusterId: string
@@ -71,7 +71,7 @@ export interface GroupVerdict {
   readonly securityNotes: readonly string[]
   /** What to do about reasons and warnings, in sentences. */
   readonly advice: readonly string[]
-  /** 0 while nobody leads. */
+  /** 0 without a leader. */
   readonly leaderId: number
   readonly term: number
   /** How many more voters can fail, whichever they are, without stopping writes; 0 without a leader. */
@@ -81,7 +81,7 @@ export interface GroupVerdict {
   readonly members: readonly MemberFacts[]
 }
 
-/** The worst of some verdicts; nothing to judge is `unreachable`. */
+/** The worst of the verdicts; `unreachable` for an empty list. */
 export function worstOf(verdicts: readonly Verdict[]): Verdict {
   if (verdicts.length === 0) return 'unreachable'
   return VERDICTS[Math.max(...verdicts.map((verdict) => VERDICTS.indexOf(verdict)))] ?? 'unreachable'
@@ -102,7 +102,7 @@ export function runbook(anchor: string): string {
   return `docs/operating/runbook.md#${anchor}`
 }
 
-/** How a member is called in sentences. */
+/** The name of a member in messages. */
 export function memberName(member: MemberFacts): string {
   return member.id === 0 ? `the member at ${member.endpoint}` : `member ${member.id} (${member.endpoint})`
 }

@@ -183,7 +183,10 @@ function replaceAdvice(
   return `start a new member and run: ${cli} member replace ${id}${groupFlag(members)} --peer HOST:PORT --client HOST:PORT (${runbook('lost-data-directory')})`
 }
 
-/** The groups of a cluster have the same member ids, and a command without this flag may reach another group. */
+/**
+ * The `--broker-group` flag for an advised command. The groups of a cluster have the same member ids, so the command must name
+ * one.
+ */
 function groupFlag(members: readonly MemberFacts[]): string {
   const joined = members.find(({ status }) => status !== undefined && status.brokerGroups.length > 1)?.status
   return joined === undefined ? '' : ` --broker-group ${joined.group}`
@@ -217,7 +220,10 @@ function tlsFindings({ id, status }: MemberFacts): Finding[] {
   }))
 }
 
-/** Both sides know a refusal, and a refused member lists it among its problems. Each is reported once. */
+/**
+ * The refused peer connections. Each is reported once, although both sides know it and a refused member also lists it as a
+ * problem.
+ */
 function refusals(members: readonly MemberFacts[]): Finding[] {
   const reported = new Set(members.flatMap(({ status }) => status?.problems ?? []))
   return members.flatMap((member) =>

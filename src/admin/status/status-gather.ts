@@ -1,6 +1,6 @@
 /**
- * Gathers what `status` judges: from any member or name server to the list of all members, and then each
- * member's own words. A member that does not answer stays in the list with its error.
+ * Gathers the input of `status`: discovers all members through any member or name server, and asks each for its status. A
+ * member that does not answer stays in the list with its error.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
@@ -12,7 +12,10 @@ import type { Denial, GroupFacts, MemberFacts } from './status-facts.ts'
 import { denialOf } from './status-security.ts'
 
 export const ASK_MS_MAX = 1_500
-/** A name server or a stale member names members, which name the current ones, which may name one more. */
+/**
+ * The rounds of discovery. A list from a name server or a stale member can be outdated, so the listed members' lists are
+ * followed too.
+ */
 const ROUNDS_MAX = 3
 
 /** How members and name servers are asked. Rejects with `BrokerError`. */
@@ -35,7 +38,7 @@ interface Listing {
   readonly places: readonly Place[]
 }
 
-/** What one address said. */
+/** The response or the error from one address. */
 interface Answer {
   readonly address: string
   readonly status?: MemberStatus
@@ -163,7 +166,10 @@ function currentListings(all: readonly Listing[], answers: readonly Answer[]): L
     .sort((a, b) => (a.group < b.group ? -1 : 1))
 }
 
-/** Oldest first. A name server repeats what members knew earlier, and a refused member no longer learns of changes. */
+/**
+ * Orders listings from the least to the most current. A name server repeats what members knew earlier, and a refused member no
+ * longer learns of changes.
+ */
 function byRecency({ source: a }: Listing, { source: b }: Listing): number {
   const standing = (state: MemberStatus | undefined): number => {
     if (state === undefined) return 0
@@ -185,7 +191,7 @@ function listingsIn({ address, status, groups }: Answer): Listing[] {
   })
 }
 
-/** The answer of that very member, wherever it was reached, or what its own address said. */
+/** The member's answer from any address, or else the response or error from its listed address. */
 function answerOf(answers: readonly Answer[], listing: Listing, { id, endpoint }: Place): Answer | undefined {
   const itself = answers.find(({ status }) => status?.id === id && isOf(status, listing))
   return itself ?? answers.find(({ address }) => address === endpoint)

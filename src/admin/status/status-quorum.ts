@@ -94,7 +94,7 @@ export function isDiskFull(state: MemberStatus | undefined): boolean {
   return state !== undefined && state.diskFreeBytes < (state.diskReserveBytes ?? 0)
 }
 
-/** -1 if `voters` cannot elect a leader even now. */
+/** How many of `voters` can fail in the worst case while the rest can elect a leader; -1 if they cannot elect one even now. */
 function marginOf(voters: readonly MemberFacts[], needed: number, broken: readonly BrokenLink[]): number {
   if (!canElect(voters, needed, broken)) return -1
   const isVoter = (id: number): boolean => voters.some((voter) => voter.id === id)

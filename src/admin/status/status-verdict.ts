@@ -1,7 +1,4 @@
-/**
- * Judges a broker group by what its members said: a verdict, why, and what to do. Pure. "Degraded" is a word
- * of its own, because a group with a dead member works and is not well.
- */
+/** Derives a broker group's verdict, reasons and advice from the statuses of its members. Pure. */
 import {
   committedBy,
   type Finding,
@@ -62,7 +59,10 @@ function verdictOf(answering: readonly MemberFacts[], quorum: Quorum, findings: 
   return findings.length === 0 ? 'healthy' : 'degraded'
 }
 
-/** The disks decide too, because the leader may be out of reach or of a version that reports no refusal. */
+/**
+ * Whether the group refuses sends. The members' disks are checked too, because the leader may be unreachable or too old to
+ * report a refusal.
+ */
 function refusesSends({ voters, leaderId, replicating }: Quorum): boolean {
   const leader = voters.find(({ id }) => id === leaderId)?.status
   if (leader?.sendRefusal !== undefined || isDiskFull(leader)) return true

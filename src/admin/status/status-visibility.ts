@@ -12,7 +12,7 @@ const DIFFERING_GROUP = /^members of consumer group (\S+) differ in what they su
 const SHARED_NAMES = /^clients of different namespaces share /
 const FAILING_JOB = /^(background job "\w+" failed \d+ times in a row) \(.*\)/s
 
-/** A problem stays a problem without its names, so that the verdict of a group is the same for every caller. */
+/** Redacts a status for one caller. Problems lose their names but are never dropped, so every caller gets the same verdict. */
 export function visibleStatus(status: MemberStatus, caller: StatusReader): MemberStatus {
   const { catalog, retention, problems, warnings, securityNotes } = status
   const visible = (sentence: string): string => visibleSentence(sentence, caller)
