@@ -15,8 +15,7 @@ import { requireGroupLevel, requireTopicLevel } from '../broker/catalog/level-ch
 import type { Broker } from '../broker/broker.ts'
 import { isWritable } from '../broker/catalog/topic-rules.ts'
 import { withBacklog } from '../broker/catalog/queue-backlog.ts'
-import type { SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
-import { ForwardAdmin, type ForwardingRequest } from '../broker/forward/forward-admin.ts'
+import { ForwardAdmin } from '../broker/forward/forward-admin.ts'
 import type {
   CreateGroupRequest,
   CreateTopicRequest,
@@ -25,7 +24,6 @@ import type {
   RedriveDeadLettersResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
-  StopForwardRequest,
   TopicDescription,
   TopicUsage,
   UpdateGroupRequest,
@@ -43,10 +41,7 @@ import {
   PLAN_REDRIVE,
   READ_INDEX,
   REDRIVE,
-  REDRIVE_SELECTED,
   RESET_OFFSETS,
-  START_FORWARD,
-  STOP_FORWARD,
   UPDATE_GROUP,
   UPDATE_TOPIC,
 } from './broker-calls.ts'
@@ -78,14 +73,15 @@ export interface ServingMembers {
 export class BrokerAdmin {
   /** The catalog on this member. A read from it is linearizable only after `caughtUp`. */
   readonly catalog: CatalogAdmin
+  /** The forwards on this member, which must lead to change them. */
+  readonly forwards: ForwardAdmin
   readonly #options: BrokerAdminOptions
   readonly #calls: Calls
-  readonly #forwards: ForwardAdmin
 
   constructor(options: BrokerAdminOptions) {
     this.#options = options
     this.catalog = options.catalog
-    this.#forwards = new ForwardAdmin(options.broker.machine, options.broker.log)
+    this.forwards = new ForwardAdmin(options.broker.machine, options.broker.log)
     this.#calls = options.calls
     this.#serveCalls()
   }
@@ -137,16 +133,8 @@ export class BrokerAdmin {
     return group === undefined ? summary : { ...summary, usage: usage.ofGroup(group) }
   }
 
-  async startForward(request: ForwardingRequest): Promise<void> {
-    await this.#calls.toLeader(START_FORWARD, request)
-  }
-
-  async stopForward(request: StopForwardRequest): Promise<void> {
-    await this.#calls.toLeader(STOP_FORWARD, request)
-  }
-
   listForwards(): Promise<ReturnType<ForwardAdmin['list']>> {
-    return this.#read(() => this.#forwards.list())
+    return this.#read(() => this.forwards.list())
   }
 
   async createGroup(request: CreateGroupRequest): Promise<void> {
@@ -200,10 +188,6 @@ export class BrokerAdmin {
     return this.#calls.toLeader(REDRIVE, { group, to, until })
   }
 
-  redriveSelected(request: SelectionRequest): Promise<RedriveDeadLettersResponse> {
-    return this.#calls.toLeader(REDRIVE_SELECTED, request)
-  }
-
   /** Makes a topic with the defaults, on this member, which must lead; resolves when the members serve it. */
   async createDefaultTopic(name: string): Promise<void> {
     await this.serving(await this.catalog.createTopic(name, 0, 0))
@@ -255,14 +239,11 @@ export class BrokerAdmin {
     serve(UPDATE_GROUP, (request) => catalog.updateGroup(request))
     serve(DELETE_GROUP, ({ name }) => catalog.deleteGroup(name))
     serve(LEAVE_TOPIC, ({ group, topic }) => catalog.leaveTopic(group, topic))
-    serve(START_FORWARD, (request) => this.#forwards.start(request))
-    serve(STOP_FORWARD, (request) => this.#forwards.stop(request))
     serve(RESET_OFFSETS, ({ key, queueId, ...request }) =>
       broker.offsetReset.reset({ ...request, queueId, requestKey: Buffer.from(key, 'hex') }),
     )
     serve(PLAN_REDRIVE, ({ group, max }) => broker.deadLetters.planRedrive(group, max))
     serve(REDRIVE, (request) => broker.deadLetters.redrive(request))
-    serve(REDRIVE_SELECTED, (request) => broker.deadLetters.redriveSelected(request))
   }
 
   /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */

@@ -2,8 +2,7 @@
 import { z } from 'zod'
 import { type LogIndex, logIndex } from '../base/brand.ts'
 import { Reader, Writer } from '../base/bytes.ts'
-import type { RedriveRequest, SelectionRequest } from '../broker/consume/dead-letter-operations.ts'
-import type { ForwardingRequest } from '../broker/forward/forward-admin.ts'
+import type { RedriveRequest } from '../broker/consume/dead-letter-operations.ts'
 import type { Call } from '../routing/calls/call.ts'
 import { BYTES, EMPTY, EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {
@@ -12,7 +11,6 @@ import type {
   RedriveDeadLettersResponse,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
-  StopForwardRequest,
   UpdateGroupRequest,
   UpdateTopicRequest,
 } from '../rpc/generated/admin-types.ts'
@@ -34,8 +32,6 @@ export const LEAVE_TOPIC = leaderCall(
   json(z.object({ group: z.string(), topic: z.string() })),
   INDEX_JSON,
 )
-export const START_FORWARD = leaderCall('startForward', json<ForwardingRequest>(), INDEX_JSON)
-export const STOP_FORWARD = leaderCall('stopForward', json<StopForwardRequest>(), INDEX_JSON)
 
 /** `key` is the request key of all attempts, in hexadecimal. */
 export const RESET_OFFSETS = leaderCall(
@@ -51,11 +47,6 @@ export const PLAN_REDRIVE = leaderCall(
 )
 /** A plan may be carried out twice, and moves each message once. */
 export const REDRIVE = leaderCall('redrive', json<RedriveRequest>(), json<RedriveDeadLettersResponse>())
-export const REDRIVE_SELECTED = leaderCall(
-  'redriveSelected',
-  json<SelectionRequest>(),
-  json<RedriveDeadLettersResponse>(),
-)
 
 /** Request: u64 index. The member replies once it has applied that entry. */
 export const APPLIED: Call<LogIndex, void> = {

@@ -3,17 +3,11 @@ import { z } from 'zod'
 import type { HalfMessage, TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
-import type {
-  EndOpenTransactionRequest,
-  ListTransactionsRequest,
-  TransactionList,
-  TransactionRequest,
-} from '../rpc/generated/transactions-types.ts'
+import type { EndOpenTransactionRequest, TransactionRequest } from '../rpc/generated/transactions-types.ts'
 import { leaderCall, leaderRead } from './admin-call.ts'
 
 const transaction = z.object({ transactionId: z.string() })
 
-const LIST = leaderRead('transactions/list', json<ListTransactionsRequest>(), json<TransactionList>())
 /** `stored` is base64. */
 const SHOW = leaderRead(
   'transactions/show',
@@ -23,20 +17,18 @@ const SHOW = leaderRead(
 const END = leaderCall('transactions/end', json(transaction.extend({ commit: z.boolean() })), EMPTY_JSON)
 
 export class TransactionOperations {
+  /** The operations on this member, which must lead. */
+  readonly local: TransactionAdmin
   readonly #calls: Calls
 
   constructor(admin: TransactionAdmin, calls: Calls) {
     this.#calls = calls
-    calls.serve(LIST, (request) => admin.list(request))
+    this.local = admin
     calls.serve(SHOW, async ({ transactionId }) => {
       const shown = await admin.show(transactionId)
       return { transaction: shown.transaction, stored: Buffer.from(shown.stored).toString('base64') }
     })
     calls.serve(END, ({ transactionId, commit }) => admin.end(transactionId, commit))
-  }
-
-  list(request: ListTransactionsRequest): Promise<TransactionList> {
-    return this.#calls.toLeader(LIST, request)
   }
 
   /** An open transaction with its stored half message. */

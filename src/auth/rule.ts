@@ -1,7 +1,7 @@
 /** The access rule that a front end declares for each of its gRPC methods. */
 import { broken } from '../base/assert.ts'
 import type { Draft } from '../rpc/draft.ts'
-import { callsOf } from '../rpc/protos.ts'
+import { type CallDefinition, callsOf } from '../rpc/protos.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
 import type { Permission } from './permission.ts'
 import type { Principal } from './principal.ts'
@@ -49,31 +49,36 @@ export type TypedRules<Calls extends CallTypes> = {
   >
 }
 
-/**
- * The rules of a service whose calls are not hot. They decode with the codec that the handlers use.
- * The caller adds the rules of the calls in `hot`.
- */
+/** The rules of a service whose calls are not hot. They decode with the codec that the handlers use. */
 export function typedRules<Calls extends CallTypes>(
   serviceName: string,
   rules: TypedRules<Calls>,
-  hot: readonly string[] = [],
 ): AccessRules {
-  const calls = Object.entries(callsOf(serviceName)).filter(([name]) => !hot.includes(name))
   return new Map(
-    calls.map(([name, { path, request, response }]): [string, AccessRule] => {
-      const typed = rules[name] ?? broken('every call of a service has an access rule', { serviceName, name })
-      const { requires, change, result, filter, ...untyped } = typed
-      const rule: AccessRule = {
-        ...untyped,
-        requires: typeof requires === 'string' ? requires : (bytes) => requires(request.decode(bytes)),
-        ...(change && { change: (bytes) => change(request.decode(bytes)) }),
-        ...(result && { result: (bytes) => result(response.decode(bytes)) }),
-        ...(filter && {
-          filter: (bytes, principal, asked) =>
-            response.encode(filter(response.decode(bytes), principal, request.decode(asked))),
-        }),
-      }
-      return [path, rule]
-    }),
+    Object.entries(callsOf(serviceName)).map(([name, call]) => [
+      call.path,
+      decodingRule(
+        call,
+        rules[name] ?? broken('every call of a service has an access rule', { serviceName, name }),
+      ),
+    ]),
   )
+}
+
+/** Adapts a rule over decoded messages to the bytes of its call. */
+export function decodingRule(
+  { request, response }: CallDefinition,
+  typed: AccessRule<object, object, object>,
+): AccessRule {
+  const { requires, change, result, filter, ...untyped } = typed
+  return {
+    ...untyped,
+    requires: typeof requires === 'string' ? requires : (bytes) => requires(request.decode(bytes)),
+    ...(change && { change: (bytes) => change(request.decode(bytes)) }),
+    ...(result && { result: (bytes) => result(response.decode(bytes)) }),
+    ...(filter && {
+      filter: (bytes, principal, asked) =>
+        response.encode(filter(response.decode(bytes), principal, request.decode(asked))),
+    }),
+  }
 }

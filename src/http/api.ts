@@ -3,7 +3,7 @@
  * types, so the page can import it.
  *
  *   GET, POST, DELETE api/session      `SessionInfo`; POST takes `SignIn`
- *   POST api/rpc/<service>/<Method>    `Json<RequestOf>` to `Json<ResponseOf>`, for the methods in `allowed-calls.ts`
+ *   POST api/rpc/<service>/<Method>    `Json<RequestOf>` to `Json<ResponseOf>`, for the methods exposed to the console
  *   POST api/view/<name>               `ViewRequest` to `Json<ViewResponse>`
  *
  * Every request carries the header `x-dledger-console: 1`. Every status other than 200 has an `ErrorBody`.

@@ -1,21 +1,17 @@
 /** The entry point of the front end for `dledger.v1.Ledger`. */
-import { transferLeadership } from '../admin/cluster/leadership.ts'
-import { clusterOperations, clusterWide, identityOf } from '../core/cluster-wide.ts'
+import { grpcService } from '../core/admin-binding.ts'
+import { identityOf } from '../core/cluster-wide.ts'
 import type { Core } from '../core/core.ts'
 import type { FrontEnd } from '../core/front-end.ts'
 import { membersHandlers } from '../core/members-handlers.ts'
-import type { MembersCalls } from '../rpc/generated/members-types.ts'
-import { ledgerRules } from './access-rules.ts'
 import { AppendQuotas } from './append-quotas.ts'
 import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
-import { APPEND_PATHS } from './cut-append.ts'
 import { EntryMover } from './entry-mover.ts'
 import { ledgerCluster } from './forwarding.ts'
 import { LedgerLeader } from './ledger-leader.ts'
+import { LEDGER_SERVICE } from './methods.ts'
 import { LedgerService } from './service.ts'
 import { Sweeper } from './sweeper.ts'
-
-const SERVICE = 'dledger.v1.Ledger'
 
 export function ledgerFrontEnd(core: Core): FrontEnd {
   const { ledgers: view, broker, links, access, clock } = core
@@ -51,18 +47,10 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     identityOf: (context) => identityOf(access, context),
     isForwarded: (context) => context.forwarded !== undefined,
   })
-  const transfer = clusterOperations<Pick<MembersCalls, 'Transfer'>>(SERVICE, {
-    Transfer: transferLeadership,
-  })
   const logger = core.logger.child({ part: 'ledger' })
   const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
   return {
-    grpc: {
-      names: [SERVICE],
-      methods: clusterWide(quotas.before(allGroups.methods()), transfer, core),
-      rules: ledgerRules(),
-      checks: { exempt: new Set(APPEND_PATHS) },
-    },
+    grpc: grpcService(LEDGER_SERVICE, quotas.before(allGroups.methods()), core),
     facts: () => ({ jobs: [sweeper.health] }),
     applied: () => service.changed(view.takeChanged()),
     start: () => sweeper.start(),

@@ -32,7 +32,7 @@ import type {
 import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import { callsOf, codecOf } from '../rpc/protos.ts'
 import type { BidiStream, CallContext, Flow, Method } from '../rpc/service.ts'
-import { failureOf } from '../rpc/status.ts'
+import { withGrpcErrors } from '../rpc/status.ts'
 import { type TypedHandlers, unaryMethod } from '../rpc/typed-service.ts'
 import type { AppendQuotas } from './append-quotas.ts'
 import { type AppendOutcome, AppendStream, type RemoteAppends } from './append-stream.ts'
@@ -322,15 +322,6 @@ export class LedgerService {
 }
 
 const NEVER_ABORTED = new AbortController().signal
-
-/** Converts a `BrokerError` rejection to the gRPC failure that ends the call. */
-export async function withGrpcErrors<T>(promise: Promise<T>): Promise<T> {
-  try {
-    return await promise
-  } catch (error) {
-    throw error instanceof BrokerError ? failureOf(error) : error
-  }
-}
 
 /** The retention that a request asks for, with the defaults filled in. */
 export function retentionOf(message: RetentionMessage | null): Retention {

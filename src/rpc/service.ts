@@ -4,6 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto'
 import type { Signal } from '../base/signal.ts'
+import type { FieldLimits } from './checks/field-limits.ts'
 
 /** The gRPC status codes that a transport-level failure can have. */
 export const GrpcCode = {
@@ -160,8 +161,19 @@ export interface SingleRequestMethod<Type extends string, Handle> {
 }
 
 /** A method and the full path of its call, for example `/dledger.v1.Admin/ListTopics`. */
-export type Method =
-  | SingleRequestMethod<'unary', UnaryMethod>
-  | SingleRequestMethod<'serverStream', ServerStreamMethod>
-  | { readonly type: 'flow'; readonly path: string; readonly handle: FlowMethod }
-  | { readonly type: 'bidi'; readonly path: string; readonly handle: BidiMethod }
+export type Method = MethodTraits &
+  (
+    | SingleRequestMethod<'unary', UnaryMethod>
+    | SingleRequestMethod<'serverStream', ServerStreamMethod>
+    | { readonly type: 'flow'; readonly path: string; readonly handle: FlowMethod }
+    | { readonly type: 'bidi'; readonly path: string; readonly handle: BidiMethod }
+  )
+
+interface MethodTraits {
+  /** Overrides the limits in `field-limits.ts`. An `undecoded` request is not scanned. */
+  readonly limits?: FieldLimits | 'undecoded'
+  readonly console?: ConsoleExposure
+}
+
+/** Whether the console's page may call a method. `sending` also allows a request of the size of a message. */
+export type ConsoleExposure = 'hidden' | 'exposed' | 'sending'

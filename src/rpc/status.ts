@@ -104,3 +104,12 @@ export function brokerErrorOf(
 function isErrorCode(name: string): name is ErrorCode {
   return Object.hasOwn(GRPC_CODES, name)
 }
+
+/** Converts a `BrokerError` rejection to the gRPC failure that ends the call. */
+export async function withGrpcErrors<T>(promise: Promise<T>): Promise<T> {
+  try {
+    return await promise
+  } catch (error) {
+    throw error instanceof BrokerError ? failureOf(error) : error
+  }
+}

@@ -1,35 +1,19 @@
 /** The rules of the client port: each permission that a method asks for is necessary, and responses are filtered. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { administrationRules } from '../../src/admin/grpc/access-rules.ts'
-import { clusterRules } from '../../src/admin/grpc/cluster-service.ts'
-import { amqpRules } from '../../src/amqp/admin/service.ts'
 import { authenticateCall } from '../../src/auth/grpc-caller.ts'
 import { Principal } from '../../src/auth/principal.ts'
 import type { AccessRules } from '../../src/auth/rule.ts'
-import type { TopicId } from '../../src/broker/machine/commands.ts'
 import { encodeTransactionId } from '../../src/broker/machine/index.ts'
 import type { TransactionId } from '../../src/broker/machine/transaction/transaction-id.ts'
-import type { TopicView } from '../../src/broker/machine/view.ts'
-import { ledgerRules } from '../../src/ledger-service/access-rules.ts'
 import { STANDARD_RULES } from '../../src/member/client-port.ts'
-import { mqttRules } from '../../src/mqtt/admin/service.ts'
 import { messagingRules } from '../../src/proxy/access/messaging-rules.ts'
 import { apacheAdminRules } from '../../src/proxy/admin/access-rules.ts'
+import { ADMIN_RULES } from '../support/admin-services.ts'
 import { DEFINITIONS, type Definition, methodCases } from './support/methods.ts'
 import { World } from './support/world.ts'
 
-const view = { topicById: (id: TopicId) => (id === 7 ? ({ name: 't' } as TopicView) : undefined) }
-const RULES = new Map([
-  ...messagingRules(),
-  ...apacheAdminRules(),
-  ...administrationRules(view),
-  ...clusterRules(),
-  ...ledgerRules(),
-  ...mqttRules(),
-  ...amqpRules(),
-  ...STANDARD_RULES,
-])
+const RULES = new Map([...messagingRules(), ...apacheAdminRules(), ...ADMIN_RULES, ...STANDARD_RULES])
 
 function principalWith(entries: readonly string[]): Principal {
   const world = new World()
@@ -130,10 +114,9 @@ test('a query by id alone is refused to a user with one denied topic', async () 
 })
 
 test('a transaction belongs to the topic in its id', async () => {
-  const rules = administrationRules(view)
   const allowed = (method: string, topicId: number): Promise<boolean> => {
     const transactionId = encodeTransactionId({ topicId, transaction: 1 } as TransactionId)
-    return isAllowed(rules, `/dledger.v1.Transactions/${method}`, { transactionId }, ['All Topic:t'])
+    return isAllowed(RULES, `/dledger.v1.Transactions/${method}`, { transactionId }, ['All Topic:t'])
   }
   expect(
     await Promise.all([allowed('Show', 7), allowed('End', 7), allowed('Show', 8), allowed('End', 8)]),
@@ -146,7 +129,7 @@ test('an append that names two ledgers is judged by the one that it reaches', as
   const both = Buffer.concat(
     ['mine', 'theirs'].map((ledger) => requestSerialize({ ledger, entries: [Buffer.from('x')] })),
   )
-  const requires = ledgerRules().get(path)?.requires
+  const requires = RULES.get(path)?.requires
   expect(typeof requires === 'function' && requires(both)).toMatchObject([{ resource: { name: 'theirs' } }])
 })
 

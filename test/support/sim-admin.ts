@@ -5,6 +5,7 @@ import { CLIENT_MEMORY_BYTES_DEFAULT } from '../../src/base/limits.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
+import { bindHandlers } from '../../src/core/admin-binding.ts'
 import { KnownMembers } from '../../src/dledger/membership/known-members.ts'
 import { ApacheAdmin } from '../../src/proxy/admin/service.ts'
 import { GroupCluster } from '../../src/routing/group-cluster.ts'
@@ -19,12 +20,12 @@ import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
 import type { SimFacade } from './sim-facade.ts'
 import { SimKv } from './sim-kv.ts'
-import { adminMethods } from '../../src/admin/grpc/admin-service.ts'
-import { clientsMethods } from '../../src/admin/grpc/clients-service.ts'
-import { membersMethods } from '../../src/admin/grpc/members-service.ts'
-import { queryMethods } from '../../src/admin/grpc/query-service.ts'
-import { settingsMethods } from '../../src/admin/grpc/settings-service.ts'
-import { transactionsMethods } from '../../src/admin/grpc/transactions-service.ts'
+import { adminService } from '../../src/admin/grpc/admin-service.ts'
+import { clientsService } from '../../src/admin/grpc/clients-service.ts'
+import { membersService } from '../../src/admin/grpc/members-service.ts'
+import { queryService } from '../../src/admin/grpc/query-service.ts'
+import { settingsService } from '../../src/admin/grpc/settings-service.ts'
+import { transactionsService } from '../../src/admin/grpc/transactions-service.ts'
 import { Administration } from '../../src/admin/administration.ts'
 import { localClients } from '../../src/proxy/session/local-clients.ts'
 import { testCalls } from './test-calls.ts'
@@ -44,6 +45,9 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
   const calls = testCalls({ clock, leader: () => (broker.log.leading ? OWN : 0) })
   const cluster = new GroupCluster(OWN, broker.log, calls)
   const members = () => MEMBERS
+  const facts = (): never => {
+    throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
+  }
   const administration = new Administration({
     ownId: OWN,
     members,
@@ -52,9 +56,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     changes: changesOf(sim),
     calls,
     localClients: () => [localClients(facade.proxy, OWN, clock)],
-    facts: () => {
-      throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
-    },
+    facts,
     routesPublished: async () => undefined,
     clock,
     logger,
@@ -109,15 +111,19 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     brokerName: 'group',
     address: '127.0.0.1:8081',
   })
+  const process = { effectiveConfig: () => [], metrics: () => '' }
+  const core = { admin: administration, broker, queries: { admin: queryAdmin }, facts, process }
   return {
     methods: [
       ...service.methods(),
-      ...queryMethods(queryAdmin),
-      ...adminMethods(administration.broker, () => ({})),
-      ...clientsMethods(administration.clients),
-      ...transactionsMethods(administration.transactions),
-      ...settingsMethods(administration.settings),
-      ...membersMethods(administration.members),
+      ...[
+        queryService,
+        adminService,
+        clientsService,
+        transactionsService,
+        settingsService,
+        membersService,
+      ].flatMap((serviceOf) => bindHandlers(serviceOf(core), calls)),
       ...ledgers.grpc.methods,
     ],
     close: async () => {

@@ -5,7 +5,7 @@ import { coverageOf, readGroups } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
 import { copiesBy } from './merge.ts'
 
-export const QUOTAS_SERVICE = 'dledger.v1.Quotas'
+const QUOTAS_SERVICE = 'dledger.v1.Quotas'
 
 export async function listQuotas(
   cluster: GroupClients,

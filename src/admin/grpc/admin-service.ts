@@ -1,61 +1,209 @@
-/** `dledger.v1.Admin`: the gRPC binding of broker administration. */
-import type { Draft } from '../../rpc/draft.ts'
-import type { AdminCalls, ConfigEntry, MemberStatus } from '../../rpc/generated/admin-types.ts'
-import type { Method } from '../../rpc/service.ts'
-import { typedService } from '../../rpc/typed-service.ts'
-import type { BrokerAdmin } from '../broker-admin.ts'
+/** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
+import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
+import type { Action } from '../../base/access/access.ts'
+import type { AdminService, Declaration } from '../../core/admin-method.ts'
+import type { Core } from '../../core/core.ts'
+import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import * as consumers from '../cluster/consumer-groups.ts'
+import * as forwards from '../cluster/forwards.ts'
+import { visibleCoverage } from '../cluster/merge.ts'
+import { createTopic } from '../cluster/topic-creation.ts'
+import * as topics from '../cluster/topics.ts'
+import { describeMember } from '../status/describe-member.ts'
+import { statusFor } from './monitor-service.ts'
+import { withSettings } from './settings-service.ts'
+import { readsTopic, seesGroup, seesTopic } from './visibility.ts'
 
-/** The methods for the client port. */
-export function adminMethods(
-  admin: BrokerAdmin,
-  describeMember: () => Draft<MemberStatus>,
-  describeConfig: () => readonly ConfigEntry[] = () => [],
-  metrics: () => string | Promise<string> = () => '',
-): readonly Method[] {
-  return typedService<AdminCalls>('dledger.v1.Admin', {
-    DescribeMember: async () => describeMember(),
-    DescribeConfig: async () => ({ entries: describeConfig() }),
-    GetMetrics: async () => ({ text: await metrics() }),
-    CreateTopic: (_context, request) => admin.createTopic(request),
-    UpdateTopic: (_context, request) => admin.updateTopic(request),
-    DeleteTopic: async (_context, { name }) => {
-      await admin.deleteTopic(name)
-      return {}
+const STATUS = {
+  audit: null,
+  filter: null,
+  limits: {},
+  target: 'member',
+  merge: null,
+  isStatus: true,
+} as const
+const CATALOG = { filter: null, limits: {}, target: 'group', console: 'exposed' } as const
+const READ = { ...CATALOG, audit: null }
+const FORWARD = {
+  ...CATALOG,
+  audit: ({ from, to }: Record<'from' | 'to', string>) => `Topic:${from} to Topic:${to}`,
+  limits: { from: TOPIC, to: TOPIC },
+  target: 'leader',
+} as const
+const REDRIVE = {
+  ...CATALOG,
+  // Redriven messages reach only the group itself, so they need no Pub.
+  requires: ({ group, to }: Record<'group' | 'to', string>) => [
+    onGroup(group, 'Update'),
+    ...(to === '' ? [] : [readsTopic(to)]),
+  ],
+  audit: ({ group }: Record<'group', string>) => `Group:${group}`,
+  limits: { to: TOPIC },
+}
+
+export function adminService(core: Core): AdminService<AdminCalls> {
+  const { admin, broker, process } = core
+  return {
+    name: 'dledger.v1.Admin',
+    methods: {
+      DescribeMember: {
+        ...STATUS,
+        requires: () => [onCluster('Get')],
+        filter: statusFor,
+        note: 'Only topics and groups with List/Get are named.',
+        console: 'exposed',
+        run: async () => describeMember(core.facts()),
+      },
+      DescribeConfig: {
+        ...STATUS,
+        requires: 'superUser',
+        console: 'exposed',
+        run: async () => ({ entries: withSettings(process.effectiveConfig(), broker.machine) }),
+      },
+      GetMetrics: {
+        ...STATUS,
+        requires: 'superUser',
+        console: 'hidden',
+        run: async () => ({ text: await process.metrics() }),
+      },
+      CreateTopic: {
+        ...changes('Topic', 'Create'),
+        merge: createTopic,
+        run: (request) => admin.broker.createTopic(request),
+      },
+      UpdateTopic: {
+        ...changes('Topic', 'Update'),
+        merge: topics.updateTopic,
+        run: (request) => admin.broker.updateTopic(request),
+      },
+      DeleteTopic: {
+        ...changes('Topic', 'Delete'),
+        merge: topics.deleteTopic,
+        run: ({ name }) => admin.broker.deleteTopic(name),
+      },
+      ListTopics: {
+        ...READ,
+        requires: () => [onSome('Topic', 'List', 'Get')],
+        filter: ({ topics: all, coverage }, caller) => ({
+          topics: all.filter(({ name }) => seesTopic(caller, name)),
+          coverage: coverage && visibleCoverage(coverage, (name) => seesTopic(caller, name)),
+        }),
+        merge: topics.listTopics,
+        run: async ({ names, withUsage }) => {
+          const all = await admin.broker.listTopics(names)
+          return { topics: withUsage ? all.map((topic) => admin.broker.withTopicUsage(topic)) : all }
+        },
+      },
+      DescribeTopic: {
+        ...READ,
+        requires: ({ name }) => [onTopic(name, 'Get')],
+        filter: (topic, caller) => ({
+          ...topic,
+          groups: topic.groups.filter((name) => seesGroup(caller, name)),
+        }),
+        note: 'Only groups with List/Get are shown.',
+        limits: { name: TOPIC },
+        merge: topics.describeTopic,
+        run: async ({ name, withUsage }) => {
+          const topic = await admin.broker.describeTopic(name)
+          return withUsage ? { ...topic, summary: admin.broker.withTopicUsage(topic.summary) } : topic
+        },
+      },
+      StartForward: {
+        ...FORWARD,
+        requires: ({ from, to }) => [onTopic(from, 'Update'), onTopic(from, 'Sub'), onTopic(to, 'Pub')],
+        note: 'The forward outlives these permissions.',
+        merge: forwards.startForward,
+        call: 'startForward',
+        runOnLeader: (request) => admin.broker.forwards.start(request),
+      },
+      StopForward: {
+        ...FORWARD,
+        requires: ({ from }) => [onTopic(from, 'Update')],
+        merge: forwards.stopForward,
+        call: 'stopForward',
+        runOnLeader: (request) => admin.broker.forwards.stop(request),
+      },
+      ListForwards: {
+        ...READ,
+        requires: () => [onSome('Topic', 'List', 'Get')],
+        filter: (list, caller) => ({
+          ...list,
+          forwards: list.forwards.filter(({ from, to }) => seesTopic(caller, from) && seesTopic(caller, to)),
+        }),
+        note: 'A forward is listed if both of its topics are.',
+        merge: forwards.listForwards,
+        run: async () => ({ forwards: await admin.broker.listForwards() }),
+      },
+      CreateGroup: {
+        ...changes('Group', 'Create'),
+        merge: consumers.createGroup,
+        run: (request) => admin.broker.createGroup(request),
+      },
+      UpdateGroup: {
+        ...changes('Group', 'Update'),
+        merge: consumers.updateGroup,
+        run: (request) => admin.broker.updateGroup(request),
+      },
+      DeleteGroup: {
+        ...changes('Group', 'Delete'),
+        merge: consumers.deleteGroup,
+        run: async ({ name }) => ({ warnings: await admin.broker.deleteGroup(name) }),
+      },
+      ListGroups: {
+        ...READ,
+        requires: () => [onSome('Group', 'List', 'Get')],
+        filter: ({ groups, coverage }, caller) => ({
+          groups: groups.filter(({ name }) => seesGroup(caller, name)),
+          coverage: coverage && visibleCoverage(coverage, (name) => seesGroup(caller, name)),
+        }),
+        merge: consumers.listGroups,
+        run: async ({ names, withUsage }) => {
+          const groups = await admin.broker.listGroups(names)
+          return { groups: withUsage ? groups.map((group) => admin.broker.withGroupUsage(group)) : groups }
+        },
+      },
+      DescribeGroup: {
+        ...READ,
+        requires: ({ name }) => [onGroup(name, 'Get')],
+        limits: { name: GROUP },
+        merge: consumers.describeGroup,
+        run: ({ name, withBacklog }) =>
+          withBacklog ? admin.broker.describeBacklog(name) : admin.broker.describeGroup(name),
+      },
+      ResetOffsets: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.resetOffsets,
+        run: (request) => admin.broker.resetOffsets(request),
+      },
+      RedriveDeadLetters: {
+        ...REDRIVE,
+        merge: consumers.redriveDeadLetters,
+        run: (request) => admin.broker.redriveDeadLetters(request),
+      },
+      RedriveSelectedDeadLetters: {
+        ...REDRIVE,
+        merge: consumers.redriveSelected,
+        target: 'leader',
+        call: 'redriveSelected',
+        runOnLeader: (request) => broker.deadLetters.redriveSelected(request),
+      },
     },
-    ListTopics: async (_context, { names, withUsage }) => {
-      const topics = await admin.listTopics(names)
-      return { topics: withUsage ? topics.map((topic) => admin.withTopicUsage(topic)) : topics }
-    },
-    DescribeTopic: async (_context, { name, withUsage }) => {
-      const topic = await admin.describeTopic(name)
-      return withUsage ? { ...topic, summary: admin.withTopicUsage(topic.summary) } : topic
-    },
-    StartForward: async (_context, request) => {
-      await admin.startForward(request)
-      return {}
-    },
-    StopForward: async (_context, request) => {
-      await admin.stopForward(request)
-      return {}
-    },
-    ListForwards: async () => ({ forwards: await admin.listForwards() }),
-    CreateGroup: async (_context, request) => {
-      await admin.createGroup(request)
-      return {}
-    },
-    UpdateGroup: async (_context, request) => {
-      await admin.updateGroup(request)
-      return {}
-    },
-    DeleteGroup: async (_context, { name }) => ({ warnings: await admin.deleteGroup(name) }),
-    ListGroups: async (_context, { names, withUsage }) => {
-      const groups = await admin.listGroups(names)
-      return { groups: withUsage ? groups.map((group) => admin.withGroupUsage(group)) : groups }
-    },
-    DescribeGroup: (_context, { name, withBacklog }) =>
-      withBacklog ? admin.describeBacklog(name) : admin.describeGroup(name),
-    ResetOffsets: (_context, request) => admin.resetOffsets(request),
-    RedriveDeadLetters: (_context, request) => admin.redriveDeadLetters(request),
-    RedriveSelectedDeadLetters: (_context, request) => admin.redriveSelected(request),
-  })
+  }
+}
+
+/** The shared fields of the methods that change the topic or consumer group `name`. */
+function changes(
+  type: 'Topic' | 'Group',
+  action: Action,
+): typeof CATALOG & Pick<Declaration<{ readonly name: string }, object>, 'requires' | 'audit'> {
+  return {
+    ...CATALOG,
+    requires: ({ name }) => [(type === 'Topic' ? onTopic : onGroup)(name, action)],
+    audit: ({ name }) => `${type}:${name}`,
+    limits: { name: type === 'Topic' ? TOPIC : GROUP },
+  }
 }

@@ -1,75 +1,51 @@
 /** The entry point of the front end for the `dledger.v1` administration services. */
-import { clusterWide } from '../../core/cluster-wide.ts'
+import { bindHandlers, grpcService } from '../../core/admin-binding.ts'
+import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
-import type { FrontEnd } from '../../core/front-end.ts'
-import type { BackupGroup } from '../../rpc/generated/snapshot-types.ts'
-import type { Method } from '../../rpc/service.ts'
+import type { FrontEnd, GrpcServices } from '../../core/front-end.ts'
+import type { BackupGroup, SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
+import type { CallTypes } from '../../rpc/typed-service.ts'
 import { openBackupRecorder } from '../backup/last-backup.ts'
-import { describeMember } from '../status/describe-member.ts'
-import { administrationRules } from './access-rules.ts'
-import { accessMethods } from './access-service.ts'
-import { adminMethods } from './admin-service.ts'
-import { clientsMethods } from './clients-service.ts'
-import { clusterRules } from './cluster-service.ts'
-import { administrationOperations } from './cluster-wide.ts'
+import { accessService } from './access-service.ts'
+import { adminService } from './admin-service.ts'
+import { clientsService } from './clients-service.ts'
 import { openGrowth } from './growth.ts'
-import { membersMethods } from './members-service.ts'
+import { membersService } from './members-service.ts'
 import { MemberMonitor } from './monitor.ts'
-import { queryMethods } from './query-service.ts'
-import { quotasMethods } from './quotas-service.ts'
-import { settingsMethods, withSettings } from './settings-service.ts'
-import { snapshotMethods } from './snapshot-service.ts'
-import { storageMethods } from './storage-service.ts'
-import { transactionsMethods } from './transactions-service.ts'
+import { queryService } from './query-service.ts'
+import { quotasService } from './quotas-service.ts'
+import { settingsService } from './settings-service.ts'
+import { snapshotService } from './snapshot-service.ts'
+import { storageService } from './storage-service.ts'
+import { transactionsService } from './transactions-service.ts'
 
 /** How long a backup waits for its member to apply what the group has acknowledged. */
 const CATCH_UP_MS_MAX = 10_000
 
-const SERVICES = [
-  'Admin',
-  'Members',
-  'Snapshots',
-  'Query',
-  'Quotas',
-  'Clients',
-  'Storage',
-  'Transactions',
-  'Access',
-  'Settings',
-  'Cluster',
-  'Monitor',
-]
-
 export function adminFrontEnd(core: Core): FrontEnd {
-  const { admin, broker } = core
   const growth = openGrowth(core)
   const monitor = new MemberMonitor(core)
-  const ownGroup = [
-    ...adminMethods(
-      admin.broker,
-      () => describeMember(core.facts()),
-      () => withSettings(core.process.effectiveConfig(), broker.machine),
-      core.process.metrics,
-    ),
-    ...clientsMethods(admin.clients),
-    ...storageMethods(admin.storage),
-    ...transactionsMethods(admin.transactions),
-    ...accessMethods(admin.access),
-    ...settingsMethods(admin.settings),
-    ...queryMethods(core.queries.admin),
-    ...membersMethods(admin.members),
+  const serve = <Calls extends CallTypes>(service: AdminService<Calls>): GrpcServices =>
+    grpcService(service, bindHandlers(service, core.calls), core)
+  const services = [
+    serve(adminService(core)),
+    serve(membersService(core)),
+    serve(backupService(core)),
+    serve(queryService(core)),
+    serve(quotasService(core)),
+    serve(clientsService(core)),
+    serve(storageService(core)),
+    serve(transactionsService(core)),
+    serve(accessService(core)),
+    serve(settingsService(core)),
+    serve(growth.service),
+    serve(monitor.service),
   ]
   return {
     grpc: {
-      names: SERVICES.map((name) => `dledger.v1.${name}`),
-      methods: [
-        ...clusterWide(ownGroup, administrationOperations(), core),
-        ...quotasMethods(core),
-        ...growth.methods,
-        ...monitor.methods,
-        ...backupMethods(core),
-      ],
-      rules: new Map([...administrationRules(broker.machine), ...clusterRules()]),
+      names: services.flatMap(({ names }) => names),
+      methods: services.flatMap(({ methods }) => methods),
+      rules: new Map(services.flatMap(({ rules }) => [...rules])),
       statusPaths: ['/dledger.v1.Admin/DescribeMember'],
     },
     catalogChanged: () => monitor.catalogChanged(),
@@ -77,7 +53,7 @@ export function adminFrontEnd(core: Core): FrontEnd {
   }
 }
 
-function backupMethods(core: Core): readonly Method[] {
+function backupService(core: Core): AdminService<SnapshotCalls> {
   const { admin, broker, storage, members, links, calls, clock, logger } = core
   const { identity } = storage.identity
   // A follower's log time stands still while the group is idle.
@@ -86,7 +62,7 @@ function backupMethods(core: Core): readonly Method[] {
     [{ name: identity.group, members: members.members }, ...links.directory.groups.values()]
       .filter(({ name }, at) => at === 0 || name !== identity.group)
       .map((group) => ({ name: group.name, endpoints: group.members.map(({ client }) => client) }))
-  return snapshotMethods(
+  return snapshotService(
     {
       freeze: () => broker.log.states.freeze(),
       log: storage.log,

@@ -3,17 +3,15 @@ import { GrowthAdmin } from '../growth/growth-admin.ts'
 import { type GroupFacts, LeaderSteps } from '../growth/leader-steps.ts'
 import { probePeerPort } from '../growth/peer-probe.ts'
 import { watchRemoval } from '../growth/removal-watch.ts'
-import { clusterMethods } from './cluster-service.ts'
+import { clusterService } from './cluster-service.ts'
 import type { MemberFacts } from '../status/describe-member.ts'
 import { readRestoredStateTime } from '../../dledger/membership/restore-record.ts'
 import type { LedgersView } from '../../broker/machine/ledger/view.ts'
 import type { Core } from '../../core/core.ts'
-import type { Method } from '../../rpc/service.ts'
 import { SettingsOperations } from '../../broker/settings/settings-operations.ts'
 
 export interface MemberGrowth {
-  /** The methods of `dledger.v1.Cluster`. */
-  readonly methods: readonly Method[]
+  readonly service: ReturnType<typeof clusterService>
   /** Watches for this group's removal and for new topics. After `stop`, it may not resolve until the broker closes. */
   run(stop: AbortSignal): Promise<unknown>
 }
@@ -47,7 +45,7 @@ export function openGrowth(core: Core): MemberGrowth {
   const admin = new GrowthAdmin({ ownGroup, steps, calls: links.calls, clock, probePeer })
   const forwards = { view: broker.machine, now: () => broker.now(), isLeading: watch.isLeading, logger }
   return {
-    methods: clusterMethods(admin),
+    service: clusterService(admin),
     run: (stop) => Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]),
   }
 }

@@ -1,32 +1,41 @@
-/** `dledger.v1.Monitor`: the gRPC binding of the monitor, and its access rules. */
+/** The methods of `dledger.v1.Monitor`: the status, history and events of the cluster. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onCluster, onEvery, onGroup, onTopic } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
-import { type AccessRules, typedRules } from '../../auth/rule.ts'
+import type { AdminService } from '../../core/admin-method.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { MonitorCalls } from '../../rpc/generated/monitor-types.ts'
-import type { CallContext, Method } from '../../rpc/service.ts'
-import { typedService } from '../../rpc/typed-service.ts'
+import type { CallContext } from '../../rpc/service.ts'
 import type { Monitor } from '../monitor/monitor.ts'
 import { visibleStatus } from '../status/status-visibility.ts'
 
-const SERVICE = 'dledger.v1.Monitor'
+const STATUS = {
+  requires: () => [onCluster('Get')],
+  audit: null,
+  filter: null,
+  limits: {},
+  target: 'cluster',
+  merge: null,
+  console: 'exposed',
+  isStatus: true,
+} as const
 
-/** The methods for the client port. They belong behind the access guard. */
-export function monitorMethods(monitor: Monitor, access: AccessControl): readonly Method[] {
-  return typedService<MonitorCalls>(SERVICE, {
-    GetStatus: (context) => monitor.status(filterOf(access, context)),
-    GetHistory: (_context, { sinceMs }) => monitor.history(sinceMs),
-    ListEvents: (_context, request) => monitor.events(request),
-  })
-}
-
-/** The same permission as for `DescribeMember`. */
-export function monitorRules(): AccessRules {
-  const rule = { requires: () => [onCluster('Get')], isStatus: true }
-  return typedRules<MonitorCalls>(SERVICE, { GetStatus: rule, GetHistory: rule, ListEvents: rule })
+export function monitorService(monitor: Monitor, access: AccessControl): AdminService<MonitorCalls> {
+  const note = 'The response has no names of topics, groups or users.'
+  return {
+    name: 'dledger.v1.Monitor',
+    methods: {
+      GetStatus: {
+        ...STATUS,
+        note: 'Findings name only the topics and groups with List/Get.',
+        run: (_request, context) => monitor.status(filterOf(access, context)),
+      },
+      GetHistory: { ...STATUS, note, run: ({ sinceMs }) => monitor.history(sinceMs) },
+      ListEvents: { ...STATUS, note, run: (request) => monitor.events(request) },
+    },
+  }
 }
 
 /** A member's status as a normal user sees it. Without a caller, no name is shown. */

@@ -1,6 +1,6 @@
 /** Wires the monitor and its sampler to an open member. */
 import { randomUUID } from 'node:crypto'
-import { monitorMethods } from './monitor-service.ts'
+import { monitorService } from './monitor-service.ts'
 import { Monitor, type MonitorOptions } from '../monitor/monitor.ts'
 import { startSampler } from '../monitor/sampler.ts'
 import { TotalLag } from '../monitor/total-lag.ts'
@@ -12,10 +12,9 @@ import type { Core } from '../../core/core.ts'
 import { openClient } from '../../rpc/client.ts'
 import type { AdminCalls, CatalogSummary, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { codecOf } from '../../rpc/protos.ts'
-import type { Method } from '../../rpc/service.ts'
 
 export class MemberMonitor {
-  readonly methods: readonly Method[]
+  readonly service: ReturnType<typeof monitorService>
   readonly #core: Core
   readonly #monitor: Monitor
   readonly #instance = randomUUID()
@@ -47,7 +46,7 @@ export class MemberMonitor {
       journal: process.journal,
       clock,
     })
-    this.methods = monitorMethods(this.#monitor, access)
+    this.service = monitorService(this.#monitor, access)
   }
 
   catalogChanged(): void {

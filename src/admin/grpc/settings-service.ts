@@ -1,35 +1,49 @@
-/** `dledger.v1.Settings`: the gRPC binding of settings and quotas, and who may call it. */
-import { type AccessRules, typedRules } from '../../auth/rule.ts'
+/** The methods of `dledger.v1.Settings`: settings and quotas that change online. */
 import { settingName } from '../../base/attributes/setting-values.ts'
 import { SETTINGS } from '../../base/attributes/settings.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { EffectiveValue } from '../../config/effective-config.ts'
+import type { AdminService } from '../../core/admin-method.ts'
+import type { Core } from '../../core/core.ts'
 import type { ConfigEntry } from '../../rpc/generated/admin-types.ts'
 import type { SettingsCalls } from '../../rpc/generated/settings-types.ts'
-import type { Method } from '../../rpc/service.ts'
-import { typedService } from '../../rpc/typed-service.ts'
-import type { SettingsAdmin } from '../settings/settings-admin.ts'
+import { changeSettings, listSettings, previewSettings } from '../cluster/settings.ts'
 
-/** The methods for the client port. */
-export function settingsMethods(settings: SettingsAdmin): readonly Method[] {
-  return typedService<SettingsCalls>('dledger.v1.Settings', {
-    List: (_context, request) => settings.list(request),
-    Preview: (_context, request) => settings.preview(request),
-    Change: (_context, request) => settings.change(request),
-  })
-}
+/** Even the reads need a super user, because their answers name users and topics. */
+const SUPER_USER = {
+  requires: 'superUser',
+  filter: null,
+  limits: {},
+  target: 'group',
+  console: 'exposed',
+} as const
 
-/** A change can delete the messages of every topic and lift any quota, and the answers name users and topics. */
-export function settingsRules(): AccessRules {
-  return typedRules<SettingsCalls>('dledger.v1.Settings', {
-    List: { requires: 'superUser' },
-    Preview: { requires: 'superUser' },
-    Change: {
-      requires: 'superUser',
-      change: ({ changes }) =>
-        changes.map((one) => `${settingName(one)}: ${one.value ?? 'unset'}`).join('; '),
+export function settingsService({ admin }: Core): AdminService<SettingsCalls> {
+  return {
+    name: 'dledger.v1.Settings',
+    methods: {
+      List: {
+        ...SUPER_USER,
+        audit: null,
+        merge: listSettings,
+        run: (request) => admin.settings.list(request),
+      },
+      Preview: {
+        ...SUPER_USER,
+        audit: null,
+        merge: previewSettings,
+        run: (request) => admin.settings.preview(request),
+      },
+      Change: {
+        ...SUPER_USER,
+        note: 'A change can delete the messages of every topic and lift any quota.',
+        audit: ({ changes }) =>
+          changes.map((one) => `${settingName(one)}: ${one.value ?? 'unset'}`).join('; '),
+        merge: changeSettings,
+        run: (request) => admin.settings.change(request),
+      },
     },
-  })
+  }
 }
 
 /** A member's configuration, in which the keys that are set through the log have that value. */

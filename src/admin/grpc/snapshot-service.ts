@@ -1,16 +1,13 @@
-/** `dledger.v1.Snapshots` on every member: backups while it runs, one at a time, and the time of the last one. */
-import { broken } from '../../base/assert.ts'
+/** The methods of `dledger.v1.Snapshots`: backups of a running member, one at a time, and the time of the last one. */
+import { onCluster } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { AdminService } from '../../core/admin-method.ts'
 import type {
   BackupGroup,
   CopyRequest,
-  RecordBackupRequest,
+  SnapshotCalls,
   SnapshotPart,
 } from '../../rpc/generated/snapshot-types.ts'
-import { type CallDefinition, callsOf } from '../../rpc/protos.ts'
-import type { FlowMethod, Method } from '../../rpc/service.ts'
-import { failureOf } from '../../rpc/status.ts'
-import { unaryMethod } from '../../rpc/typed-service.ts'
 import { copyCommitted, type SavedMember, saveRunning, type WriteChunks } from '../backup/snapshot-online.ts'
 
 /** The fail-stop boundary of the replicated log. */
@@ -30,64 +27,74 @@ export interface BackedUpGroup {
   readonly record: (savedAtMs: number) => Promise<boolean>
 }
 
-/** The methods for the client port. A backup only reads storage, so all of it runs behind `boundary`. */
-export function snapshotMethods(
+const BACKUP = {
+  requires: () => [onCluster('Backup')],
+  note: 'A backup contains all secrets, so `All` does not grant this action, although it denies it.',
+  filter: null,
+  limits: {},
+  target: 'group',
+  merge: null,
+  console: 'hidden',
+} as const
+
+/** A backup only reads storage, so all of it runs behind `boundary`. */
+export function snapshotService(
   member: SavedMember,
   boundary: Boundary,
   group: BackedUpGroup,
-): readonly Method[] {
+): AdminService<SnapshotCalls> {
   let isSaving = false
-  const backupMethod = (
-    name: string,
-    save: (request: object, write: WriteChunks) => Promise<void>,
-  ): Method => {
-    const { path, request, response } = definitionOf(name)
-    const handle: FlowMethod = async (_context, bytes, flow) => {
-      if (isSaving) {
-        throw failureOf(
-          new BrokerError('BUSY', 'a backup of this member is already in progress; try again later'),
-        )
-      }
+  const exclusively =
+    <Request>(save: (request: Request, write: WriteChunks) => Promise<void>) =>
+    async (request: Request, send: (part: SnapshotPart) => Promise<boolean>): Promise<void> => {
+      if (isSaving)
+        throw new BrokerError('BUSY', 'a backup of this member is already in progress; try again later')
       isSaving = true
       try {
-        await save(request.decode(bytes), (chunks) =>
-          flow.send(response.encode({ data: Buffer.concat(chunks) } satisfies SnapshotPart)),
-        )
-      } catch (error) {
-        throw error instanceof BrokerError ? failureOf(error) : error
+        await save(request, (chunks) => send({ data: Buffer.concat(chunks) }))
       } finally {
         isSaving = false
       }
     }
-    return { type: 'flow', path, handle }
+  return {
+    name: 'dledger.v1.Snapshots',
+    methods: {
+      Save: {
+        ...BACKUP,
+        audit: () => 'backup',
+        stream: exclusively(async (_request, write) => {
+          // A member that cannot catch up is saved as it is: it may be the last one.
+          if (group.hasLeader()) await group.caughtUp().catch(ignoreRefusal)
+          await boundary.guard(saveRunning)(member, write)
+        }),
+      },
+      Copy: {
+        ...BACKUP,
+        audit: () => 'backup',
+        stream: exclusively(async ({ group: wanted, after }: CopyRequest, write) => {
+          if (wanted !== '' && wanted !== member.identity.group) {
+            throw new BrokerError(
+              'BAD_REQUEST',
+              `this member belongs to broker group ${member.identity.group}`,
+            )
+          }
+          await group.caughtUp()
+          await boundary.guard(copyCommitted)(member, after ?? undefined, group.now, write)
+        }),
+      },
+      ListGroups: { ...BACKUP, audit: null, target: 'member', run: async () => ({ groups: group.groups() }) },
+      Record: {
+        ...BACKUP,
+        audit: () => 'backup time',
+        run: async ({ clusterId, savedAtMs }) => {
+          if (clusterId !== member.identity.clusterId) {
+            throw new BrokerError('ILLEGAL_OPERATION', 'the backup is of a group with another cluster id')
+          }
+          return { recorded: await group.record(savedAtMs) }
+        },
+      },
+    },
   }
-  return [
-    backupMethod('Save', async (_request, write) => {
-      // A member that cannot catch up is saved as it is: it may be the last one.
-      if (group.hasLeader()) await group.caughtUp().catch(ignoreRefusal)
-      await boundary.guard(saveRunning)(member, write)
-    }),
-    backupMethod('Copy', async (request, write) => {
-      const { group: wanted, after } = request as CopyRequest
-      if (wanted !== '' && wanted !== member.identity.group) {
-        throw new BrokerError('BAD_REQUEST', `this member belongs to broker group ${member.identity.group}`)
-      }
-      await group.caughtUp()
-      await boundary.guard(copyCommitted)(member, after ?? undefined, group.now, write)
-    }),
-    unaryMethod(definitionOf('ListGroups'), () => Promise.resolve({ groups: group.groups() })),
-    unaryMethod(definitionOf('Record'), async (_context, request) => {
-      const { clusterId, savedAtMs } = request as RecordBackupRequest
-      if (clusterId !== member.identity.clusterId) {
-        throw new BrokerError('ILLEGAL_OPERATION', 'the backup is of a group with another cluster id')
-      }
-      return { recorded: await group.record(savedAtMs) }
-    }),
-  ]
-}
-
-function definitionOf(name: string): CallDefinition {
-  return callsOf('dledger.v1.Snapshots')[name] ?? broken('the service has the call', { name })
 }
 
 function ignoreRefusal(error: unknown): void {

@@ -1,14 +1,38 @@
-/** `dledger.v1.Storage`: the gRPC binding of purges and compaction. */
+/** The methods of `dledger.v1.Storage`: purges and compaction. */
+import { onCluster, onTopic } from '../../auth/permission.ts'
+import type { AdminService } from '../../core/admin-method.ts'
+import type { Core } from '../../core/core.ts'
+import { TOPIC } from '../../rpc/checks/field-limits.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
-import type { Method } from '../../rpc/service.ts'
-import { typedService } from '../../rpc/typed-service.ts'
-import type { StorageOperations } from '../storage-operations.ts'
+import { compact, planCompaction, purgeTopic } from '../cluster/storage.ts'
 
-/** The methods for the client port. */
-export function storageMethods(storage: StorageOperations): readonly Method[] {
-  return typedService<StorageCalls>('dledger.v1.Storage', {
-    PurgeTopic: (_context, request) => storage.purgeTopic(request),
-    PlanCompaction: async (_context, request) => ({ plans: [await storage.planCompaction(request)] }),
-    Compact: (_context, request) => storage.compact(request),
-  })
+const STORAGE = { filter: null, target: 'group', console: 'hidden' } as const
+const COMPACTION = { ...STORAGE, requires: () => [onCluster('Update')], limits: {} }
+
+export function storageService({ admin }: Core): AdminService<StorageCalls> {
+  return {
+    name: 'dledger.v1.Storage',
+    methods: {
+      PurgeTopic: {
+        ...STORAGE,
+        requires: ({ name }) => [onTopic(name, 'Delete')],
+        audit: ({ name, dryRun }) => `Topic:${name}${dryRun ? ' dry run' : ''}`,
+        limits: { name: TOPIC },
+        merge: purgeTopic,
+        run: (request) => admin.storage.purgeTopic(request),
+      },
+      PlanCompaction: {
+        ...COMPACTION,
+        audit: null,
+        merge: planCompaction,
+        run: async (request) => ({ plans: [await admin.storage.planCompaction(request)] }),
+      },
+      Compact: {
+        ...COMPACTION,
+        audit: ({ target }) => `Log up to ${target}`,
+        merge: compact,
+        run: (request) => admin.storage.compact(request),
+      },
+    },
+  }
 }

@@ -1,29 +1,66 @@
-/** `dledger.v1.Transactions`: the gRPC binding of transaction administration. */
+/** The methods of `dledger.v1.Transactions`: open transactions. */
+import { onEvery, onSome, onTopic, lookedUp, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { parseTransactionId } from '../../broker/machine/index.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import type { HalfMessage } from '../../broker/transaction/transaction-admin.ts'
+import type { AdminService } from '../../core/admin-method.ts'
+import type { Core } from '../../core/core.ts'
 import type { Message } from '../../rpc/generated/apache-definition.ts'
 import { Encoding } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { codecOf } from '../../rpc/protos.ts'
-import type { Method } from '../../rpc/service.ts'
 import type { TransactionDetail, TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
-import { typedService } from '../../rpc/typed-service.ts'
-import type { TransactionOperations } from '../transaction-operations.ts'
+import { endTransaction, listTransactions, showTransaction } from '../cluster/transactions.ts'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 
-/** The methods for the client port. */
-export function transactionsMethods(transactions: TransactionOperations): readonly Method[] {
-  return typedService<TransactionsCalls>('dledger.v1.Transactions', {
-    List: (_context, request) => transactions.list(request),
-    Show: async (_context, request) => detail(await transactions.show(ownId(request))),
-    End: async (_context, request) => {
-      await transactions.end(ownId(request))
-      return {}
+const TRANSACTIONS = { filter: null, limits: {}, console: 'exposed' } as const
+const BY_ID = {
+  ...TRANSACTIONS,
+  target: 'group',
+  note: 'An id of no existing topic needs the permission on every topic.',
+} as const
+
+export function transactionsService({ admin, broker }: Core): AdminService<TransactionsCalls> {
+  // The id contains the id of its topic, which is never reused, and the leader checks that the two belong together.
+  const onItsTopic = (transactionId: string, ...actions: Permission['actions']): Permission => {
+    // The group that owns the transaction checks its topic, when it gets the id without the group's name.
+    if (groupOfHandle(transactionId) !== undefined) return onSome('Topic', ...actions)
+    const id = parseTransactionId(transactionId)
+    const topic = id && broker.machine.topicById(id.topicId)?.name
+    return topic === undefined ? onEvery('Topic', ...actions) : lookedUp(onTopic(topic, ...actions))
+  }
+  return {
+    name: 'dledger.v1.Transactions',
+    methods: {
+      List: {
+        ...TRANSACTIONS,
+        requires: ({ topic }) => [topic === '' ? onEvery('Topic', 'Get') : onTopic(topic, 'Get')],
+        audit: null,
+        merge: listTransactions,
+        target: 'leader',
+        call: 'transactions/list',
+        runOnLeader: (request) => admin.transactions.local.list(request),
+      },
+      Show: {
+        ...BY_ID,
+        requires: ({ transactionId }) => [onItsTopic(transactionId, 'Sub', 'Get')],
+        audit: null,
+        merge: showTransaction,
+        run: async (request) => detail(await admin.transactions.show(ownId(request))),
+      },
+      End: {
+        ...BY_ID,
+        requires: ({ transactionId }) => [onItsTopic(transactionId, 'Update')],
+        audit: ({ transactionId, commit }) =>
+          `Transaction:${transactionId} ${commit ? 'commit' : 'rollback'}`,
+        merge: endTransaction,
+        run: (request) => admin.transactions.end(ownId(request)),
+      },
     },
-  })
+  }
 }
 
 /** The access rule has not checked the topic of an id that names a group, so such an id must not be served here. */

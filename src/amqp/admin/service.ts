@@ -2,15 +2,14 @@
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { onCluster } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
-import { type AccessRules, typedRules } from '../../auth/rule.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { DeclaredService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { GrpcServices } from '../../core/front-end.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeService } from '../../core/holder/home-service.ts'
 import type {
   AmqpCalls,
-  AmqpIdRequest,
   AmqpQueueList,
   AmqpSubscriptionList,
   ListAmqpBacklogsRequest,
@@ -21,7 +20,33 @@ import { failureOf } from '../../rpc/status.ts'
 import type { AmqpAdmin } from './amqp-admin.ts'
 import { seesAddress, visibleBacklogs } from './listings.ts'
 
-const SERVICE = 'dledger.v1.Amqp'
+const HOME = { filter: null, limits: {}, target: 'home', merge: null, console: 'exposed' } as const
+const READ = { ...HOME, requires: () => [onCluster('List', 'Get')], audit: null }
+const CHANGE = { ...HOME, requires: () => [onCluster('Update')] }
+const BY_ADDRESS = {
+  ...READ,
+  note: 'Links, queues and subscriptions are listed with List/Get on their topic, and temporary ones with List/Get on every topic.',
+}
+
+export const AMQP_SERVICE: DeclaredService<AmqpCalls> = {
+  name: 'dledger.v1.Amqp',
+  methods: {
+    GetSummary: READ,
+    ListConnections: READ,
+    GetConnection: {
+      ...BY_ADDRESS,
+      filter: (detail, caller) => ({
+        ...detail,
+        links: detail.links.filter(({ address }) => seesAddress(caller, address)),
+      }),
+    },
+    // `withVisibleBacklogs` filters these two lists, because rows must be removed before paging.
+    ListQueues: BY_ADDRESS,
+    ListSubscriptions: BY_ADDRESS,
+    Disconnect: { ...CHANGE, audit: ({ id }) => `AmqpConnection:${id}` },
+    DeleteSubscription: { ...CHANGE, audit: ({ id }) => `AmqpSubscription:${id}` },
+  },
+}
 
 export function amqpService(
   core: Pick<Core, 'calls' | 'access' | 'broker'>,
@@ -32,18 +57,16 @@ export function amqpService(
     calls: core.calls,
     locator,
     open,
-    service: SERVICE,
+    service: AMQP_SERVICE,
     protocol: 'AMQP',
     readId: 148,
     changeId: 149,
-    changing: ['Disconnect', 'DeleteSubscription'],
-    rules: amqpRules(),
   })
   return { ...service, methods: service.methods.map((method) => withVisibleBacklogs(method, core)) }
 }
 
 function withVisibleBacklogs(method: Method, { access, broker }: Pick<Core, 'access' | 'broker'>): Method {
-  const { ListQueues, ListSubscriptions } = callsOf(SERVICE)
+  const { ListQueues, ListSubscriptions } = callsOf(AMQP_SERVICE.name)
   const call = [ListQueues, ListSubscriptions].find((one) => one?.path === method.path)
   if (call === undefined || method.type !== 'unary') return method
   const handle: typeof method.handle = async (context, bytes) => {
@@ -69,28 +92,4 @@ function withVisibleBacklogs(method: Method, { access, broker }: Pick<Core, 'acc
     }
   }
   return { ...method, handle }
-}
-
-/** As for other clients, these need the cluster. docs/reference/permissions.md has the same table. */
-export function amqpRules(): AccessRules {
-  const reading = { requires: () => [onCluster('List', 'Get')] }
-  const changing = (kind: string) => ({
-    requires: () => [onCluster('Update')],
-    change: ({ id }: AmqpIdRequest) => `${kind}:${id}`,
-  })
-  return typedRules<AmqpCalls>(SERVICE, {
-    GetSummary: reading,
-    ListConnections: reading,
-    GetConnection: {
-      ...reading,
-      filter: (detail, caller) => ({
-        ...detail,
-        links: detail.links.filter(({ address }) => seesAddress(caller, address)),
-      }),
-    },
-    ListQueues: reading,
-    ListSubscriptions: reading,
-    Disconnect: changing('AmqpConnection'),
-    DeleteSubscription: changing('AmqpSubscription'),
-  })
 }

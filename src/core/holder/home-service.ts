@@ -1,6 +1,5 @@
 /** An administrative gRPC service whose requests go unchanged to the leader of the home group. */
 import type { HomeAdmin } from '../../admin/home-admin.ts'
-import type { AccessRules } from '../../auth/rule.ts'
 import { BYTES, struct, TEXT } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Call } from '../../routing/calls/call.ts'
@@ -8,8 +7,10 @@ import type { Calls } from '../../routing/calls/calls.ts'
 import { codecOf, BYTES as RAW } from '../../routing/calls/codecs.ts'
 import { callsOf } from '../../rpc/protos.ts'
 import type { Method } from '../../rpc/service.ts'
-import { failureOf } from '../../rpc/status.ts'
+import { withGrpcErrors } from '../../rpc/status.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
+import { grpcService } from '../admin-binding.ts'
+import type { DeclaredService } from '../admin-method.ts'
 import type { GrpcServices } from '../front-end.ts'
 import type { GroupLocator } from './group-locator.ts'
 
@@ -18,13 +19,11 @@ export interface HomeServiceOptions<Service extends CallTypes> {
   readonly locator: Pick<GroupLocator, 'at'>
   /** Called at the first request that this member answers. */
   readonly open: () => Promise<HomeAdmin<Service>>
-  readonly service: string
+  readonly service: DeclaredService<Service>
   readonly protocol: string
   /** The ids of its two calls between members. */
   readonly readId: number
   readonly changeId: number
-  readonly changing: readonly (keyof Service)[]
-  readonly rules: AccessRules
 }
 
 /** The name of a method, and its protobuf request. The reply is its protobuf response. */
@@ -35,10 +34,10 @@ interface Relayed {
 
 /** Also serves the calls of other members, so call it once for a service. */
 export function homeService<Service extends CallTypes>(options: HomeServiceOptions<Service>): GrpcServices {
-  const { calls, locator, open, service, protocol, changing, rules } = options
+  const { calls, locator, open, service, protocol } = options
   const { read, change } = relayCalls(options)
   let own: Promise<HomeAdmin<Service>> | undefined
-  const definitions = new Map(Object.entries(callsOf(service)))
+  const definitions = new Map(Object.entries(callsOf(service.name)))
   const answer = async ({ method, request }: Relayed): Promise<Uint8Array> => {
     const definition = definitions.get(method)
     if (definition === undefined)
@@ -54,17 +53,15 @@ export function homeService<Service extends CallTypes>(options: HomeServiceOptio
     ([method, { path }]): Method => ({
       type: 'unary',
       path,
-      async handle({ signal }, request) {
-        const call = changing.includes(method) ? change : read
-        try {
-          return await locator.at((group) => calls.toLeader(call, { method, request }, { group, signal }))
-        } catch (error) {
-          throw error instanceof BrokerError ? failureOf(error) : error
-        }
+      handle({ signal }, request) {
+        const call = service.methods[method]?.audit === null ? read : change
+        return withGrpcErrors(
+          locator.at((group) => calls.toLeader(call, { method, request }, { group, signal })),
+        )
       },
     }),
   )
-  return { names: [service], methods, rules }
+  return grpcService(service, methods)
 }
 
 function relayCalls({

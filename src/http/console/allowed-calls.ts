@@ -1,107 +1,19 @@
-/**
- * The methods that `api/rpc` serves. Receiving, membership changes, joining and backups are left out: they belong to
- * clients and to the CLI.
- */
-import type { CallName, Services } from '../api.ts'
+/** The methods that `api/rpc` serves. A `dledger.v1` method declares its own exposure. */
+import type { ConsoleExposure, Method } from '../../rpc/service.ts'
+import type { CallName } from '../api.ts'
 
-const METHODS: { readonly [Service in keyof Services]: readonly (keyof Services[Service] & string)[] } = {
-  'apache.rocketmq.v2.Admin': [
-    'AdminSendMessage',
-    'DescribeTopicStatus',
-    'DescribeSubscription',
-    'ListSubscription',
-    'QueryTimeSpan',
-  ],
-  'apache.rocketmq.v2.MessagingService': ['QueryRoute', 'SendMessage', 'RecallMessage'],
-  'dledger.v1.Access': [
-    'CreateUser',
-    'UpdateUser',
-    'DeleteUser',
-    'GetUser',
-    'ListUsers',
-    'SetPolicy',
-    'DeletePolicy',
-    'ListPolicies',
-  ],
-  'dledger.v1.Admin': [
-    'DescribeMember',
-    'DescribeConfig',
-    'CreateTopic',
-    'UpdateTopic',
-    'DeleteTopic',
-    'ListTopics',
-    'DescribeTopic',
-    'StartForward',
-    'StopForward',
-    'ListForwards',
-    'CreateGroup',
-    'UpdateGroup',
-    'DeleteGroup',
-    'ListGroups',
-    'DescribeGroup',
-    'ResetOffsets',
-    'RedriveDeadLetters',
-    'RedriveSelectedDeadLetters',
-  ],
-  'dledger.v1.Amqp': [
-    'GetSummary',
-    'ListConnections',
-    'GetConnection',
-    'ListQueues',
-    'ListSubscriptions',
-    'Disconnect',
-    'DeleteSubscription',
-  ],
-  'dledger.v1.Clients': ['List', 'Stack', 'Verify', 'Reconnect'],
-  'dledger.v1.Cluster': ['List'],
-  'dledger.v1.Ledger': [
-    'Append',
-    'ReadPage',
-    'Status',
-    'CreateLedger',
-    'DeleteLedger',
-    'ListLedgers',
-    'Trim',
-  ],
-  'dledger.v1.Members': ['List', 'Transfer'],
-  'dledger.v1.Monitor': ['GetStatus', 'GetHistory', 'ListEvents'],
-  'dledger.v1.Mqtt': [
-    'GetSummary',
-    'ListSessions',
-    'GetSession',
-    'ListFilters',
-    'ListRetained',
-    'GetRetained',
-    'Disconnect',
-    'DeleteSession',
-    'DeleteRetained',
-  ],
-  'dledger.v1.Query': [
-    'CountDelayedMessages',
-    'ListDelayedMessages',
-    'GetMessage',
-    'QueryMessages',
-    'BrowseMessages',
-    'TraceMessage',
-  ],
-  'dledger.v1.Quotas': ['List'],
-  'dledger.v1.Settings': ['List', 'Preview', 'Change'],
-  'dledger.v1.Transactions': ['List', 'Show', 'End'],
-}
-
-const ALLOWED: ReadonlySet<string> = new Set(
-  Object.entries(METHODS).flatMap(([service, methods]) => methods.map((method) => `${service}/${method}`)),
-)
-
-/** Whether the page may call this method directly. */
-export function isAllowedCall(name: string): name is CallName {
-  return ALLOWED.has(name)
-}
-
-/** The calls and views whose request contains a message body. */
-export const SENDING: ReadonlySet<string> = new Set([
-  'send',
-  'apache.rocketmq.v2.Admin/AdminSendMessage',
-  'apache.rocketmq.v2.MessagingService/SendMessage',
-  'dledger.v1.Ledger/Append',
+const APACHE_CALLS: ReadonlyMap<string, ConsoleExposure> = new Map<CallName, ConsoleExposure>([
+  ['apache.rocketmq.v2.Admin/AdminSendMessage', 'sending'],
+  ['apache.rocketmq.v2.Admin/DescribeTopicStatus', 'exposed'],
+  ['apache.rocketmq.v2.Admin/DescribeSubscription', 'exposed'],
+  ['apache.rocketmq.v2.Admin/ListSubscription', 'exposed'],
+  ['apache.rocketmq.v2.Admin/QueryTimeSpan', 'exposed'],
+  ['apache.rocketmq.v2.MessagingService/QueryRoute', 'exposed'],
+  ['apache.rocketmq.v2.MessagingService/SendMessage', 'sending'],
+  ['apache.rocketmq.v2.MessagingService/RecallMessage', 'exposed'],
 ])
+
+/** The exposure of the method `service/Method`, which is `hidden` for an unknown name. */
+export function exposureOf(name: string, methods: readonly Method[]): ConsoleExposure {
+  return APACHE_CALLS.get(name) ?? methods.find(({ path }) => path === `/${name}`)?.console ?? 'hidden'
+}

@@ -7,7 +7,7 @@ import { joinEndpoint } from '../../config/config.ts'
 import type { View } from '../api.ts'
 import { NOT_FOUND_TEXT } from '../metrics-endpoint.ts'
 import { VIEWS } from '../views/registry.ts'
-import { isAllowedCall, SENDING } from './allowed-calls.ts'
+import { exposureOf } from './allowed-calls.ts'
 import { ApiError, apiErrorOf } from './api-error.ts'
 import { crossSiteRefusal, exposureRefusal, type Visit, visitOf } from './exposure.ts'
 import { parseWith, readJson, toJson } from './json.ts'
@@ -53,13 +53,18 @@ export function createApp(options: ConsoleOptions, views: readonly View[] = VIEW
   app.delete('/api/session', (c) => changed(c, signIn.signOut(c.var.visit)))
   app.post('/api/rpc/:service/:method', (c) => {
     const name = `${c.req.param('service')}/${c.req.param('method')}`
-    if (!isAllowedCall(name)) throw unknownRoute()
-    return gateway.run(c, bodyBytesMax(name), (rpc, body) => rpc.callJson(name, body))
+    const backend = options.backend()
+    // Only an open member knows its methods. The gateway checks the session before it gives the reason.
+    if (typeof backend === 'string')
+      return gateway.run(c, SEND_BYTES_MAX, () => Promise.reject(new ApiError(503, 'CLOSED', backend)))
+    const exposure = exposureOf(name, backend.methods)
+    if (exposure === 'hidden') throw unknownRoute()
+    return gateway.run(c, bodyBytesMax(exposure === 'sending'), (rpc, body) => rpc.callJson(name, body))
   })
   app.post('/api/view/:name{.+}', (c) => {
     const view = views.find(({ name }) => name === c.req.param('name'))
     if (view === undefined) throw unknownRoute()
-    return gateway.run(c, bodyBytesMax(view.name), (rpc, body) =>
+    return gateway.run(c, bodyBytesMax(view.name === 'send'), (rpc, body) =>
       view.run(rpc, parseWith(view.request, body), c.var.signal),
     )
   })
@@ -175,8 +180,8 @@ class Gateway {
   }
 }
 
-function bodyBytesMax(name: string): number {
-  return SENDING.has(name) ? SEND_BYTES_MAX : BODY_BYTES_MAX
+function bodyBytesMax(hasMessage: boolean): number {
+  return hasMessage ? SEND_BYTES_MAX : BODY_BYTES_MAX
 }
 
 function unknownRoute(): ApiError {

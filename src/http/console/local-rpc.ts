@@ -8,7 +8,7 @@ import { encodeExactly } from './json.ts'
 
 const CLIENT_ID = 'dledger-console'
 
-const definitions = new Map<CallName, CallDefinition | undefined>()
+const definitions = new Map<string, CallDefinition | undefined>()
 
 /** One HTTP request as the methods see it. */
 export interface LocalCaller extends Pick<CallContext, 'peer' | 'localAddress' | 'deadlineMono'> {
@@ -39,7 +39,7 @@ export class LocalRpc implements Rpc {
   }
 
   /** The same for a request that comes from the page as JSON. */
-  callJson(name: CallName, body: unknown): Promise<object> {
+  callJson(name: string, body: unknown): Promise<object> {
     return this.#unary(name, (call) => encodeExactly(call, body))
   }
 
@@ -64,7 +64,7 @@ export class LocalRpc implements Rpc {
   }
 
   async #unary(
-    name: CallName,
+    name: string,
     encode: (call: CallDefinition) => Buffer,
     signal?: AbortSignal,
   ): Promise<object> {
@@ -81,7 +81,7 @@ export class LocalRpc implements Rpc {
     }
   }
 
-  #find(name: CallName): { method: Method; definition: CallDefinition } {
+  #find(name: string): { method: Method; definition: CallDefinition } {
     const [service = '', methodName = ''] = name.split('/')
     if (!definitions.has(name)) definitions.set(name, callsOf(service)[methodName])
     const definition = definitions.get(name)

@@ -19,10 +19,10 @@ import type {
 } from '../../rpc/generated/ledger-types.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import { type CallContext, type Flow, GrpcFailure, type Method, type UnaryMethod } from '../../rpc/service.ts'
-import { brokerErrorOf } from '../../rpc/status.ts'
+import { brokerErrorOf, withGrpcErrors } from '../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
 import type { LedgersView } from '../../broker/machine/ledger/view.ts'
-import { type LedgerService, retentionOf, withGrpcErrors } from '../service.ts'
+import { type LedgerService, retentionOf } from '../service.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
 import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'
 

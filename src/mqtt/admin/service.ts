@@ -1,16 +1,42 @@
 /** `dledger.v1.Mqtt` on the client port. Each request goes unchanged to the leader of the home group. */
 import { onCluster, onEvery, onTopic, type Permission } from '../../auth/permission.ts'
-import { type AccessRules, typedRules } from '../../auth/rule.ts'
 import type { Action } from '../../base/access/access.ts'
 import { firstLevelOf } from '../../base/mqtt/names.ts'
+import type { DeclaredService } from '../../core/admin-method.ts'
 import type { GrpcServices } from '../../core/front-end.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeService } from '../../core/holder/home-service.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
-import type { MqttCalls, MqttSessionRequest } from '../../rpc/generated/mqtt-types.ts'
+import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import type { MqttAdmin } from './mqtt-admin.ts'
 
-const SERVICE = 'dledger.v1.Mqtt'
+const HOME = { filter: null, limits: {}, target: 'home', merge: null, console: 'exposed' } as const
+const READ = { ...HOME, requires: () => [onCluster('List', 'Get')], audit: null }
+const CHANGE = { ...HOME, requires: () => [onCluster('Update')] }
+const RETAINED = {
+  ...HOME,
+  note: 'The topic is the first level; it is every topic if that level is empty, a wildcard or contains `%`.',
+}
+
+export const MQTT_SERVICE: DeclaredService<MqttCalls> = {
+  name: 'dledger.v1.Mqtt',
+  methods: {
+    GetSummary: READ,
+    ListSessions: READ,
+    GetSession: READ,
+    ListFilters: READ,
+    // Sub does not suffice: the rules of a device may allow it fewer names than its first level has.
+    ListRetained: { ...RETAINED, requires: ({ filter }) => [onFirstLevel(filter, 'Get')], audit: null },
+    GetRetained: { ...RETAINED, requires: ({ name }) => [onFirstLevel(name, 'Get')], audit: null },
+    Disconnect: { ...CHANGE, audit: ({ clientId }) => `MqttSession:${clientId}` },
+    DeleteSession: { ...CHANGE, audit: ({ clientId }) => `MqttSession:${clientId}` },
+    DeleteRetained: {
+      ...RETAINED,
+      requires: ({ filter }) => [onFirstLevel(filter, 'Delete')],
+      audit: ({ filter, dryRun }) => `${dryRun ? 'dry run of ' : ''}MqttRetained:${filter}`,
+    },
+  },
+}
 
 export function mqttService(
   calls: Calls,
@@ -21,36 +47,10 @@ export function mqttService(
     calls,
     locator,
     open,
-    service: SERVICE,
+    service: MQTT_SERVICE,
     protocol: 'MQTT',
     readId: 138,
     changeId: 139,
-    changing: ['Disconnect', 'DeleteSession', 'DeleteRetained'],
-    rules: mqttRules(),
-  })
-}
-
-/** As for other clients, sessions need the cluster. docs/reference/permissions.md has the same table. */
-export function mqttRules(): AccessRules {
-  const reading = { requires: () => [onCluster('List', 'Get')] }
-  const changing = {
-    requires: () => [onCluster('Update')],
-    change: ({ clientId }: MqttSessionRequest) => `MqttSession:${clientId}`,
-  }
-  return typedRules<MqttCalls>(SERVICE, {
-    GetSummary: reading,
-    ListSessions: reading,
-    GetSession: reading,
-    ListFilters: reading,
-    // Sub does not suffice: the rules of a device may allow it fewer names than its first level has.
-    ListRetained: { requires: ({ filter }) => [onFirstLevel(filter, 'Get')] },
-    GetRetained: { requires: ({ name }) => [onFirstLevel(name, 'Get')] },
-    Disconnect: changing,
-    DeleteSession: changing,
-    DeleteRetained: {
-      requires: ({ filter }) => [onFirstLevel(filter, 'Delete')],
-      change: ({ filter, dryRun }) => `${dryRun ? 'dry run of ' : ''}MqttRetained:${filter}`,
-    },
   })
 }
 

@@ -31,9 +31,10 @@ export function violationOf(scan: RequestScan, request: Uint8Array): BrokerError
 }
 
 function checked(method: Method, { reply }: CheckOptions): Method {
+  if (method.limits === 'undecoded') return method
   const [, service = '', name = ''] = method.path.split('/')
   const call = callsOf(service)[name] ?? broken('a method has a definition', { path: method.path })
-  const scan = new RequestScan(call.requestShape())
+  const scan = new RequestScan(call.requestShape(), method.limits)
   const refuse = async (error: BrokerError): Promise<Uint8Array> => {
     const response = reply?.(call, error)
     if (response === undefined) throw failureOf(error)

@@ -14,7 +14,6 @@ import {
   REGISTERED_NAMES_MAX,
   REQUEST_BYTES_MAX,
   REQUEST_FIELDS_MAX,
-  SEARCH_TEXT_BYTES_MAX,
   TOPICS_MAX,
 } from '../../base/limits.ts'
 
@@ -30,6 +29,9 @@ export interface FieldLimit {
   readonly isOpenEnded: boolean
 }
 
+/** The limits that a method declares for the top-level fields of its request. */
+export type FieldLimits = Readonly<Record<string, Partial<FieldLimit> | undefined>>
+
 export const DEFAULT_LIMIT: FieldLimit = {
   bytesMax: FIELD_BYTES_MAX,
   isLenient: false,
@@ -38,40 +40,23 @@ export const DEFAULT_LIMIT: FieldLimit = {
   isOpenEnded: false,
 }
 
-const TOPIC = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_TOPIC' } as const
-const GROUP = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_GROUP' } as const
-const LEDGER = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' } as const
+export const TOPIC = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_TOPIC' } as const
+export const GROUP = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_GROUP' } as const
+export const LEDGER = { bytesMax: NAME_BYTES_MAX, code: 'ILLEGAL_LEDGER' } as const
 const FILTER = { bytesMax: FILTER_BYTES_MAX }
 /** Send validation enforces the exact limits, with an error code for each. */
 const MESSAGE_PART = { bytesMax: 4 * MESSAGE_PROPERTIES_BYTES_MAX }
 const DISPLAYED = { bytesMax: REQUEST_BYTES_MAX, isLenient: true }
 const OPEN_ENDED = { isOpenEnded: true }
 /** A position in each queue of a topic, in all broker groups. */
-const QUEUE_POSITIONS_MAX = 16_384
+export const QUEUE_POSITIONS_MAX = 16_384
 
 /** By `Message.field`, or else by `field` in any message. */
 const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial<FieldLimit>>([
   ['topic', TOPIC],
   ['topics', { ...TOPIC, itemsMax: TOPICS_MAX }],
-  ['CreateTopicRequest.name', TOPIC],
-  ['UpdateTopicRequest.name', TOPIC],
-  ['DeleteTopicRequest.name', TOPIC],
-  ['PurgeTopicRequest.name', TOPIC],
-  ['DescribeTopicRequest.name', TOPIC],
-  ['StartForwardRequest.from', TOPIC],
-  ['StartForwardRequest.to', TOPIC],
-  ['StopForwardRequest.from', TOPIC],
-  ['StopForwardRequest.to', TOPIC],
-  ['RedriveDeadLettersRequest.to', TOPIC],
-  ['RedriveSelectedDeadLettersRequest.to', TOPIC],
   ['group', GROUP],
-  ['CreateGroupRequest.name', GROUP],
-  ['UpdateGroupRequest.name', GROUP],
-  ['DeleteGroupRequest.name', GROUP],
-  ['DescribeGroupRequest.name', GROUP],
   ['ledger', LEDGER],
-  ['CreateLedgerRequest.name', LEDGER],
-  ['DeleteLedgerRequest.name', LEDGER],
   [
     'liteTopicSet',
     { itemsMax: LITE_SUBSCRIPTION_QUOTA_MAX + LITE_SUBSCRIPTION_SLACK, code: 'LITE_SUBSCRIPTION_QUOTA' },
@@ -82,8 +67,6 @@ const LIMITS: ReadonlyMap<string, Partial<FieldLimit>> = new Map<string, Partial
   ['tags', FILTER],
   ['sql', FILTER],
   ['ListMessageRequest.subscription', FILTER],
-  ['BrowseMessagesRequest.next', { itemsMax: QUEUE_POSITIONS_MAX }],
-  ['BrowseMessagesRequest.contains', { bytesMax: SEARCH_TEXT_BYTES_MAX }],
   ['scrollId', { bytesMax: 128 * QUEUE_POSITIONS_MAX }],
 
   ['systemProperties', MESSAGE_PART],

@@ -14,7 +14,7 @@ import {
   WireReader,
 } from '../../base/encoding/wire.ts'
 import type { FieldShape, MessageShape } from '../protos.ts'
-import { DEFAULT_LIMIT, type FieldLimit, fieldsMaxOf, limitOf } from './field-limits.ts'
+import { DEFAULT_LIMIT, type FieldLimit, type FieldLimits, fieldsMaxOf, limitOf } from './field-limits.ts'
 
 /** A list, or the request as a whole, has too many items. */
 export class TooManyItems extends BrokerError {}
@@ -43,9 +43,9 @@ export class RequestScan {
   #fieldCount = 0
   #visits = 0
 
-  constructor(shape: MessageShape) {
+  constructor(shape: MessageShape, declared: FieldLimits = {}) {
     this.#name = shape.name
-    this.#fields = compile(shape, DEFAULT_LIMIT, '', 1)
+    this.#fields = compile(shape, DEFAULT_LIMIT, '', 1, declared)
     this.#fieldsMax = fieldsMaxOf(shape.name)
   }
 
@@ -107,11 +107,17 @@ export class RequestScan {
   }
 }
 
-function compile(shape: MessageShape, outer: FieldLimit, prefix: string, depth: number): Fields {
+function compile(
+  shape: MessageShape,
+  outer: FieldLimit,
+  prefix: string,
+  depth: number,
+  declared?: FieldLimits,
+): Fields {
   const fields: Field[] = []
   for (const field of shape.fields) {
     const { name, number, type, isRepeated, message } = field
-    const limit = limitOf(shape.name, name, outer)
+    const limit = { ...limitOf(shape.name, name, outer), ...declared?.[name] }
     const path = prefix + name
     const inner =
       message && depth < REQUEST_DEPTH_MAX ? compile(message(), limit, `${path}.`, depth + 1) : undefined

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { AccessAdmin } from '../../../src/admin/access/access-admin.ts'
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
-import { accessMethods } from '../../../src/admin/grpc/access-service.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
 import { Aborter } from '../../../src/base/signal.ts'
@@ -165,7 +164,6 @@ describe('reads', () => {
     ])
     const results = [detail, await admin.listUsers(), await admin.listPolicies({ user: '', after: '' })]
     expect(JSON.stringify([results, sim.logger])).not.toContain('secret-')
-    expect(accessMethods(admin)).toHaveLength(8)
   })
 
   test('messages that share a log entry with a secret are delivered without it', async () => {

@@ -6,6 +6,7 @@ import { broken, InvariantError } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../../src/broker/machine/index.ts'
+import { bindHandlers } from '../../../src/core/admin-binding.ts'
 import { FailStopBoundary } from '../../../src/dledger/fail-stop-boundary.ts'
 import {
   readSnapshot,
@@ -16,7 +17,7 @@ import { type SavedMember, saveRunning } from '../../../src/admin/backup/snapsho
 import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
 import { type SavedFolder, saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
 import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
-import { snapshotMethods } from '../../../src/admin/grpc/snapshot-service.ts'
+import { snapshotService } from '../../../src/admin/grpc/snapshot-service.ts'
 import { callContext } from '../../proxy/support/facade-world.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
@@ -179,7 +180,7 @@ describe('the backup of a running member', () => {
     const stops: string[] = []
     const boundary = new FailStopBoundary(({ message }) => stops.push(message))
     sim.log.readRecords = async () => broken('records are contiguous')
-    const [save] = snapshotMethods(savedMember(sim), boundary, { hasLeader: () => false })
+    const [save] = bindHandlers(snapshotService(savedMember(sim), boundary, { hasLeader: () => false }))
     if (save?.type !== 'flow') throw new Error('a backup is a flow')
     const flow = { send: () => Promise.resolve(true), over: new AbortController().signal }
     const saving = save.handle(callContext(Infinity), Buffer.alloc(0), flow)

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
 import { drainIfRemoved } from '../../../src/admin/growth/removal-watch.ts'
-import { clusterMethods } from '../../../src/admin/grpc/cluster-service.ts'
 import { policyUpdateOf } from '../../../src/broker/catalog/policy-update.ts'
 import { encodeCommand, MESSAGE_TYPE_FIFO, plainPolicy } from '../../../src/broker/machine/index.ts'
 import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
@@ -67,7 +66,6 @@ describe('record', () => {
     const replaced = groups.map((one) => (one.name === 'b' ? { ...one, clusterId: 'other' } : one))
     await expect(world.finish(admin.record(replaced))).rejects.toThrow('already has a group named b')
     await expect(world.finish(admin.dissolve())).rejects.toThrow('has other groups')
-    expect(clusterMethods(admin).map(({ path }) => path)).toContain('/dledger.v1.Cluster/Record')
   })
 })
 

@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import { administrationRules } from '../../../src/admin/grpc/access-rules.ts'
+import { adminService } from '../../../src/admin/grpc/admin-service.ts'
 import { guard } from '../../../src/auth/guard.ts'
+import { grpcService } from '../../../src/core/admin-binding.ts'
 import { consoleEntry } from '../../../src/http/console/entry.ts'
 import { startMetricsEndpoint } from '../../../src/http/metrics-endpoint.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
@@ -57,7 +58,9 @@ export class ConsoleWorld {
     mkdirSync(join(filesDirectory, 'assets'))
     writeFileSync(join(filesDirectory, 'index.html'), '<title>console</title>')
     writeFileSync(join(filesDirectory, 'assets', 'main-1.js'), SCRIPT)
-    const methods = guard(world.#methods(), administrationRules({ topicById: () => undefined }), access)
+    const links = { ownGroup: 'a', directory: { groups: new Map() } } as never
+    const service = grpcService(adminService({} as never), world.#methods(), { links, access })
+    const methods = guard(service.methods, service.rules, access)
     const entry = consoleEntry({
       policy: () => ({
         isEnforcing: access.mode === 'enforce',

@@ -7,6 +7,7 @@ import { RequestScan } from '../../../src/rpc/checks/request-scan.ts'
 import { callsOf, codecOf, type MessageShape, serviceNames, shapeOf } from '../../../src/rpc/protos.ts'
 import { editsOf, encodeField, variantsOf, varint } from '../../fuzz/sweep/grpc-variants.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { ADMIN_METHODS } from '../../support/admin-services.ts'
 
 const ACK = 'apache.rocketmq.v2.AckMessageRequest'
 const GROUP = 'dledger.v1.UpdateGroupRequest'
@@ -15,7 +16,8 @@ const LONG_MAX = '9223372036854775807'
 /** The code and the message of the refusal, or `ok`. */
 function verdict(type: string, request: object | Buffer): string {
   const bytes = Buffer.isBuffer(request) ? request : codecOf(type).encode(request)
-  const error = violationOf(new RequestScan(shapeOf(type)), bytes)
+  const limits = ADMIN_METHODS.find(({ path }) => type === `dledger.v1.${path.split('/')[2]}Request`)?.limits
+  const error = violationOf(new RequestScan(shapeOf(type), limits), bytes)
   return error === undefined ? 'ok' : `${error.code}: ${error.message}`
 }
 
