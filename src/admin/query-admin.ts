@@ -6,6 +6,7 @@ import type { LogIndex, LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { DEDUPE_MS, QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
 import { readStoredHeader, type StoredHeader } from '../broker/machine/queue/stored-message.ts'
+import { expiresAtOf } from '../broker/consume/time-to-live.ts'
 import type { MachineView } from '../broker/machine/view.ts'
 import type { MessageFilter } from '../broker/filter/message-filter.ts'
 import type { MessageReader } from '../broker/queue/message-reader.ts'
@@ -23,6 +24,7 @@ import {
   type LogTrace,
   retryTopicsOf,
   traceLog,
+  unloggedReadersOf,
   withClassicRetries,
 } from '../broker/query/trace.ts'
 import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
@@ -163,15 +165,16 @@ export class QueryAdmin {
     const header = readStoredHeader(found.stored)
     const hasWaited =
       header?.messageType === MESSAGE_TYPE_DELAY || header?.messageType === MESSAGE_TYPE_TRANSACTION
-    const { events, bytesRead, complete } = await traceLog(
+    const log = await traceLog(
       bodiesFrom,
       position,
       [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
       (stored) => Boolean(messageId) && storedMessage({ ...found, stored }, false).messageId === messageId,
       scanning,
-      hasWaited ? undefined : header,
+      { view, identity: hasWaited ? undefined : header, expiresAtMs: expiresAtOf(found.stored) },
     )
-    const early = hasWaited ? await this.#traceRepeats(header, scanning) : undefined
+    const { events, bytesRead, complete } = log
+    const early = hasWaited ? await this.#traceRepeats(found, header, scanning) : undefined
     const history = early?.events.length
       ? [...early.events, ...events].sort((one, other) => one.atMs - other.atMs)
       : events
@@ -193,34 +196,42 @@ export class QueryAdmin {
         deadLetter: dead,
       })
     }
+    const truncated = !complete || early?.complete === false || returned.length >= QUERY_MESSAGES_MAX
+    const unloggedReaders = unloggedReadersOf(view, found, stands, log)
     return {
       message: storedMessage(found, false),
       groups,
       events: history.map(({ groupId, visibleAtMs, ...event }) => ({
         ...event,
-        group:
-          event.type === 'deduplicated' ? '' : (view.groupById(groupId)?.name ?? `deleted group ${groupId}`),
+        group: event.type === 'deduplicated' ? '' : groupNameOf(view, groupId),
         visibleMs: visibleAtMs,
       })),
-      eventsComplete: complete && early?.complete !== false && returned.length < QUERY_MESSAGES_MAX,
+      eventsComplete: !truncated && unloggedReaders.length === 0,
+      truncated,
+      unloggedReaders,
       logBytesRead: bytesRead + (early?.bytesRead ?? 0),
     }
   }
 
   /** A delayed or transactional message can be repeated long before it enters its queue, where the scan of a trace starts. */
-  async #traceRepeats(header: StoredHeader, signal: AbortSignal): Promise<LogTrace> {
+  async #traceRepeats(
+    location: MessageLocation,
+    header: StoredHeader,
+    signal: AbortSignal,
+  ): Promise<LogTrace> {
     const { view, bodiesFrom } = this.#options
     const start = await positionByTime(bodiesFrom, view.floors.position, header.storedAtMs)
     // Time without a leader extends the deduplication window.
     const lastMs = header.storedAtMs + 2 * DEDUPE_MS
-    return traceLog(
+    const log = await traceLog(
       (from) => entriesUntil(bodiesFrom(from), lastMs),
       start,
-      [],
+      [location],
       () => false,
       signal,
-      header,
+      { identity: header },
     )
+    return { ...log, events: log.events.filter(({ type }) => type === 'deduplicated') }
   }
 
   /** The one message that a trace asks for. */
@@ -269,6 +280,11 @@ export class QueryAdmin {
     const dead = place && (await queries.at(topic, place.queueId, place.offset))
     return dead === undefined ? null : storedMessage(dead, false)
   }
+}
+
+function groupNameOf(view: MachineView, groupId: number): string {
+  if (groupId < 0) return `group of closed JMS consumer ${-groupId}`
+  return view.groupById(groupId)?.name ?? `deleted group ${groupId}`
 }
 
 function startOf({ next, offset, beginMs }: BrowseMessagesRequest): BrowseStart {

@@ -128,6 +128,11 @@ test('a trace shows whether a group that keeps only offsets has committed the me
     (await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId }))).groups
   expect(await groupsOf('m0')).toMatchObject([{ group: 'puller', state: 'committed' }])
   expect(await groupsOf('m1')).toMatchObject([{ group: 'puller', state: 'uncommitted' }])
+  expect(await sim.finish(query('TraceMessage', { messageId: 'm0' }))).toMatchObject({
+    events: [{ type: 'committed' }],
+    eventsComplete: false,
+    unloggedReaders: ['pull'],
+  })
 })
 
 test('a trace follows a message of a classic group through its retry to the dead letters', async () => {

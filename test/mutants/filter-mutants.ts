@@ -42,7 +42,7 @@ export const FILTER_MUTANTS = [
       'this.#ends.set(queue, offset)',
     ],
   ]),
-  ...mutantsOf('broker/query/trace.ts', null, [
+  ...mutantsOf('broker/query/trace-events.ts', null, [
     [
       'tells of acks of older deliveries',
       'held?.attempt === attemptOf(attempt) && held.visibleAtMs',

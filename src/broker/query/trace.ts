@@ -1,62 +1,27 @@
 /**
  * Traces one message: its current state in each group that reads its topic, and its history from a scan of the log
  * entries after it.
- *
- * The log holds commands, not their results, so the scan must omit commands that `apply` refused. It repeats the rules
- * of `apply` as far as one message allows: a message is delivered if it is new to the group or visible again, and acks,
- * changes and renewals count only for its current delivery.
  */
-import { unreachable } from '../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../base/brand.ts'
 import { BytesError, viewOf } from '../../base/bytes.ts'
 import { TRACE_BYTES_MAX, TRACE_EVENTS_MAX } from '../../base/limits.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
-import { reconsumeTimesOf } from '../classic/retry-message.ts'
 import { queueBacklog } from '../consume/group-lags.ts'
-import type { Claim, Command, Delivery, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
-import type { Requeue } from '../machine/classic/classic-commands.ts'
+import type { Command, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import { hasDeadline } from '../machine/consume/consumer.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
-import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
-import { commandEnd, type EntryTimes, timesOf } from '../machine/codec/entry-codec.ts'
+import { COMMAND_HEADER_BYTES } from '../machine/codec/command-encode.ts'
+import { commandEnd, timesOf } from '../machine/codec/entry-codec.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import type { GroupView, MachineView, MessageState } from '../machine/view.ts'
 import type { MessageLocation } from './message-location.ts'
-
-/** The events in the history of a message. */
-export type TraceEventType =
-  | 'delivered'
-  /** A retried receive got it again, as the same delivery. */
-  | 'repeated'
-  | 'acked'
-  | 'changed'
-  | 'renewed'
-  | 'released'
-  /** Its time to live expired before it was sent to a client. */
-  | 'expired'
-  | 'dead'
-  /** The group's offset in the queue was reset, so it may get the message again. */
-  | 'reset'
-  /** A classic group stored an offset past the message, or past its retry. */
-  | 'committed'
-  /** A classic consumer sent it back, and gets it again through `%RETRY%group`. */
-  | 'sentBack'
-  /** Its sender repeated it, and the repeat was not stored. The event belongs to no group. */
-  | 'deduplicated'
-
-/** One event, in log time. */
-export interface TraceEvent {
-  readonly type: TraceEventType
-  readonly atMs: number
-  readonly groupId: GroupId
-  readonly attempt: number
-  /** A hash of the client id, as 16 hexadecimal digits. Empty if no client is involved. */
-  readonly client: string
-  /** When the message becomes visible again after this event; 0 if not applicable. */
-  readonly visibleAtMs: number
-}
+import { addressedName, NAME_PROPERTY, userPropertiesOf } from '../machine/mqtt/addressed-name.ts'
+import { traceCommand, TRACED_KINDS } from '../machine/trace-table.ts'
+import { LocationHistory, type TraceEvent } from './trace-events.ts'
+import { groupsOfLinks } from './trace-links.ts'
+import { StepCollector } from './trace-steps.ts'
 
 /** The current state of a message in one group. */
 export interface DeliveryState {
@@ -76,6 +41,8 @@ export interface LogTrace {
   readonly bytesRead: number
   /** False: the scan ended at its limit and later events are missing. */
   readonly complete: boolean
+  /** A JMS browser attached to the topic after the message was stored. */
+  readonly isBrowsed: boolean
 }
 
 /** The state of a message in each group that reads its topic. */
@@ -167,10 +134,35 @@ export function withClassicRetries(
   return { ...delivery, state: isQueued ? 'retrying' : state, attempt }
 }
 
+/** The kinds of reader that may have received the message, and whose deliveries are not in the log. */
+export function unloggedReadersOf(
+  view: MachineView,
+  { queue, stored }: { readonly queue: QueueNumber; readonly stored: Uint8Array },
+  states: readonly DeliveryState[],
+  { events, isBrowsed }: LogTrace,
+): string[] {
+  const links = [...(view.amqp.byFeed.get(-(view.queue(queue)?.topicId ?? 0)) ?? [])]
+  const readers = {
+    pull:
+      states.some(({ state }) => state.endsWith('committed')) ||
+      events.some(({ type }) => type === 'committed'),
+    mqtt: userPropertiesOf(stored).has(NAME_PROPERTY) || addressedName(stored) !== undefined,
+    jms: isBrowsed || links.some(({ fields }) => ['topic', 'browser'].includes(fields.source.mode)),
+  }
+  return Object.entries(readers).flatMap(([name, mayHaveRead]) => (mayHaveRead ? name : []))
+}
+
+interface TraceOptions {
+  /** Supplies the groups of AMQP links. */
+  readonly view?: MachineView
+  /** With an identity, the events include the dropped repeats of the message. */
+  readonly identity?: RepeatedIdentity | undefined
+  readonly expiresAtMs?: number
+}
+
 /**
  * Scans the log from `position` to its end or to a limit. `locations` holds the location of the message, followed by those
- * of its redriven and retried copies. `isCopy` recognizes the message in what a classic consumer sent back. With
- * `identity`, the events include the dropped repeats of the message.
+ * of its redriven and retried copies. `isCopy` recognizes the message in what a classic consumer sent back.
  */
 export async function traceLog(
   bodies: (position: LogPosition) => AsyncIterable<Uint8Array>,
@@ -178,21 +170,34 @@ export async function traceLog(
   locations: readonly MessageLocation[],
   isCopy: (stored: Uint8Array) => boolean,
   signal: AbortSignal,
-  identity?: RepeatedIdentity,
+  { view, identity, expiresAtMs = 0 }: TraceOptions = {},
 ): Promise<LogTrace> {
-  const events: TraceEvent[] = []
-  const tracers: CommandReader[] = locations.map(
-    (location, at) => new Tracer(location, at > 0, events, isCopy),
-  )
-  if (identity !== undefined) tracers.push(repeatTracer(identity, events))
+  const clock = { stampMs: 0, pausedMs: 0, setBackMs: 0, order: 0 }
+  const collectors = locations.map((location, at) => {
+    const topic = view?.topicById(view.queue(location.queue)?.topicId ?? 0)?.name
+    return new StepCollector(location, clock, at === 0 ? { isCopy, identity, topic } : undefined)
+  })
   let bytesRead = 0
+  let complete = true
   for await (const body of bodies(position)) {
-    const isLimitReached = bytesRead >= TRACE_BYTES_MAX || events.length >= TRACE_EVENTS_MAX
-    if (isLimitReached || signal.aborted) return { events, bytesRead, complete: false }
+    const stepCount = collectors.reduce((sum, { steps }) => sum + steps.length, 0)
+    complete = bytesRead < TRACE_BYTES_MAX && stepCount < TRACE_EVENTS_MAX && !signal.aborted
+    if (!complete) break
     bytesRead += body.byteLength
-    feed(tracers, body)
+    const times = timesOf(body)
+    if (times === undefined) continue
+    if (times.stampMs + times.setBackMs > clock.stampMs + clock.setBackMs) {
+      clock.stampMs = times.stampMs
+      clock.pausedMs = Math.max(clock.pausedMs, times.pausedMs)
+      clock.setBackMs = times.setBackMs
+    }
+    for (const command of tracedCommands(body, times.size)) {
+      clock.order++
+      for (const collector of collectors) traceCommand(command, collector)
+    }
   }
-  return { events, bytesRead, complete: true }
+  const isBrowsed = collectors.some((collector) => collector.isBrowsed)
+  return { events: eventsOf(collectors, view, expiresAtMs), bytesRead, complete, isBrowsed }
 }
 
 /** The entries of `bodies` up to the log time `lastMs`. */
@@ -206,295 +211,39 @@ export async function* entriesUntil(
   }
 }
 
-type CommandReader = Pick<Tracer, 'advance' | 'command'>
-
-function repeatTracer(identity: RepeatedIdentity, events: TraceEvent[]): CommandReader {
-  let atMs = 0
-  return {
-    advance: ({ stampMs }) => {
-      atMs = stampMs
-    },
-    command: (command) => {
-      if (command.type !== 'noteRepeats') return
-      for (const { identityA = identity.identityA, identityB } of command.originals) {
-        if (identityA === identity.identityA && identityB === identity.identityB)
-          events.push({ type: 'deduplicated', atMs, groupId: 0, attempt: 0, client: '', visibleAtMs: 0 })
-      }
-    },
-  }
+/** The steps are replayed after the scan, because the group of an AMQP link can follow from a later step. */
+function eventsOf(
+  collectors: readonly StepCollector[],
+  view: MachineView | undefined,
+  expiresAtMs: number,
+): TraceEvent[] {
+  const events: TraceEvent[] = []
+  const all = collectors.flatMap((collector, at) => {
+    const groups = view && groupsOfLinks(view, collector, collector.steps)
+    const history = new LocationHistory(events, { isRedriven: at > 0, expiresAtMs, groupsOfLinks: groups })
+    return collector.steps.map((step) => ({ history, step }))
+  })
+  for (const { history, step } of all.sort((one, other) => one.step.order - other.step.order))
+    history.replay(step)
+  return events
 }
 
-function feed(tracers: readonly CommandReader[], body: Uint8Array): void {
+function* tracedCommands(body: Uint8Array, start: number): Generator<Command> {
   const view = viewOf(body)
-  const times = timesOf(body)
-  if (times === undefined) return
-  for (const tracer of tracers) tracer.advance(times)
-  let end: number | undefined = times.size
-  while (end < body.byteLength) {
-    const at: number = end
-    end = commandEnd(view, at)
+  for (let at = start; at < body.byteLength; ) {
+    const end = commandEnd(view, at)
     if (end === undefined) return
-    if (!TRACED_KINDS.has(view.getUint8(at))) continue
-    const command = decoded(body.subarray(at, end))
-    if (command !== undefined) for (const tracer of tracers) tracer.command(command)
+    const command = TRACED_KINDS.has(view.getUint8(at)) ? decoded(body.subarray(at, end)) : undefined
+    if (command !== undefined) yield command
+    at = end
   }
 }
 
-/** Commands that can affect a message in a queue. */
-const TRACED = [
-  'claim',
-  'claimInOrder',
-  'ack',
-  'changeInvisible',
-  'release',
-  'releaseClient',
-  'renew',
-  'deadLetter',
-  'forwardDead',
-  'resetOffsets',
-  'claimRepeat',
-  'expire',
-  'commitOffset',
-  'requeue',
-  'noteRepeats',
-] as const
-type TracedCommand = Extract<Command, { readonly type: (typeof TRACED)[number] }>
-const TRACED_KINDS: ReadonlySet<number> = new Set(TRACED.map((type) => COMMAND_KINDS[type]))
-
-/** A delivery, as reconstructed from the log. */
-interface Held {
-  attempt: number
-  /** In time with a leader, like the deadline of a receipt. */
-  visibleAtMs: number
-  readonly client: string
-  readonly request: string
-}
-
-type Claiming = Pick<Claim, 'groupId' | 'request' | 'client' | 'invisibleMs'>
-
-/** Follows one location of a message through the log, and appends to the events shared by all its locations. */
-class Tracer {
-  readonly #events: TraceEvent[]
-  readonly #isRedriven: boolean
-  readonly #queue: QueueNumber
-  readonly #offset: QueueOffset
-  readonly #held = new Map<GroupId, Held>()
-  /** The attempt that was acked last. */
-  readonly #acked = new Map<GroupId, number>()
-  /** The classic groups whose offset is past this location. */
-  readonly #committed = new Set<GroupId>()
-  readonly #isCopy: (stored: Uint8Array) => boolean
-  #nowMs = 0
-  /** The leaderless part of log time, which does not count for claims. */
-  #pausedMs = 0
-  #setBackMs = 0
-
-  constructor(
-    { queue, offset }: MessageLocation,
-    isRedriven: boolean,
-    events: TraceEvent[],
-    isCopy: (stored: Uint8Array) => boolean,
-  ) {
-    this.#isCopy = isCopy
-    this.#events = events
-    this.#isRedriven = isRedriven
-    this.#queue = queue
-    this.#offset = offset
-  }
-
-  get #timeWithLeader(): number {
-    return this.#nowMs + this.#setBackMs - this.#pausedMs
-  }
-
-  advance({ stampMs, pausedMs, setBackMs }: EntryTimes): void {
-    if (stampMs + setBackMs <= this.#nowMs + this.#setBackMs) return
-    this.#nowMs = stampMs
-    this.#pausedMs = Math.max(this.#pausedMs, pausedMs)
-    this.#setBackMs = setBackMs
-  }
-
-  command(command: TracedCommand): void {
-    switch (command.type) {
-      case 'claim': {
-        const part = command.parts.find(({ queue }) => queue === this.#queue)
-        if (part === undefined) return
-        const isNew = part.offsets.includes(this.#offset)
-        if (!isNew && !part.again.includes(this.#offset)) return
-        this.#claimed(command, isNew)
-        return
-      }
-      case 'claimInOrder': {
-        const isThis = (one: { readonly queue: QueueNumber; readonly offset: QueueOffset }): boolean =>
-          one.queue === this.#queue && one.offset === this.#offset
-        const isHandedOut =
-          command.lanes.some(({ messages }) => messages.some(isThis)) ||
-          command.messages.some((one) => one.handedOut && isThis(one))
-        if (isHandedOut) this.#claimed(command, null)
-        return
-      }
-      case 'ack':
-        for (const receipt of command.receipts) {
-          if (this.#holds(receipt) === undefined) continue
-          this.#event('acked', receipt.groupId, 0)
-          this.#acked.set(receipt.groupId, attemptOf(receipt.attempt))
-          this.#held.delete(receipt.groupId)
-        }
-        return
-      case 'changeInvisible':
-        this.#moved('changed', command.receipt, command.invisibleMs)
-        return
-      case 'renew':
-        for (const delivery of command.deliveries) this.#moved('renewed', delivery, command.invisibleMs)
-        return
-      case 'release':
-        for (const delivery of command.deliveries) {
-          const { groupId, deadline } = delivery
-          // A retried receive or a `changeInvisible` has moved the deadline since.
-          if (deadline !== undefined && deadline !== this.#held.get(groupId)?.visibleAtMs) continue
-          this.#released(delivery)
-        }
-        return
-      case 'releaseClient':
-        for (const [groupId, held] of this.#held) {
-          if (held.client !== hex(command.client) || (command.groupId ?? groupId) !== groupId) continue
-          this.#released({ groupId, queue: this.#queue, offset: this.#offset, attempt: held.attempt })
-        }
-        return
-      case 'deadLetter':
-        if (command.queue !== this.#queue || !command.items.some(({ offset }) => offset === this.#offset))
-          return
-        this.#event('dead', command.groupId, 0)
-        this.#held.delete(command.groupId)
-        return
-      case 'forwardDead':
-        if (this.#holds(command.receipt) === undefined) return
-        this.#event('dead', command.receipt.groupId, 0)
-        this.#held.delete(command.receipt.groupId)
-        return
-      case 'resetOffsets':
-        if (command.queues.some(({ queue }) => queue === this.#queue)) this.#reset(command.groupId)
-        return
-      case 'expire':
-        for (const receipt of command.receipts) if (this.#holds(receipt) !== undefined) this.#expired(receipt)
-        return
-      case 'claimRepeat':
-        this.#repeated(hex(command.request), command.invisibleMs)
-        return
-      case 'commitOffset':
-        if (command.queue === this.#queue && command.event === 'commit')
-          this.#offsetStored(command.groupId, command.offset)
-        return
-      case 'requeue':
-        if (!this.#isRedriven && command.source.kind === 'request' && this.#isCopy(command.stored))
-          this.#sentBack(command)
-        return
-      case 'noteRepeats':
-        return
-      default:
-        unreachable(command)
-    }
-  }
-
-  /** `isNew` is `null` for an ordered claim, which can redeliver acked messages that follow an unacked one. */
-  #claimed({ groupId, request, client, invisibleMs }: Claiming, isNew: boolean | null): void {
-    const held = this.#held.get(groupId)
-    if (isNew === (held !== undefined) || (held !== undefined && held.visibleAtMs > this.#timeWithLeader))
-      return
-    const visibleAtMs = this.#timeWithLeader + invisibleMs
-    const attempt = (held?.attempt ?? this.#acked.get(groupId) ?? 0) + 1
-    this.#held.set(groupId, { attempt, visibleAtMs, client: hex(client), request: hex(request) })
-    this.#event('delivered', groupId, visibleAtMs)
-  }
-
-  #offsetStored(groupId: GroupId, offset: QueueOffset): void {
-    if (offset <= this.#offset) this.#committed.delete(groupId)
-    else if (!this.#committed.has(groupId)) {
-      this.#committed.add(groupId)
-      this.#event('committed', groupId, 0)
-    }
-  }
-
-  /** The copy counts the attempts that have failed. */
-  #sentBack({ groupId, target, dueMs, stored }: Requeue): void {
-    const type = target === 'dead' ? 'dead' : 'sentBack'
-    const attempt = reconsumeTimesOf(stored)
-    this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client: '', visibleAtMs: dueMs })
-  }
-
-  /** The preceding claim was not a delivery: the message was never sent. */
-  #expired({ groupId }: Delivery): void {
-    const claimed = this.#events.findLastIndex((event) => event.groupId === groupId)
-    if (this.#events[claimed]?.type === 'delivered') this.#events.splice(claimed, 1)
-    this.#event('expired', groupId, 0)
-    this.#held.delete(groupId)
-  }
-
-  #repeated(request: string, invisibleMs: number): void {
-    for (const [groupId, held] of this.#held) {
-      if (held.request !== request || held.visibleAtMs <= this.#timeWithLeader) continue
-      held.visibleAtMs = this.#timeWithLeader + invisibleMs
-      this.#event('repeated', groupId, held.visibleAtMs)
-    }
-  }
-
-  /** A reset to an earlier offset makes the message new to the group; a reset to a later one skips it. */
-  #reset(groupId: GroupId): void {
-    // A retry topic may have been reset long before the message entered it.
-    const isKnown = !this.#isRedriven || this.#held.has(groupId) || this.#acked.has(groupId)
-    // One command may reset several locations of the message.
-    const last = this.#events.at(-1)
-    const isReported = last?.type === 'reset' && last.groupId === groupId && last.atMs === this.#nowMs
-    if (isKnown && !isReported) this.#event('reset', groupId, 0)
-    this.#held.delete(groupId)
-    this.#acked.delete(groupId)
-    this.#committed.delete(groupId)
-  }
-
-  #moved(type: 'changed' | 'renewed', delivery: Delivery, invisibleMs: number): void {
-    const held = this.#holds(delivery)
-    if (held === undefined) return
-    held.visibleAtMs = this.#timeWithLeader + invisibleMs
-    this.#event(type, delivery.groupId, held.visibleAtMs)
-  }
-
-  #released(delivery: Delivery): void {
-    const held = this.#holds(delivery)
-    if (held === undefined) return
-    held.visibleAtMs = this.#timeWithLeader
-    this.#event('released', delivery.groupId, 0)
-    held.attempt -= 1
-  }
-
-  /** The delivery, if it holds this message. */
-  #holds({ groupId, queue, offset, attempt }: Delivery): Held | undefined {
-    if (queue !== this.#queue || offset !== this.#offset) return undefined
-    const held = this.#held.get(groupId)
-    return held?.attempt === attemptOf(attempt) && held.visibleAtMs > this.#timeWithLeader ? held : undefined
-  }
-
-  /** `endMs` is in time with a leader; 0 if not applicable. */
-  #event(type: TraceEventType, groupId: GroupId, endMs: number): void {
-    const held = this.#held.get(groupId)
-    const { attempt = 0, client = '' } = held ?? {}
-    const visibleAtMs = endMs === 0 ? 0 : endMs + this.#pausedMs - this.#setBackMs
-    this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client, visibleAtMs })
-  }
-}
-
-function decoded(bytes: Uint8Array): TracedCommand | undefined {
+function decoded(bytes: Uint8Array): Command | undefined {
   try {
-    const command = decodeCommand(bytes[0] ?? 0, bytes[1] ?? 0, bytes.subarray(COMMAND_HEADER_BYTES))
-    return isTraced(command) ? command : undefined
+    return decodeCommand(bytes[0] ?? 0, bytes[1] ?? 0, bytes.subarray(COMMAND_HEADER_BYTES))
   } catch (error) {
     if (error instanceof BytesError || error instanceof UnknownVersionError) return undefined
     throw error
   }
-}
-
-function isTraced(command: Command): command is TracedCommand {
-  return TRACED.some((type) => type === command.type)
-}
-
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('hex')
 }

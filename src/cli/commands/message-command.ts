@@ -218,8 +218,21 @@ function traceJson({ message, groups, ...rest }: NamedTrace): object {
   return { message: json(message), groups: stands, ...rest }
 }
 
+const UNLOGGED_READERS: Readonly<Record<string, string>> = {
+  pull: 'classic and pull consumers',
+  mqtt: 'MQTT subscribers',
+  jms: 'JMS browsers and topic consumers without a named subscription',
+}
+
 /** The result of `trace`, as text. */
-export function traceText({ message, groups, events, eventsComplete }: NamedTrace): string {
+export function traceText({
+  message,
+  groups,
+  events,
+  eventsComplete,
+  truncated,
+  unloggedReaders,
+}: NamedTrace): string {
   if (message === null) return 'There is no such message.'
   const head = `Message ${message.messageId} was stored ${timeText(message.storedMs)} at ${placeText(message)}.`
   const stands = tableText(
@@ -257,6 +270,12 @@ export function traceText({ message, groups, events, eventsComplete }: NamedTrac
   const untracked = 'No consumer group reads its queue. Broadcasting consumers leave no trace.'
   const parts = [head, groups.length === 0 ? untracked : stands]
   if (events.length > 0) parts.push(told)
-  if (!eventsComplete) parts.push('The log was not read to its end: later events are missing.')
+  for (const reader of unloggedReaders)
+    parts.push(
+      `Deliveries to ${UNLOGGED_READERS[reader] ?? reader} are not in the log, so they are not shown.`,
+    )
+  // An older member sets only `eventsComplete`.
+  if (truncated || (!eventsComplete && unloggedReaders.length === 0))
+    parts.push('The log was not read to its end: later events are missing.')
   return parts.join('\n\n')
 }

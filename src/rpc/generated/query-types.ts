@@ -158,7 +158,8 @@ export interface TraceGroup {
 
 export interface TraceEvent {
   /**
-   * delivered, repeated, acked, changed, renewed, released, dead or reset. In a classic group: committed, sentBack, dead or reset.
+   * delivered, repeated, acked, changed, renewed, released, expired, dead or reset. For JMS also failed and rejected.
+   * In a classic group: committed, sentBack, dead or reset.
    * Without a group: deduplicated, for a repeated send that was not stored.
    */
   readonly type: string
@@ -166,7 +167,7 @@ export interface TraceEvent {
   readonly atMs: number
   readonly group: string
   readonly attempt: number
-  /** 16 hexadecimal digits, a hash of the client's id; empty when it is nobody's. */
+  /** 16 hexadecimal digits, a hash of the client id or the id of an AMQP connection; empty if no client is involved. */
   readonly client: string
   /** Until when the message is invisible then. */
   readonly visibleMs: number
@@ -177,9 +178,16 @@ export interface TraceMessageResponse {
   readonly groups: readonly TraceGroup[]
   /** What the log tells since the message came into its queue. */
   readonly events: readonly TraceEvent[]
-  /** False: the scan of the log ended at its limit, and later events are missing. */
+  /** False if events can be missing. `truncated` and `unlogged_readers` give the cause. */
   readonly eventsComplete: boolean
   readonly logBytesRead: number
+  /** The scan of the log ended at its limit, and later events are missing. */
+  readonly truncated: boolean
+  /**
+   * The readers whose deliveries are not in the log: pull (classic and pull consumers), mqtt (subscribers), or jms (browsers
+   * and topic consumers without a named subscription).
+   */
+  readonly unloggedReaders: readonly string[]
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }

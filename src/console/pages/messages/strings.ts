@@ -111,6 +111,9 @@ export const t = strings({
     untracked: 'No consumer group that you can see has read this queue.',
     offsetsOnly:
       'Classic and pull consumers store only offsets, so their deliveries are not in the timeline.',
+    unloggedMqtt: 'Deliveries to MQTT subscribers are not in the timeline.',
+    unloggedJms:
+      'Deliveries to JMS browsers and to topic consumers without a named subscription are not in the timeline.',
     traceIncomplete: 'The scan of the log ended at its limit, so later events are missing.',
     attempt: (attempt: number) => `attempt ${attempt}`,
     client: (hash: string) => `client #${hash}`,
@@ -223,6 +226,8 @@ export const t = strings({
     details: '详情',
     untracked: '您可见的消费者组均未读取过该队列。',
     offsetsOnly: 'Remoting 协议和 Pull 消费者只保存位点，其投递记录不会出现在时间线中。',
+    unloggedMqtt: '向 MQTT 订阅者的投递不会出现在时间线中。',
+    unloggedJms: '向 JMS 队列浏览器和无命名订阅的主题消费者的投递不会出现在时间线中。',
     traceIncomplete: '日志扫描已达上限，之后的事件未显示。',
     attempt: (attempt) => `第 ${attempt} 次投递`,
     client: (hash) => `客户端 #${hash}`,

@@ -41,6 +41,8 @@ const TONES: Readonly<Record<string, Tone>> = {
   reset: 'warn',
   retrying: 'warn',
   sentBack: 'warn',
+  failed: 'warn',
+  rejected: 'bad',
   dead: 'bad',
 }
 
@@ -72,7 +74,11 @@ export function Trace({ message }: { readonly message: Json<MessageDetail> }): J
             {trace.groups.some(({ state }) => state.endsWith('committed')) && (
               <p class="muted">{t.offsetsOnly}</p>
             )}
-            {!trace.eventsComplete && <Notice tone="warn">{t.traceIncomplete}</Notice>}
+            {trace.unloggedReaders.includes('mqtt') && <p class="muted">{t.unloggedMqtt}</p>}
+            {trace.unloggedReaders.includes('jms') && <p class="muted">{t.unloggedJms}</p>}
+            {(trace.truncated || (!trace.eventsComplete && trace.unloggedReaders.length === 0)) && (
+              <Notice tone="warn">{t.traceIncomplete}</Notice>
+            )}
           </div>
         )}
       </Loaded>
