@@ -474,6 +474,7 @@ export class Broker {
       log,
       reader,
       matcher,
+      traffic,
       names,
       settings,
       delays,

@@ -174,12 +174,10 @@ export const BROKER_MUTANTS = [
       'MESSAGE_TYPE_DELAY ? 0 : 0',
     ],
   ]),
+  ...mutantsOf('broker/delivery/verdict.ts', null, [
+    ['gives out what has expired', 'now >= expiryIn(', '-now >= expiryIn('],
+  ]),
   ...mutantsOf('broker/consume/receivers.ts', null, [
-    [
-      'gives out what has expired',
-      'isExpired(received.stored, now)',
-      'isExpired(received.stored, 0 as Millis)',
-    ],
     [
       'lets two tries of a receive hold the same deliveries',
       'if (isOfEarlierAttempt(claimed, plan.chosen, early))',

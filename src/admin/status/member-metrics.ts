@@ -274,7 +274,7 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
     counter(
       'expired_messages_total',
       'Messages whose time to live expired before delivery.',
-      broker.receivers.expired,
+      broker.traffic.expiredMessages,
     ),
     counter(
       'pulls_passed_messages_total',

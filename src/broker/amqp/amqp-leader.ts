@@ -107,7 +107,10 @@ export class AmqpLeader {
     return this.#groups.run(groups, async () => {
       const planner = new GrantPlanner(this.#options, this.#memory, taking, postponed)
       const sends = new BatchSends(this.#options, destinations, this.#allowance, batch)
-      return this.#proposeNew(batch, await this.#convertFirst(batch, destinations, sends, planner), sends)
+      const operations = await this.#convertFirst(batch, destinations, sends, planner)
+      const applied = await this.#proposeNew(batch, operations, sends)
+      planner.countExpired(taking)
+      return applied
     })
   }
 

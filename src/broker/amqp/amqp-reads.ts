@@ -7,16 +7,14 @@ import type { Receipt } from '../machine/amqp/operations.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { subscribedTopic, type Traffic } from '../traffic/traffic.ts'
 import type { AmqpStore, Changes, Outgoing } from './amqp-store.ts'
-import { canExpireIn } from './link-filter.ts'
+import { canExpireIn } from '../delivery/verdict.ts'
 import { type LinkScanOptions, scanLink } from './link-scan.ts'
 import { OutgoingPage } from './outgoing-page.ts'
 
 export interface AmqpReadsOptions extends LinkScanOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }
   readonly log: Pick<ReplicatedLog, 'waitApplied'>
-  readonly traffic: Pick<Traffic, 'pulled' | 'received'>
   readonly journal: ChangeJournal
   readonly clock: Clock
 }
@@ -71,11 +69,8 @@ async function readReceipts(
 
 /** Temporaries have no counters. */
 function count({ view, traffic }: AmqpReadsOptions, receipt: Receipt, stored: Uint8Array): void {
-  const topic = view.topicById(view.queue(receipt.queue)?.topicId ?? 0)
-  if (topic === undefined) return
-  const delivery = { stored, attempt: attemptOf(receipt.attempt), receipt }
-  if (view.groupById(receipt.group) === undefined) traffic.pulled('', topic, [delivery])
-  else traffic.received(receipt.group, subscribedTopic(view, topic).id, [delivery])
+  const delivery = { stored, attempt: attemptOf(receipt.attempt) }
+  traffic.delivered(view.groupById(receipt.group)?.id, view.queue(receipt.queue)?.topicId ?? 0, [delivery])
 }
 
 /** The member of an ended connection or link is no longer known, so every member learns of it. */

@@ -16,17 +16,20 @@ import {
   type Take,
 } from '../machine/amqp/operations.ts'
 import type { Position } from '../machine/amqp/positions.ts'
-import { MESSAGE_TYPE_PRIORITY } from '../machine/catalog/topics.ts'
+import { QueueOrder } from '../delivery/queue-order.ts'
+import { SCAN_MAX } from '../delivery/scanner.ts'
+import type { Traffic } from '../traffic/traffic.ts'
+import { selectionOf } from './link-filter.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type ClaimNote, QueueDraft } from './queue-draft.ts'
 import { SelectorPlace } from './selector-place.ts'
-import { EXAMINED_MAX, groupOf, TakePlan } from './take-plan.ts'
+import { groupOf, TakePlan } from './take-plan.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import { type Allowance, selectorAllowances } from './selector-allowance.ts'
 
 /** It bounds the time for which one batch is planned and applied. */
-const EXAMINED_PER_BATCH_MAX = 4 * EXAMINED_MAX
+const EXAMINED_PER_BATCH_MAX = 4 * SCAN_MAX
 const SELECTOR_UNITS_PER_BATCH_MAX = 4 * TURN_UNITS
 /** After this many empty takes that their batches kept from being exact, a link's next take starts a batch. */
 const INEXACT_TAKES_MAX = 2
@@ -34,8 +37,6 @@ const INEXACT_TAKES_MAX = 2
 interface LinkMemory {
   /** By queue. */
   readonly places: Map<number, SelectorPlace>
-  /** Counts the takes, which start at the queues in turn. */
-  turn: number
   inexactTakes: number
   /** Since its last take that was planned. */
   postponedTakes: number
@@ -43,13 +44,14 @@ interface LinkMemory {
 
 /** What one term's leader remembers between batches. It ends with the links, groups and temporaries. */
 export class PlannerMemory {
+  /** The rotation of `QueueOrder`, by link and by the row of the group or the temporary. */
+  readonly rotations = new WeakMap<object, number>()
   readonly #links = new WeakMap<Link, LinkMemory>()
   readonly #notes = new WeakMap<object, Map<number, Map<number, ClaimNote>>>()
 
   of(link: Link): LinkMemory {
     return getOrAdd(this.#links, link, () => ({
       places: new Map(),
-      turn: 0,
       inexactTakes: 0,
       postponedTakes: 0,
     }))
@@ -66,6 +68,7 @@ export interface GrantPlannerOptions {
   readonly view: MachineView
   readonly reader: MessageReader
   readonly matcher: Matcher
+  readonly traffic: Pick<Traffic, 'dropped'>
   /** The current log time. */
   readonly now: () => number
 }
@@ -139,6 +142,22 @@ export class GrantPlanner {
     return { ...empty, parts: plan.parts, isExhausted: !isInexact && (isFull || !plan.isUnfinished) }
   }
 
+  /** Counts the expired messages that the batch has dropped. Call it after `apply`, which may skip a grant. */
+  countExpired(taking: readonly Link[]): void {
+    const { view, traffic } = this.#options
+    for (const link of taking) {
+      const drafts = this.#drafts.get(this.#ownerOf(link))
+      if (drafts?.some(({ expired }) => expired.length > 0) !== true) continue
+      for (const after of view.amqpPositions(link)) {
+        const planned = drafts.find(({ position }) => position.queue === after.queue)?.expired.splice(0) ?? []
+        const dropped = planned.filter(
+          (offset) => offset < after.cursor && after.claimAt(offset) === undefined,
+        )
+        traffic.dropped('expired', dropped.length)
+      }
+    }
+  }
+
   #needsOwnBatch(link: Link): boolean {
     return (
       this.#releasesConnection ||
@@ -153,19 +172,26 @@ export class GrantPlanner {
     const { view, reader, matcher, now } = this.#options
     const allowance = this.#allowances.get(link)
     const unitsBefore = allowance?.units ?? 0
-    const { source, temporary } = link.fields
-    const leavesMismatches = source.mode === 'queue' && source.selector !== ''
+    const { temporary } = link.fields
+    const selection = selectionOf(matcher, link)
     const plan = new TakePlan({
       view,
       reader,
       matcher,
       link,
+      selection,
       allowance,
       countMax: Math.min(countMax, this.#shareOf(link)),
       now: now(),
-      placeIn: ({ position }) => (leavesMismatches ? placeIn(memory, position) : undefined),
+      placeIn: ({ position }) => (selection.mismatch === 'leave' ? placeIn(memory, position) : undefined),
     })
-    for (const drafts of this.#ranks(link, memory.turn++)) if (!plan.isUnfinished) await plan.search(drafts)
+    // A new link continues its group's rotation, because some clients attach a link for each message.
+    const [{ rotations }, owner] = [this.#memory, this.#ownerOf(link)]
+    const ofGroup = rotations.get(owner) ?? 0
+    const rotation = rotations.get(link) ?? ofGroup
+    for (const drafts of this.#orderOf(link).ranks(rotation))
+      if (!plan.isUnfinished) await plan.search(drafts)
+    if (plan.examined > 0) rotations.set(owner, ofGroup + 1).set(link, rotation + 1)
     this.#examined += plan.examined
     this.#selectorUnits += unitsBefore - (allowance?.units ?? 0)
     if (temporary === 0)
@@ -173,16 +199,17 @@ export class GrantPlanner {
     return plan
   }
 
-  /** The queues in the order of their search. The group's retry topic comes first, then the higher priorities. */
-  #ranks(link: Link, turn: number): (readonly QueueDraft[])[] {
-    const { topicId } = link.fields
+  #orderOf(link: Link): QueueOrder<QueueDraft> {
+    const { view } = this.#options
+    const { groupId, topicId } = link.fields
     const drafts = this.#draftsOf(link)
     const retries = drafts.filter(({ position }) => position.topicId !== topicId)
-    const own = drafts.slice(retries.length)
-    if (this.#options.view.topicById(topicId)?.messageType === MESSAGE_TYPE_PRIORITY)
-      return [retries, ...own.toReversed().map((draft) => [draft])]
-    const first = turn % Math.max(1, own.length)
-    return [[...retries, ...own.slice(first), ...own.slice(0, first)]]
+    return new QueueOrder(
+      view.groupById(groupId),
+      view.topicById(topicId),
+      retries,
+      drafts.slice(retries.length),
+    )
   }
 
   /** There are none while the group is paused or the topic is closed for receiving, so its links wait. */

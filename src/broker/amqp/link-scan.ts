@@ -3,25 +3,28 @@ import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { type Millis, queueOffset } from '../../base/brand.ts'
 import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
-import { isExpired } from '../consume/time-to-live.ts'
+import { QueueOrder } from '../delivery/queue-order.ts'
+import { canExpireIn, type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
-import { MESSAGE_TYPE_PRIORITY } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
-import { canExpireIn, matchesLink } from './link-filter.ts'
+import { selectionOf } from './link-filter.ts'
 import { OutgoingPage } from './outgoing-page.ts'
-import { EXAMINED_BYTES_TARGET, EXAMINED_MAX, groupOf } from './take-plan.ts'
+import { EXAMINED_BYTES_TARGET, groupOf } from './take-plan.ts'
 import type { Matcher } from '../filter/matcher.ts'
-import type { PointerLookup } from '../filter/filter-reads.ts'
+import { type PointerLookup, SCAN_MAX } from '../delivery/scanner.ts'
+
+/** The selection for a message that the link's selector has already matched. */
+const MATCHED: Selection = { matches: () => true, mismatch: 'filtered' }
 
 export interface LinkScanOptions {
   readonly view: MachineView
   readonly reader: MessageReader
   readonly matcher: Matcher
-  readonly traffic: Pick<Traffic, 'pulled'>
+  readonly traffic: Pick<Traffic, 'delivered' | 'dropped'>
   /** The current log time. */
   readonly now: () => Millis
 }
@@ -60,6 +63,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   const remainders = remaindersOf(view, link, cursor)
   const isBrowser = link.fields.source.mode === 'browser'
   const hasSelector = link.fields.source.selector !== ''
+  const selection = selectionOf(matcher, link)
   let skipped = 0
   for (const { queue, start } of isBrowser ? [] : remainders) {
     skipped += start - (cursor.get(queue) ?? 0)
@@ -74,7 +78,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   let pointerOf: PointerLookup | undefined
   for (const [queue, offset] of placesOf(remainders)) {
     isExhausted =
-      messages.length < countMax && !page.isFull && examined < EXAMINED_MAX && bytes < EXAMINED_BYTES_TARGET
+      messages.length < countMax && !page.isFull && examined < SCAN_MAX && bytes < EXAMINED_BYTES_TARGET
     if (hasSelector && examined > 0 && scheduler.isSpent) isExhausted = false
     if (!isExhausted) break
     // The queue goes to the end of the cursor, so that the next scan starts with another one.
@@ -85,25 +89,22 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     const pointer = pointerOf?.(queue, queueOffset(offset))
     // A selector rejects a message in memory without a copy or an await.
     const inMemory = pointer && reader.cachedNoCopy(pointer)
-    if (inMemory !== undefined && !matchesLink(matcher, link, inMemory, pointer)) continue
+    if (inMemory !== undefined && !selection.matches(inMemory, pointer)) continue
     // The lookup is valid only until the next await.
     pointerOf = undefined
     const stored = await reader.read(queue, queueOffset(offset), pointer)
     if (scheduler.isSpent) await scheduler.wait(inMemory === undefined ? owner : CONNECTIONS)
     scheduler.charge(messageUnits(stored?.length ?? 0))
-    if (stored === undefined) {
-      if (!isBrowser) skipped++
-      continue
-    }
-    bytes += stored.length
-    const canExpire = canExpireIn(view, queue)
-    if (canExpire && isExpired(stored, now)) continue
-    if (inMemory === undefined && !matchesLink(matcher, link, stored, pointer)) continue
-    messages.push(await page.add(stored, 0, canExpire))
+    bytes += stored?.length ?? 0
+    const verdict = verdictOf(view, inMemory === undefined ? selection : MATCHED, queue, pointer, stored, now)
+    if (!isBrowser && verdict === 'unreadable') skipped++
+    if (!isBrowser && verdict !== 'deliver' && verdict !== 'leave') traffic.dropped(verdict, 1)
+    if (verdict !== 'deliver' || stored === undefined) continue
+    messages.push(await page.add(stored, 0, canExpireIn(view, queue)))
     receipts.push({ group: groupOf(link), queue, offset, attempt: 1 })
     delivered.push({ stored })
   }
-  if (topic !== undefined && !isBrowser) traffic.pulled('', topic, delivered)
+  if (!isBrowser) traffic.delivered(undefined, link.fields.topicId, delivered)
   return {
     messages,
     receipts,
@@ -116,12 +117,11 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
 /** A queue that the cursor does not name was added later, and is read from its start. */
 function remaindersOf(view: MachineView, link: Link, cursor: ReadonlyMap<number, number>): Remainder[] {
   const topic = view.topicById(link.fields.topicId)
-  const isByPriority = topic?.messageType === MESSAGE_TYPE_PRIORITY
   if (link.fields.source.mode === 'browser') {
     const positions = view.amqpPositions(link)
     const retries = positions.filter(({ topicId }) => topicId !== link.fields.topicId)
     const own = positions.slice(retries.length)
-    return [...retries, ...(isByPriority ? own.toReversed() : own)].map((position) => {
+    return new QueueOrder(undefined, topic, retries, own).queues.map((position) => {
       const from = cursor.get(position.queue) ?? 0
       const claims = position.hasVisible && from < position.cursor ? [...position.claims()] : []
       return {
@@ -137,7 +137,8 @@ function remaindersOf(view: MachineView, link: Link, cursor: ReadonlyMap<number,
   const queues = topic?.queues ?? [view.amqp.temporaries.get(link.fields.temporary)?.fields.queue ?? 0]
   const known = new Set(queues)
   const inTurn = [...new Set([...cursor.keys(), ...queues])].filter((queue) => known.has(queue))
-  return (isByPriority ? queues.toReversed() : inTurn).map((queue) => {
+  const order = new QueueOrder(undefined, topic, [], queues)
+  return (order.hasPriorities ? order.queues : inTurn).map((queue) => {
     const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
     return { queue, claims: [], start: Math.max(cursor.get(queue) ?? 0, minOffset), end: nextOffset }
   })

@@ -28,6 +28,8 @@ export class QueueDraft {
   hasVisible: boolean
   /** A grant delivers visible claims, which `apply` may still skip. */
   isRedelivering = false
+  /** The offsets of the expired messages that the grants drop. */
+  readonly expired: number[] = []
   readonly #reader: MessageReader
   /** By offset. The map outlives the draft, and is used only once the queue has shown a message group. */
   readonly #notes: Map<number, ClaimNote>

@@ -1,7 +1,6 @@
 /** How far the selector of one link has examined a queue, so that it does not read the messages that it left again. */
+import { NEVER } from '../delivery/verdict.ts'
 import type { Position } from '../machine/amqp/positions.ts'
-
-export const NEVER = Number.POSITIVE_INFINITY
 
 export class SelectorPlace {
   /** An offset reset brings back messages that the selector has not examined. */

@@ -1,19 +1,18 @@
 /** Chooses the messages of one `take`. `apply` validates each choice again. */
 import { queueOffset } from '../../base/brand.ts'
 import { CONNECTIONS } from '../../base/scheduler.ts'
-import { expiresAtOf } from '../consume/time-to-live.ts'
+import { SCAN_MAX } from '../delivery/scanner.ts'
+import { expiryIn, type Selection, type Verdict, verdictOf } from '../delivery/verdict.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { GrantPart } from '../machine/amqp/operations.ts'
 import type { MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
-import { canExpireIn, matchesLink } from './link-filter.ts'
 import type { DraftClaim, QueueDraft } from './queue-draft.ts'
-import { NEVER, type SelectorPlace } from './selector-place.ts'
+import type { SelectorPlace } from './selector-place.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import type { Allowance } from './selector-allowance.ts'
 
 /** A take ends with the message that reaches one of these limits. */
-export const EXAMINED_MAX = 2_048
 export const EXAMINED_BYTES_TARGET = 8 * 1024 * 1024
 const GRANTED_BYTES_TARGET = 4 * 1024 * 1024
 
@@ -22,6 +21,7 @@ export interface TakePlanOptions {
   readonly reader: MessageReader
   readonly matcher: Matcher
   readonly link: Link
+  readonly selection: Selection
   /** `undefined` for a link without a selector. */
   readonly allowance: Allowance | undefined
   readonly countMax: number
@@ -29,9 +29,6 @@ export interface TakePlanOptions {
   /** `undefined` unless the link leaves the messages that it does not match. */
   readonly placeIn: (draft: QueueDraft) => SelectorPlace | undefined
 }
-
-/** `leave`: the message stays for another link or a later take. `drop`: it is consumed without a delivery. */
-type Verdict = 'deliver' | 'leave' | 'drop'
 
 interface Part extends GrantPart {
   end: number
@@ -44,7 +41,6 @@ interface Part extends GrantPart {
 interface Visit {
   readonly draft: QueueDraft
   readonly place: SelectorPlace | undefined
-  readonly canExpire: boolean
   readonly part: Part
   /** The order hashes of the message groups that were found to wait. */
   readonly blocked: Set<number>
@@ -76,12 +72,12 @@ export class TakePlan {
 
   /** Searches queues of equal rank: first the returned messages of all of them, then the new ones. */
   async search(drafts: readonly QueueDraft[]): Promise<void> {
-    const { view, placeIn } = this.#options
+    const { placeIn } = this.#options
     const visits = drafts.map((draft): Visit => {
       const { cursor, position } = draft
       const { queue } = position
       const part = { queue, start: cursor, end: cursor, again: [], offsets: [], passed: [], expired: [] }
-      return { draft, place: placeIn(draft), canExpire: canExpireIn(view, queue), part, blocked: new Set() }
+      return { draft, place: placeIn(draft), part, blocked: new Set() }
     })
     for (const visit of visits) await this.#searchClaims(visit)
     const rank = ({ part }: Visit): number => (part.again.length > 0 ? 0 : 1)
@@ -104,7 +100,7 @@ export class TakePlan {
       const verdict = await this.#judge(visit, offset, await draft.orderHashOf(offset))
       if (verdict === 'leave') continue
       claim.isVisible = false
-      if (verdict === 'drop') part.expired.push(offset)
+      if (verdict !== 'deliver') part.expired.push(offset)
       else {
         claim.connection = link.connection.id
         draft.isRedelivering = true
@@ -131,11 +127,10 @@ export class TakePlan {
       const verdict =
         place?.isLeft(offset, now) === true ? 'leave' : await this.#judge(visit, offset, orderHash)
       this.examined = before + 1
-      if (verdict === 'drop') continue
       if (verdict === 'leave') {
         draft.add(offset, orderHash, 0)
         part.passed.push(offset)
-      } else {
+      } else if (verdict === 'deliver') {
         draft.add(offset, orderHash, link.connection.id)
         draft.noteLink(offset, link.id)
         part.offsets.push(offset)
@@ -149,17 +144,13 @@ export class TakePlan {
       this.granted >= this.#options.countMax ||
       this.#grantedBytes >= GRANTED_BYTES_TARGET ||
       (this.#options.allowance?.units ?? 1) <= 0 ||
-      this.examined >= EXAMINED_MAX ||
+      this.examined >= SCAN_MAX ||
       this.#examinedBytes >= EXAMINED_BYTES_TARGET
     return this.isUnfinished
   }
 
-  async #judge(
-    { draft, place, canExpire, blocked }: Visit,
-    offset: number,
-    orderHash: number,
-  ): Promise<Verdict> {
-    const { reader, matcher, link, allowance, now } = this.#options
+  async #judge({ draft, place, blocked }: Visit, offset: number, orderHash: number): Promise<Verdict> {
+    const { view, reader, matcher, selection, allowance, now } = this.#options
     place?.note(offset, 0)
     const waits =
       orderHash !== 0 &&
@@ -172,20 +163,18 @@ export class TakePlan {
     }
     // The whole batch waits here, so the wait is not behind the other scans of the link's user.
     if (allowance !== undefined && matcher.scheduler.isSpent) await matcher.scheduler.wait(CONNECTIONS)
-    const pointer = reader.cachedPointer(draft.position.queue, queueOffset(offset))
-    const stored = await reader.readNoCopy(draft.position.queue, queueOffset(offset), pointer)
+    const { queue } = draft.position
+    const pointer = reader.cachedPointer(queue, queueOffset(offset))
+    const stored = await reader.readNoCopy(queue, queueOffset(offset), pointer)
     this.examined++
-    if (stored === undefined) return 'drop'
-    this.#examinedBytes += stored.length
-    const expiryMs = (canExpire && expiresAtOf(stored)) || NEVER
-    if (now >= expiryMs) return 'drop'
     const unitsBefore = matcher.unitsTotal
-    const matches = matchesLink(matcher, link, stored, pointer)
+    const verdict = verdictOf(view, selection, queue, pointer, stored, now)
     if (allowance !== undefined) allowance.units -= matcher.unitsTotal - unitsBefore
-    if (!matches) {
-      place?.note(offset, expiryMs)
-      return place === undefined ? 'drop' : 'leave'
-    }
+    if (stored === undefined) return verdict
+    this.#examinedBytes += stored.length
+    if (verdict === 'expired') draft.expired.push(offset)
+    if (verdict === 'leave') place?.note(offset, expiryIn(view, queue, stored))
+    if (verdict !== 'deliver') return verdict
     this.granted++
     this.#grantedBytes += stored.length
     return 'deliver'

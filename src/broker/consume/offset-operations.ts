@@ -20,14 +20,13 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
-import { isExpired } from './time-to-live.ts'
+import { SCAN_MAX } from '../delivery/scanner.ts'
+import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 
-/** Messages that a pull scans before it yields. */
-const SCAN_MAX = 2048
 /** A scan that waits for the scheduler ends after this time, so that the pull reports its progress before its deadline. */
 const SCAN_MS_MAX = 250
 
@@ -152,13 +151,14 @@ export class QueueReads implements OffsetOperations {
     for (;;) {
       if (filter !== ALL_MESSAGES && scheduler.mustWait(user)) await scheduler.wait(user)
       // The topic may have been closed, or the group paused, while the pull waited.
-      const refusal = deliveryRefusal(this.#options.view.group(request.group), found.topic)
+      const group = this.#options.view.group(request.group)
+      const refusal = deliveryRefusal(group, found.topic)
       if (refusal !== undefined) throw refusal
       const hasMessages = scan.next < this.#queue(found).nextOffset
       if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
       await this.#scan(found, request, scan)
       const { nextOffset } = this.#queue(found)
-      this.#options.traffic.pulled(request.group, found.topic, scan.messages)
+      this.#options.traffic.delivered(group?.id, found.topic.id, scan.messages)
       if (scan.messages.length > 0 || isPollEnded()) return { messages: scan.messages, nextOffset: scan.next }
       request.memory?.release()
       if (scan.next < nextOffset) await scheduler.wait(user)
@@ -233,9 +233,13 @@ export class QueueReads implements OffsetOperations {
 
   /** Collects at most one batch of matching messages, scanning at most `SCAN_MAX`. */
   async #scan(found: Found, request: PullRequest, into: Scan): Promise<void> {
-    const { reader, matcher, clock, now } = this.#options
+    const { view, reader, matcher, traffic, clock, now } = this.#options
     const { scheduler } = matcher
     const { filter, user = '' } = request
+    const selection: Selection<'filtered'> = {
+      matches: (stored, pointer) => filter === ALL_MESSAGES || matcher.matches(filter, stored, pointer),
+      mismatch: 'filtered',
+    }
     let endMono: number | undefined
     let isLate = false
     const { topic, queue } = found
@@ -262,10 +266,11 @@ export class QueueReads implements OffsetOperations {
           isLate = clock.mono() >= endMono
         }
         scheduler.charge(1)
-        if (stored !== undefined && !matcher.matches(filter, stored, pointer)) continue
       }
-      if (stored === undefined) continue
-      if (!isDead && isExpired(stored, now())) continue
+      if (pointer !== undefined && !wanted) continue
+      const verdict = verdictOf(view, selection, queue, pointer, stored, now())
+      if (verdict !== 'deliver') traffic.dropped(verdict, 1)
+      if (verdict !== 'deliver' || stored === undefined) continue
       bytes += stored.byteLength
       into.messages.push({
         stored,

@@ -3,17 +3,19 @@
  * plan can be turned into the command that claims its messages.
  */
 import type { Millis } from '../../base/brand.ts'
-import { type Chosen, ClaimPlanner, type ClaimRequest } from './claim-planner.ts'
+import { ClaimPlanner } from './claim-planner.ts'
 import { clientHash } from './client-liveness.ts'
-import type { MessageLookup, Missing, PointerLookup } from '../filter/filter-reads.ts'
+import type { Chosen, ClaimRequest, Missing, OrderDraft } from '../delivery/draft.ts'
+import { isRetryFirst } from '../delivery/queue-order.ts'
+import type { MessageLookup, PointerLookup } from '../delivery/scanner.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import type { ClientHash, Command, QueueNumber, RequestKey } from '../machine/commands.ts'
-import { type LitePlan, LitePlanner, type LiteTurns } from '../lite/lite-planner.ts'
+import { LitePlanner, type LiteTurns } from '../lite/lite-planner.ts'
 import { LiteRedrivePlanner } from '../lite/lite-redrive-planner.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
-import { type OrderPlan, OrderPlanner } from '../fifo/order-planner.ts'
+import { OrderPlanner } from '../fifo/order-planner.ts'
 import type { Matcher } from '../filter/matcher.ts'
 
 /** The fields of a claim command that come from the request rather than the plan. */
@@ -85,86 +87,50 @@ function freeRound({ view, group, topic, now, stored, reader, matcher, busy }: R
 /** A message group may span several queues, so a round occupies all of them. */
 function orderedRound({ reader, busy, ...options }: RoundOptions): RoundPlanner {
   const { view, group, topic } = options
-  const retry = view.retryTopic(group.id, topic.id)
-  // The retry topic is ordered separately. The two alternate in coming first, so that neither starves.
-  const sources = (retry === undefined ? [topic] : [topic, retry]).map((from) => ({
-    from,
-    planner: new OrderPlanner({ ...options, topic: from, reader }),
-  }))
-  return (request, rotation) => {
-    if (busy.size > 0) return NOTHING
-    const [first, second] = rotation % 2 === 0 ? sources : sources.toReversed()
-    // A source counts only the turns in which it is first, or it would always start with the same kind of work.
-    const turn = Math.floor(rotation / sources.length)
-    const plan = first === undefined ? undefined : orderedPlan(first, options, request, turn)
-    const isDone = plan !== undefined && plan.queues.length + plan.missing.length > 0
-    return second === undefined || isDone ? (plan ?? NOTHING) : orderedPlan(second, options, request, turn)
+  const roundOf = (from: TopicView): RoundPlanner => {
+    const planner = new OrderPlanner({ ...options, topic: from, reader })
+    return (receiver, turn) =>
+      busy.size > 0 ? NOTHING : orderedPlan(planner.plan(receiver, turn), group, from)
   }
+  const retry = view.retryTopic(group.id, topic.id)
+  return retry === undefined ? roundOf(topic) : withRetries(topic, roundOf(topic), roundOf(retry))
 }
 
 /** Each client gets only messages of the lite topics that it subscribes to, including redriven ones. */
 function liteRound(options: RoundOptions): RoundPlanner {
-  const { group, topic, reader } = options
+  const { view, group, topic, reader, busy } = options
   const pointer: PointerLookup = (queue, offset) => reader.cachedPointer(queue, offset)
   const planner = new LitePlanner({ ...options, pointer })
-  const again = returnedRound({ ...options, pointer })
-  const ofLite = (receiver: Receiver): RoundPlan => {
-    const plan: LitePlan = planner.plan(receiver, receiver.client)
-    const { queues, chosen, missing } = plan
-    return { queues, chosen, missing, command: (head) => commandOf(plan, group, topic, head) }
+  const own: RoundPlanner = (receiver) => {
+    const draft = planner.plan(receiver, receiver.client)
+    return orderedPlan(draft, group, { id: topic.id, queues: draft.queues })
   }
-  return (receiver, rotation) => {
-    const isLiteFirst = hasEvenBits(rotation)
-    const first = isLiteFirst ? ofLite(receiver) : again(receiver)
-    if (first.queues.length + first.missing.length > 0) return first
-    return isLiteFirst ? again(receiver) : ofLite(receiver)
-  }
-}
-
-/**
- * True for half of all rotations, without a period (the Thue-Morse sequence). All clients share one rotation, so with
- * plain parity one of two alternating clients would get all the even numbers.
- */
-function hasEvenBits(rotation: number): boolean {
-  let isEven = true
-  for (let bits = rotation; bits !== 0; bits &= bits - 1) isEven = !isEven
-  return isEven
-}
-
-function returnedRound(
-  options: RoundOptions & { readonly pointer: PointerLookup },
-): (receiver: Receiver) => RoundPlan {
-  const { view, group, topic, busy } = options
   const retry = view.retryTopic(group.id, topic.id)
-  if (retry === undefined || retry.queues.some((queue) => busy.has(queue))) return () => NOTHING
-  const planner = new LiteRedrivePlanner({ ...options, retry })
-  return (receiver) => orderedRoundPlan(planner.plan(receiver, receiver.client), group, retry)
+  if (retry === undefined || retry.queues.some((queue) => busy.has(queue))) return own
+  const redrives = new LiteRedrivePlanner({ ...options, pointer, retry })
+  return withRetries(topic, own, (receiver) =>
+    orderedPlan(redrives.plan(receiver, receiver.client), group, retry),
+  )
 }
 
-function commandOf(plan: OrderPlan, group: GroupView, from: TopicView, head: ClaimHead): Command {
-  const { lanes, cursors, messages } = plan
-  return { type: 'claimInOrder', groupId: group.id, topicId: from.id, lanes, cursors, messages, ...head }
+/** The retry topic is ordered separately, so a plan uses either the topic or its retry topic. */
+function withRetries(topic: TopicView, own: RoundPlanner, retries: RoundPlanner): RoundPlanner {
+  return (receiver, rotation) => {
+    const [first, second] = isRetryFirst(topic, rotation) ? [retries, own] : [own, retries]
+    // A source counts only the turns in which it is first, or it would always start with the same kind of work.
+    const turn = Math.floor(rotation / 2)
+    const plan = first(receiver, turn)
+    return plan.queues.length + plan.missing.length > 0 ? plan : second(receiver, turn)
+  }
 }
 
-interface OrderedSource {
-  readonly from: TopicView
-  readonly planner: OrderPlanner
-}
-
-function orderedPlan(
-  { from, planner }: OrderedSource,
-  { group }: Pick<RoundOptions, 'group'>,
-  request: ClaimRequest,
-  rotation: number,
-): RoundPlan {
-  return orderedRoundPlan(planner.plan(request, rotation), group, from)
-}
-
-/** A plan that occupies all queues of its source topic. */
-function orderedRoundPlan(plan: OrderPlan, group: GroupView, from: TopicView): RoundPlan {
-  const { lanes, cursors, chosen, missing } = plan
-  const queues = lanes.length + cursors.length === 0 ? [] : from.queues
-  return { chosen, missing, queues, command: (head) => commandOf(plan, group, from, head) }
+/** A plan that occupies all queues of `from`, unless it changes nothing. */
+function orderedPlan(draft: OrderDraft, group: GroupView, from: Pick<TopicView, 'id' | 'queues'>): RoundPlan {
+  const { lanes, cursors, messages, chosen, missing } = draft
+  const command = (head: ClaimHead): Command => {
+    return { type: 'claimInOrder', groupId: group.id, topicId: from.id, lanes, cursors, messages, ...head }
+  }
+  return { chosen, missing, queues: lanes.length + cursors.length === 0 ? [] : from.queues, command }
 }
 
 const NOTHING: RoundPlan = { chosen: [], missing: [], queues: [], command: () => ({ type: 'advance' }) }

@@ -14,13 +14,13 @@ import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { claimKeyOf } from './claim-keys.ts'
-import { type Chosen, Draft } from './claim-planner.ts'
+import { type Chosen, Draft, type Missing } from '../delivery/draft.ts'
 import { EarlyClaimPlanner } from './early-claims.ts'
 import { type PendingMessages, PendingSends } from './pending-sends.ts'
 import { dropUnreadableClaims } from './skip-unreadable.ts'
 import { SmallClaims } from './small-claims.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
-import { type MessageLookup, type Missing, UNREADABLE } from '../filter/filter-reads.ts'
+import { type MessageLookup, UNREADABLE } from '../delivery/scanner.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteTurns } from '../lite/lite-planner.ts'
@@ -43,7 +43,7 @@ import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
-import { isExpired } from './time-to-live.ts'
+import { DROP_REASONS, type DropReason, type Selection, verdictOf } from '../delivery/verdict.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { Traffic } from '../traffic/traffic.ts'
@@ -92,7 +92,6 @@ export class Receivers {
   readonly #waitLists = new LongPolls()
   readonly #liteTurns = new LiteTurns()
   #parked = 0
-  #expired = 0
 
   constructor(options: ReceiversOptions) {
     this.#options = options
@@ -107,11 +106,6 @@ export class Receivers {
   /** The number of waiting calls. */
   get parked(): number {
     return this.#parked + this.watchers.count
-  }
-
-  /** Messages that were not delivered because their time to live had expired, since this member started. */
-  get expired(): number {
-    return this.#expired
   }
 
   /** The clients with a receive in progress for the group. A pop does not name its client. */
@@ -432,10 +426,9 @@ export class Receivers {
 
   /** The sizes of an early claim are known only now. Messages that do not fit the reply are released. */
   #handEarly(waitList: WaitList, waiting: Waiting, claimed: readonly ClaimedMessage[]): void {
-    const draft = new Draft(claimed.length)
+    const draft = new Draft(waiting.receiver)
     for (const { queue, offset } of claimed) {
-      const pointer = this.#options.reader.cachedPointer(queue, offset)
-      if (pointer === undefined || !draft.choose(queue, offset, pointer)) break
+      if (!draft.choose(queue, offset, this.#options.reader.cachedPointer(queue, offset))) break
     }
     const count = draft.chosen.length
     this.release(claimed.slice(count).map((message) => ({ groupId: waitList.groupId, ...message })))
@@ -461,33 +454,35 @@ export class Receivers {
       const { memory, filter, user = '' } = waiting.request
       if (memory !== undefined) await memory.reserve(bytesOf(chosen))
       const messages: ReceivedMessage[] = []
-      const passedOver: ReceivedMessage[] = []
-      const expired: ReceivedMessage[] = []
-      const unreadable: Receipt[] = []
-      const { view, matcher } = this.#options
-      const now = this.#options.now()
-      for (const message of claimed) {
-        const pointer = pointerOf(chosen, message)
-        const received = await readClaimed(this.#options, waitList, message, pointer)
-        if (received === undefined) {
-          unreadable.push({ groupId: waitList.groupId, ...message })
-          continue
-        }
-        if (filter.readsMessage && matcher.scheduler.isSpent) await matcher.scheduler.wait(user)
-        const matches = filter.readsMessage
-          ? matcher.matches(filter, received.stored, pointer)
-          : filter.matches(received.stored)
-        // The time to live does not apply to dead letters or to redriven messages, which are in another topic.
-        const wasDead = received.deadLetter || view.queue(message.queue)?.topicId !== waitList.topicId
-        if (matches && !wasDead && isExpired(received.stored, now)) expired.push(received)
-        else (matches ? messages : passedOver).push(received)
+      const drops: Record<DropReason, Receipt[]> = { filtered: [], expired: [], unreadable: [] }
+      const { view, reader, matcher } = this.#options
+      const selection: Selection<'filtered'> = {
+        matches: (stored, pointer) =>
+          filter.readsMessage ? matcher.matches(filter, stored, pointer) : filter.matches(stored),
+        mismatch: 'filtered',
       }
-      if (expired.length > 0) this.#expire(expired)
-      if (passedOver.length > 0) this.#ackMismatched(passedOver.map(({ receipt }) => receipt))
-      if (unreadable.length > 0) this.#drop(unreadable)
+      const now = this.#options.now()
+      const topic = view.topicById(waitList.topicId)?.name ?? ''
+      const deadLetter = isDeadLetterTopic(topic)
+      for (const message of claimed) {
+        const { queue, offset, deadline } = message
+        const pointer = pointerOf(chosen, message)
+        const stored = await reader.read(queue, offset, pointer)
+        if (filter.readsMessage && matcher.scheduler.isSpent) await matcher.scheduler.wait(user)
+        const receipt = { groupId: waitList.groupId, queue, offset, attempt: message.attempt, deadline }
+        const verdict = verdictOf(view, selection, queue, pointer, stored, now)
+        if (verdict !== 'deliver') drops[verdict].push(receipt)
+        else if (stored !== undefined) {
+          const queueId = view.queue(queue)?.queueId ?? 0
+          const attempt = attemptOf(message.attempt) - (message.uncounted ?? 0)
+          messages.push({ stored, queueId, offset, attempt, receipt, topic, deadLetter })
+        }
+      }
+      for (const reason of DROP_REASONS)
+        if (drops[reason].length > 0) this.#drop(reason, drops[reason]).catch(rethrowInvariant)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.claiming = false
-      this.#options.traffic.received(waitList.groupId, waitList.topicId, messages)
+      this.#options.traffic.delivered(waitList.groupId, waitList.topicId, messages)
       if (messages.length === 0) memory?.release()
       if (messages.length > 0 || this.#isPollEnded(waiting)) this.#end(waitList, waiting, messages)
       else this.#pump(waitList)
@@ -498,26 +493,20 @@ export class Receivers {
     }
   }
 
-  /** Acknowledges messages that matched only by a tag hash collision. Like any mismatch, they count as consumed. */
-  #ackMismatched(receipts: readonly Receipt[]): void {
-    this.#proposeQuietly(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
-  }
-
-  /** Ends the claims on messages that cannot be read. If that fails, they are claimed and dropped again. */
-  #drop(receipts: readonly Receipt[]): void {
-    if (this.#options.view.level < INTEGRITY_LEVEL) this.#ackMismatched(receipts)
-    else dropUnreadableClaims(this.#options, receipts).catch(rethrowInvariant)
-  }
-
-  /** Messages whose time to live has expired count as consumed. */
-  #expire(messages: readonly ReceivedMessage[]): void {
-    this.#expired += messages.length
-    const receipts = messages.map((message) => message.receipt)
-    // A group at an older format level refuses this command.
-    this.#options.log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
-      rethrowInvariant(error)
-      this.#ackMismatched(receipts)
-    })
+  /** Ends claims without a delivery. If that fails, the messages are claimed and dropped again. */
+  async #drop(reason: DropReason, receipts: readonly Receipt[]): Promise<void> {
+    const { view, log, traffic } = this.#options
+    const acknowledge = (): Promise<unknown> =>
+      log.propose(encodeCommand({ type: 'ack', request: randomBytes(16), receipts }))
+    if (reason === 'expired') {
+      // A group at an older format level refuses this command.
+      await log.propose(encodeCommand({ type: 'expire', receipts })).catch((error: unknown) => {
+        rethrowInvariant(error)
+        return acknowledge()
+      })
+    } else if (reason === 'filtered' || view.level < INTEGRITY_LEVEL) await acknowledge()
+    else await dropUnreadableClaims(this.#options, receipts)
+    traffic.dropped(reason, receipts.length)
   }
 
   /** Releases deliveries that were never sent to a client. */
@@ -529,12 +518,9 @@ export class Receivers {
       readonly attempt: number
     }[],
   ): void {
-    if (deliveries.length > 0) this.#proposeQuietly(encodeCommand({ type: 'release', deliveries }))
-  }
-
-  /** Ignores failure: the client's member then retries or releases by request key, or the claims expire. */
-  #proposeQuietly(command: ReturnType<typeof encodeCommand>): void {
-    this.#options.log.propose(command).catch(rethrowInvariant)
+    if (deliveries.length === 0) return
+    // After a failure the client's member retries or releases by request key, or the claims expire.
+    this.#options.log.propose(encodeCommand({ type: 'release', deliveries })).catch(rethrowInvariant)
   }
 
   #end(waitList: WaitList, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
@@ -588,34 +574,4 @@ function bytesOf(chosen: readonly Chosen[]): number {
 
 function pointerOf(chosen: readonly Chosen[], message: ClaimedMessage): Pointer | undefined {
   return chosen.find((one) => one.queue === message.queue && one.offset === message.offset)?.pointer
-}
-
-interface ClaimSource {
-  readonly view: MachineView
-  readonly reader: MessageReader
-}
-
-/**
- * Reads a claimed message for its receiver; `undefined` if its bytes are below the floor. `known` is the message's
- * pointer, if the caller has it.
- */
-async function readClaimed(
-  { view, reader }: ClaimSource,
-  { groupId, topicId }: { readonly groupId: GroupId; readonly topicId: TopicId },
-  message: ClaimedMessage,
-  known: Pointer | undefined,
-): Promise<ReceivedMessage | undefined> {
-  const { offset, attempt, deadline } = message
-  const stored = await reader.read(message.queue, offset, known)
-  if (stored === undefined) return undefined
-  const topic = view.topicById(topicId)?.name ?? ''
-  return {
-    stored,
-    queueId: view.queue(message.queue)?.queueId ?? 0,
-    offset,
-    attempt: attemptOf(attempt) - (message.uncounted ?? 0),
-    receipt: { groupId, queue: message.queue, offset, attempt, deadline },
-    topic,
-    deadLetter: isDeadLetterTopic(topic),
-  }
 }

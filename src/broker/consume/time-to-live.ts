@@ -2,7 +2,6 @@
  * The time to live of messages, after which they are not delivered. The protocol has no field for it, so the producer
  * sets a user property. Pure.
  */
-import type { Millis } from '../../base/brand.ts'
 import { MESSAGE_TYPE_DELAY } from '../machine/index.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import { MessageProperties } from '../filter/sql/message-properties.ts'
@@ -11,12 +10,6 @@ import { MessageProperties } from '../filter/sql/message-properties.ts'
 export const TIME_TO_LIVE_PROPERTY = 'MESSAGE_TTL_MS'
 
 const properties = new MessageProperties([TIME_TO_LIVE_PROPERTY])
-
-/** Whether a stored message has expired. False if it has no time to live. */
-export function isExpired(stored: Uint8Array, now: Millis): boolean {
-  const expiresAtMs = expiresAtOf(stored)
-  return expiresAtMs > 0 && now >= expiresAtMs
-}
 
 /** The time at which a stored message expires, or 0 if it never does. */
 export function expiresAtOf(stored: Uint8Array): number {

@@ -5,14 +5,11 @@
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
-import { type Chosen, Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import { FilterReads, type FilterReadsOptions, type Missing } from '../filter/filter-reads.ts'
-import type { ClaimInOrder, NextMessage, Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
+import { type ClaimRequest, OrderDraft } from '../delivery/draft.ts'
+import { SCAN_MAX, Scanner, type ScannerOptions } from '../delivery/scanner.ts'
+import type { ClaimInOrder, Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
-
-/** New messages that one plan scans. */
-const SCAN_MAX = 2048
 
 /** Lookups that use only memory. */
 interface PointerReader {
@@ -32,17 +29,7 @@ interface Tentative {
   head: QueueEntry | undefined
 }
 
-/** The plan for one receiver. */
-export interface OrderPlan {
-  readonly lanes: ClaimInOrder['lanes']
-  readonly cursors: ClaimInOrder['cursors']
-  readonly messages: readonly NextMessage[]
-  readonly chosen: readonly Chosen[]
-  /** Data that must be read from disk before planning can continue. */
-  readonly missing: readonly Missing[]
-}
-
-export interface OrderPlannerOptions extends FilterReadsOptions {
+export interface OrderPlannerOptions extends ScannerOptions {
   readonly group: GroupView
   readonly topic: TopicView
   readonly now: Millis
@@ -57,8 +44,8 @@ export class OrderPlanner {
   readonly #options: OrderPlannerOptions
   readonly #queues: Tentative[]
   /** The lanes used in this round, each with the only receiver that may get more of its messages, if any. */
-  readonly #owners = new Map<number, Draft | null>()
-  readonly #reads: FilterReads
+  readonly #owners = new Map<number, OrderDraft | null>()
+  readonly #scanner: Scanner
   readonly #inFlightMax: number
   #parkedRoom: number
   #lanesRoom: number
@@ -66,7 +53,7 @@ export class OrderPlanner {
   constructor(options: OrderPlannerOptions) {
     const { view, group, topic, reader } = options
     this.#options = options
-    this.#reads = new FilterReads(options, (queue, offset) => reader.cachedEntry(queue, offset))
+    this.#scanner = new Scanner(options, (queue, offset) => reader.cachedEntry(queue, offset))
     this.#queues = topic.queues.flatMap((queue) => {
       const consumer = view.consumer(group.id, queue)
       const end = view.queue(queue)?.nextOffset
@@ -82,15 +69,14 @@ export class OrderPlanner {
   }
 
   /** Plans for one receiver. New messages and waiting lanes alternate in coming first, so that neither starves. */
-  plan(request: ClaimRequest, rotation: number): OrderPlan {
-    const draft = new Draft(request.messagesMax)
+  plan(request: ClaimRequest, rotation: number): OrderDraft {
+    const draft = new OrderDraft(request)
     const starts = this.#queues.map(({ cursor }) => cursor)
-    const lanes: ClaimInOrder['lanes'][number][] = []
-    const messages: NextMessage[] = []
-    if (rotation % 2 === 0) this.#planLanes(draft, lanes)
-    this.#planNew(draft, messages, request)
-    if (rotation % 2 === 1) this.#planLanes(draft, lanes)
-    return { lanes, cursors: this.#moved(starts), messages, chosen: draft.chosen, missing: draft.missing }
+    if (rotation % 2 === 0) this.#planLanes(draft)
+    this.#planNew(draft)
+    if (rotation % 2 === 1) this.#planLanes(draft)
+    draft.cursors.push(...this.#moved(starts))
+    return draft
   }
 
   /**
@@ -105,59 +91,52 @@ export class OrderPlanner {
     })
   }
 
-  #planLanes(draft: Draft, into: ClaimInOrder['lanes'][number][]): void {
+  #planLanes(draft: OrderDraft): void {
     const { view, group, topic, now } = this.#options
     if (draft.full) return
     for (const lane of view.readyLanes(group.id, topic.id, now, draft.room + this.#owners.size)) {
       if (draft.full) break
-      if (!this.#owners.has(lane.key)) this.#planLane(draft, lane, into)
+      if (!this.#owners.has(lane.key)) this.#planLane(draft, lane)
     }
   }
 
-  #planLane(draft: Draft, lane: LaneView, into: ClaimInOrder['lanes'][number][]): void {
+  #planLane(draft: OrderDraft, lane: LaneView): void {
     const messages: { readonly queue: QueueNumber; readonly offset: QueueOffset }[] = []
     for (const { queue, offset } of lane.next(draft.room)) {
       const tentative = this.#queues.find((one) => one.queue === queue)
       const isParked = messages.length >= lane.opened
       if (tentative === undefined) break
       if (isParked && tentative.inFlight >= this.#inFlightMax) break
-      const pointer = this.#options.reader.cachedPointer(queue, offset)
-      if (pointer === undefined) {
-        draft.missing.push({ queue, offset, pointer })
-        break
-      }
-      if (!draft.choose(queue, offset, pointer)) break
+      if (!draft.choose(queue, offset, this.#options.reader.cachedPointer(queue, offset))) break
       if (isParked) tentative.inFlight++
       messages.push({ queue, offset })
     }
     if (messages.length === 0) return
-    into.push({ key: lane.key, messages })
+    draft.lanes.push({ key: lane.key, messages })
     this.#owners.set(lane.key, messages.length === lane.size ? draft : null)
   }
 
   /** Messages from the cursors on, in the order of the log. */
-  #planNew(draft: Draft, into: NextMessage[], request: ClaimRequest): void {
+  #planNew(draft: OrderDraft): void {
     for (let scanned = 0; scanned < SCAN_MAX && !draft.full; scanned++) {
       if (!this.#findHeads(draft)) return
       const next = this.#earliest()
       if (next?.head === undefined) return
       const { queue, cursor, head } = next
-      const matches = this.#reads.matches(request.filter, queue, cursor, head, draft.missing)
-      if (matches === undefined || (matches && !this.#take(draft, into, next, head))) return
+      const verdict = this.#scanner.screen(draft, queue, cursor, head)
+      if (verdict === 'unknown' || (verdict === 'deliver' && !this.#take(draft, next, head))) return
       next.cursor = (next.cursor + 1) as QueueOffset
       next.head = undefined
     }
   }
 
   /** Looks up the entry at each cursor. False if one must first be read from disk. */
-  #findHeads(draft: Draft): boolean {
+  #findHeads(draft: OrderDraft): boolean {
     let found = true
     for (const tentative of this.#queues) {
       if (tentative.head !== undefined || tentative.cursor >= tentative.end) continue
       tentative.head = this.#options.reader.cachedEntry(tentative.queue, tentative.cursor)
-      if (tentative.head !== undefined) continue
-      draft.missing.push({ queue: tentative.queue, offset: tentative.cursor, pointer: undefined })
-      found = false
+      if (!draft.isLocated(tentative.queue, tentative.cursor, tentative.head)) found = false
     }
     return found
   }
@@ -173,7 +152,7 @@ export class OrderPlanner {
   }
 
   /** Delivers or parks a message. False if a limit prevents it. */
-  #take(draft: Draft, into: NextMessage[], from: Tentative, head: QueueEntry): boolean {
+  #take(draft: OrderDraft, from: Tentative, head: QueueEntry): boolean {
     const { queue, cursor: offset } = from
     const { orderHash } = head
     const key = laneKeyOf(orderHash, queue)
@@ -189,12 +168,12 @@ export class OrderPlanner {
       return false
     }
     this.#owners.set(key, handedOut ? draft : null)
-    into.push({ queue, offset, orderHash, handedOut })
+    draft.messages.push({ queue, offset, orderHash, handedOut })
     return true
   }
 
   /** `undefined`: the lane is free. `null`: no receiver may get its messages now. */
-  #ownerOf(key: number): Draft | null | undefined {
+  #ownerOf(key: number): OrderDraft | null | undefined {
     const owner = this.#owners.get(key)
     if (owner !== undefined) return owner
     const { view, group, topic } = this.#options

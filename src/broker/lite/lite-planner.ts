@@ -4,15 +4,11 @@
  * in flight. The least recently served lite topic comes first.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import { FilterReads, type FilterReadsOptions, type PointerLookup } from '../filter/filter-reads.ts'
-import type { ClaimInOrder, ClientHash, GroupId, NextMessage, QueueNumber } from '../machine/commands.ts'
+import { type ClaimRequest, OrderDraft } from '../delivery/draft.ts'
+import { Scanner, type ScannerOptions, type PointerLookup } from '../delivery/scanner.ts'
+import type { ClientHash, GroupId, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
-import type { OrderPlan } from '../fifo/order-planner.ts'
-
-/** New messages that one plan scans per lite topic. */
-const SCAN_MAX = 2048
 
 /** Pairs of group and lite topic whose last turn is remembered. */
 const TURNS_MAX = 1 << 16
@@ -40,7 +36,7 @@ export class LiteTurns {
   }
 }
 
-export interface LitePlannerOptions extends FilterReadsOptions {
+export interface LitePlannerOptions extends ScannerOptions {
   readonly group: GroupView
   /** The parent, of type LITE. */
   readonly topic: TopicView
@@ -52,41 +48,38 @@ export interface LitePlannerOptions extends FilterReadsOptions {
 }
 
 /** The plan for one receiver, with the queues of the lite topics that it uses. */
-export interface LitePlan extends OrderPlan {
-  readonly queues: readonly QueueNumber[]
+class LiteDraft extends OrderDraft {
+  readonly queues: QueueNumber[] = []
 }
 
 /** Plans for one group and topic, at one moment. */
 export class LitePlanner {
   readonly #options: LitePlannerOptions
-  readonly #reads: FilterReads
+  readonly #scanner: Scanner
   /** Lite topics that earlier plans of this round have used. */
   readonly #taken = new Set<QueueNumber>()
 
   constructor(options: LitePlannerOptions) {
     this.#options = options
-    this.#reads = new FilterReads(options, options.pointer)
+    this.#scanner = new Scanner(options, options.pointer)
   }
 
-  plan(request: ClaimRequest, client: ClientHash): LitePlan {
-    const draft = new Draft(request.messagesMax)
-    const lanes: ClaimInOrder['lanes'][number][] = []
-    const cursors: ClaimInOrder['cursors'][number][] = []
-    const messages: NextMessage[] = []
-    const queues: QueueNumber[] = []
+  plan(request: ClaimRequest, client: ClientHash): LiteDraft {
+    const draft = new LiteDraft(request)
+    const { lanes, cursors, queues } = draft
     const { view, group, topic, now, liteTurns } = this.#options
     for (const queue of liteTurns.inOrder(group.id, this.#subscribedWork(client))) {
       if (draft.full) break
       const lane = view.lane(group.id, topic.id, laneKeyOf(0, queue))
       const before = lanes.length + cursors.length
-      if (lane === undefined) this.#planNew(draft, queue, request, cursors, messages)
-      else if (lane.isReady(now)) this.#planLane(draft, lane, lanes)
+      if (lane === undefined) this.#planNew(draft, queue)
+      else if (lane.isReady(now)) this.#planLane(draft, lane)
       if (lanes.length + cursors.length === before) continue
       queues.push(queue)
       this.#taken.add(queue)
       liteTurns.taken(group.id, queue)
     }
-    return { lanes, cursors, messages, queues, chosen: draft.chosen, missing: draft.missing }
+    return draft
   }
 
   /** The client's lite topics that have messages to deliver, now or later. */
@@ -105,43 +98,22 @@ export class LitePlanner {
   }
 
   /** Plans redeliveries: messages that were delivered before and are visible again. */
-  #planLane(draft: Draft, lane: LaneView, into: ClaimInOrder['lanes'][number][]): void {
-    const messages: ClaimInOrder['lanes'][number]['messages'][number][] = []
+  #planLane(draft: OrderDraft, lane: LaneView): void {
+    const messages: QueuePlace[] = []
     for (const { queue, offset } of lane.next(draft.room)) {
-      const pointer = this.#options.pointer(queue, offset)
-      if (pointer === undefined) {
-        draft.missing.push({ queue, offset, pointer })
-        break
-      }
-      if (!draft.choose(queue, offset, pointer)) break
+      if (!draft.choose(queue, offset, this.#options.pointer(queue, offset))) break
       messages.push({ queue, offset })
     }
-    if (messages.length > 0) into.push({ key: lane.key, messages })
+    if (messages.length > 0) draft.lanes.push({ key: lane.key, messages })
   }
 
-  /** Plans messages from the cursor on. Those that do not match the filter are skipped permanently. */
-  #planNew(
-    draft: Draft,
-    queue: QueueNumber,
-    request: ClaimRequest,
-    cursors: ClaimInOrder['cursors'][number][],
-    into: NextMessage[],
-  ): void {
-    const { view, group, pointer: pointerOf } = this.#options
-    const start = view.consumer(group.id, queue)?.cursor
+  /** Plans messages from the cursor on. */
+  #planNew(draft: OrderDraft, queue: QueueNumber): void {
+    const start = this.#options.view.consumer(this.#options.group.id, queue)?.cursor
     if (start === undefined) return
-    const scanEnd = Math.min(view.queue(queue)?.nextOffset ?? 0, start + SCAN_MAX)
-    let end = start
-    for (; end < scanEnd && !draft.full; end = (end + 1) as QueueOffset) {
-      const pointer = pointerOf(queue, end)
-      if (pointer === undefined) {
-        draft.missing.push({ queue, offset: end, pointer })
-        break
-      }
-      const matches = this.#reads.matches(request.filter, queue, end, pointer, draft.missing)
-      if (matches === undefined || (matches && !draft.choose(queue, end, pointer))) break
-      if (matches) into.push({ queue, offset: end, orderHash: 0, handedOut: true })
-    }
-    if (end > start) cursors.push({ queue, start, end })
+    const offsets: QueueOffset[] = []
+    const end = this.#scanner.scan(draft, queue, start, draft.room, offsets)
+    for (const offset of offsets) draft.messages.push({ queue, offset, orderHash: 0, handedOut: true })
+    if (end > start) draft.cursors.push({ queue, start, end })
   }
 }

@@ -11,26 +11,17 @@ import {
   LANES_PER_GROUP_TOPIC_MAX,
   PARKED_PER_GROUP_TOPIC_MAX,
 } from '../../base/limits.ts'
-import { Draft, type ClaimRequest } from '../consume/claim-planner.ts'
-import {
-  FilterReads,
-  type FilterReadsOptions,
-  type Missing,
-  type PointerLookup,
-} from '../filter/filter-reads.ts'
-import type { ClaimInOrder, ClientHash, NextMessage, QueueNumber, QueuePlace } from '../machine/commands.ts'
+import { type ClaimRequest, type Missing, OrderDraft } from '../delivery/draft.ts'
+import { type PointerLookup, SCAN_MAX, Scanner, type ScannerOptions } from '../delivery/scanner.ts'
+import type { ClientHash, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import { orderHashOf } from '../machine/queue/stored-message.ts'
 import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
-import type { OrderPlan } from '../fifo/order-planner.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
-
-/** New messages that one plan scans. */
-const SCAN_MAX = 2048
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
-export interface LiteRedriveOptions extends FilterReadsOptions {
+export interface LiteRedriveOptions extends ScannerOptions {
   readonly group: GroupView
   /** The parent, of type LITE. */
   readonly topic: TopicView
@@ -43,54 +34,41 @@ export interface LiteRedriveOptions extends FilterReadsOptions {
 /** Plans for one group and topic, at one moment. */
 export class LiteRedrivePlanner {
   readonly #options: LiteRedriveOptions
-  readonly #reads: FilterReads
+  readonly #scanner: Scanner
   /** Lanes and queues that earlier plans of this round have used. */
   readonly #taken = new Set<number>()
   readonly #moved = new Set<QueueNumber>()
 
   constructor(options: LiteRedriveOptions) {
     this.#options = options
-    this.#reads = new FilterReads(options, options.pointer)
+    this.#scanner = new Scanner(options, options.pointer)
   }
 
-  plan(request: ClaimRequest, client: ClientHash): OrderPlan {
+  plan(request: ClaimRequest, client: ClientHash): OrderDraft {
     const { view, group, retry } = this.#options
-    const draft = new Draft(request.messagesMax)
+    const draft = new OrderDraft(request)
     const subscribed = view.liteSubscription(group.id, client)?.queues ?? NO_QUEUES
-    const lanes: ClaimInOrder['lanes'][number][] = []
-    const cursors: ClaimInOrder['cursors'][number][] = []
-    const messages: NextMessage[] = []
     const hasLanes = view.orderLoad(group.id, retry.id).lanes > 0
     for (const queue of retry.queues) {
-      if (hasLanes) this.#planLanes(draft, queue, subscribed, lanes)
-      if (!this.#moved.has(queue)) this.#planNew(draft, queue, subscribed, cursors, messages)
+      if (hasLanes) this.#planLanes(draft, queue, subscribed)
+      if (!this.#moved.has(queue)) this.#planNew(draft, queue, subscribed)
     }
-    return { lanes, cursors, messages, chosen: draft.chosen, missing: draft.missing }
+    return draft
   }
 
   /** Plans parked messages and redeliveries of the client's lite topics, and those without a lite topic. */
-  #planLanes(
-    draft: Draft,
-    queue: QueueNumber,
-    subscribed: ReadonlySet<QueueNumber>,
-    into: ClaimInOrder['lanes'][number][],
-  ): void {
+  #planLanes(draft: OrderDraft, queue: QueueNumber, subscribed: ReadonlySet<QueueNumber>): void {
     const { view, group, retry, now } = this.#options
     const names = [...subscribed].map((lite) => view.liteTopicOf(lite)?.name ?? '')
     for (const key of new Set(['', ...names].map((name) => keyOf(name, queue)))) {
       if (draft.full) return
       const lane = this.#taken.has(key) ? undefined : view.lane(group.id, retry.id, key)
-      if (lane?.isReady(now) === true) this.#planLane(draft, lane, subscribed, into)
+      if (lane?.isReady(now) === true) this.#planLane(draft, lane, subscribed)
     }
   }
 
-  #planLane(
-    draft: Draft,
-    lane: LaneView,
-    subscribed: ReadonlySet<QueueNumber>,
-    into: ClaimInOrder['lanes'][number][],
-  ): void {
-    const messages: ClaimInOrder['lanes'][number]['messages'][number][] = []
+  #planLane(draft: OrderDraft, lane: LaneView, subscribed: ReadonlySet<QueueNumber>): void {
+    const messages: QueuePlace[] = []
     const next = lane.next(draft.room).map((place) => this.#read(place))
     const missing = next.filter(({ stored }) => stored === undefined)
     // Read them all together, or the receiver would get them one at a time.
@@ -104,7 +82,7 @@ export class LiteRedrivePlanner {
       messages.push({ queue, offset })
     }
     if (messages.length === 0) return
-    into.push({ key: lane.key, messages })
+    draft.lanes.push({ key: lane.key, messages })
     this.#taken.add(lane.key)
   }
 
@@ -114,13 +92,7 @@ export class LiteRedrivePlanner {
   }
 
   /** Delivers or parks messages from the cursor on. */
-  #planNew(
-    draft: Draft,
-    queue: QueueNumber,
-    subscribed: ReadonlySet<QueueNumber>,
-    cursors: ClaimInOrder['cursors'][number][],
-    into: NextMessage[],
-  ): void {
+  #planNew(draft: OrderDraft, queue: QueueNumber, subscribed: ReadonlySet<QueueNumber>): void {
     const { view, group, retry, pointer: pointerOf } = this.#options
     const start = view.consumer(group.id, queue)?.cursor
     if (start === undefined) return
@@ -136,19 +108,19 @@ export class LiteRedrivePlanner {
     let end = start
     for (; end < scanEnd && !draft.full; end = (end + 1) as QueueOffset) {
       const pointer = pointerOf(queue, end)
-      if (pointer === undefined) draft.missing.push({ queue, offset: end, pointer })
-      const stored = pointer && this.#reads.read(queue, end, pointer, draft.missing)
-      if (pointer === undefined || stored === undefined) break
+      if (!draft.isLocated(queue, end, pointer)) break
+      const stored = this.#scanner.read(draft, queue, end, pointer)
+      if (stored === undefined) break
       const name = liteTopicOf(stored)
       const key = keyOf(name, queue)
       const isFree = begun.get(key) ?? view.lane(group.id, retry.id, key) === undefined
       const handedOut = isFree && this.#isFor(name, subscribed) && this.#hasRoom(draft, queue)
       if (handedOut && !draft.choose(queue, end, pointer)) break
       begun.set(key, handedOut)
-      into.push({ queue, offset: end, orderHash: orderHashIn(name), handedOut })
+      draft.messages.push({ queue, offset: end, orderHash: orderHashIn(name), handedOut })
     }
     if (end === start) return
-    cursors.push({ queue, start, end })
+    draft.cursors.push({ queue, start, end })
     this.#moved.add(queue)
     for (const key of begun.keys()) this.#taken.add(key)
   }
@@ -159,7 +131,7 @@ export class LiteRedrivePlanner {
     return name === '' || subscribed.has(view.liteTopic(topic.id, name)?.queue ?? 0)
   }
 
-  #hasRoom({ chosen }: Draft, queue: QueueNumber): boolean {
+  #hasRoom({ chosen }: OrderDraft, queue: QueueNumber): boolean {
     const { inFlight = 0 } = this.#options.view.consumer(this.#options.group.id, queue) ?? {}
     return inFlight + chosen.length < IN_FLIGHT_PER_GROUP_QUEUE_MAX
   }

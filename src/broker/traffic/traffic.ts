@@ -5,10 +5,12 @@
  * - A change of the replicated state is counted when it is applied, by the process that created the entry as leader. That
  *   holds even if it has stepped down since, and a replay after a restart counts nothing.
  * - A delivery is counted by the leader that reads the message for the consumer.
+ * - An expired message is counted when the consumer's position has passed it, never for a tentative plan.
  *
  * At most `labelSetsMax` topics and as many subscriptions have their own counters. The rest share the overflow counters.
  */
 import type { LogIndex } from '../../base/brand.ts'
+import type { DropReason } from '../delivery/verdict.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { MachineObserver } from '../machine/observer.ts'
@@ -35,11 +37,9 @@ export interface TrafficOptions {
 
 interface Delivered {
   readonly stored: Uint8Array
-}
-
-interface Claimed extends Delivered {
-  readonly attempt: number
-  readonly receipt: { readonly queue: QueueNumber }
+  /** Only a claimed message has an attempt and a receipt. */
+  readonly attempt?: number
+  readonly receipt?: { readonly queue: QueueNumber }
 }
 
 export class Traffic implements MachineObserver {
@@ -48,6 +48,8 @@ export class Traffic implements MachineObserver {
   readonly otherSubscriptions = new SubscriptionCounts()
   /** How many updates went to the overflow counters. */
   readonly overflows = { topic: 0, subscription: 0 }
+  /** Messages that were not delivered because their time to live had expired. */
+  expiredMessages = 0
   readonly #options: TrafficOptions
   readonly #topics = new Map<TopicId, TopicCounts>()
   readonly #subscriptions = new Map<GroupId, Map<TopicId, SubscriptionCounts>>()
@@ -122,32 +124,26 @@ export class Traffic implements MachineObserver {
     this.#subscription(groupId, this.#options.view.topic(topicOf(stored) ?? '')?.id).sentBack++
   }
 
-  /** The reply to a receive from `topicId`. Redriven messages are in the queue of another topic. */
-  received(groupId: GroupId, topicId: TopicId, messages: readonly Claimed[]): void {
-    if (messages.length === 0) return
+  /** Counts a reply to a consumer of `topicId`. Broadcasting consumers, tools and AMQP subscribers may have no group. */
+  delivered(groupId: GroupId | undefined, topicId: TopicId, messages: readonly Delivered[]): void {
     const { view } = this.#options
-    const counts = this.#subscription(groupId, topicId)
-    const retryQueue = view.retryTopic(groupId, topicId)?.queues[0]
-    for (const { stored, attempt, receipt } of messages) {
-      this.#delivered(counts, attempt > 1 || receipt.queue === retryQueue, stored.byteLength)
+    const topic = view.topicById(topicId)
+    if (messages.length === 0 || topic === undefined) return
+    const counts = this.#subscription(groupId, subscribedTopic(view, topic).id)
+    const isRetry = isRetryTopic(topic.name)
+    const retryQueue = view.retryTopic(groupId ?? 0, topicId)?.queues[0] ?? -1
+    for (const { stored, attempt = 1, receipt } of messages) {
+      const volume = isRetry || attempt > 1 || receipt?.queue === retryQueue ? counts.retried : counts.first
+      volume.messages++
+      volume.bytes += stored.byteLength
+      this.totals.messagesOut++
+      this.totals.bytesOut += stored.byteLength
     }
   }
 
-  /** The reply to a pull. Broadcasting consumers and tools can name a group that does not exist. */
-  pulled(group: string, topic: TopicView, messages: readonly Delivered[]): void {
-    if (messages.length === 0) return
-    const { view } = this.#options
-    const counts = this.#subscription(view.group(group)?.id, subscribedTopic(view, topic).id)
-    const isRetry = isRetryTopic(topic.name)
-    for (const { stored } of messages) this.#delivered(counts, isRetry, stored.byteLength)
-  }
-
-  #delivered(counts: SubscriptionCounts, isRetry: boolean, bytes: number): void {
-    const volume = isRetry ? counts.retried : counts.first
-    volume.messages++
-    volume.bytes += bytes
-    this.totals.messagesOut++
-    this.totals.bytesOut += bytes
+  /** Counts messages that were consumed without a delivery. Only expiry has a counter here. */
+  dropped(reason: DropReason, count: number): void {
+    if (reason === 'expired') this.expiredMessages += count
   }
 
   #topic(topicId: TopicId): TopicCounts {

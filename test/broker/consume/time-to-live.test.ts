@@ -1,10 +1,11 @@
 import { beforeEach, expect, test } from 'vitest'
-import { type LogPosition, type Millis, nodeId, type QueueOffset } from '../../../src/base/brand.ts'
+import { type LogPosition, nodeId, type QueueOffset } from '../../../src/base/brand.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { traceLog } from '../../../src/broker/query/trace.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { ALL_MESSAGES as ALL } from '../../../src/broker/filter/tag-filter.ts'
-import { isExpired, TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
+import { verdictOf } from '../../../src/broker/delivery/verdict.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
 import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
 import { draftMessage, sendBytes, systemOf } from '../../proxy/support/facade-world.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
@@ -44,8 +45,8 @@ test('a message is given out within its time to live and not after it, and that 
   expect(ids(await receive('early'))).toEqual(['short', 'long', 'endless'])
   await sim.run(5_100)
   expect(ids(await receive())).toEqual(['long', 'endless'])
-  expect(sim.broker.receivers.expired).toBe(1)
   await sim.run(100)
+  expect(sim.broker.traffic.expiredMessages).toBe(1)
   const queue = sim.broker.machine.topic('orders')?.queues[0] ?? 0
   const group = sim.broker.machine.group('g')?.id ?? 0
   expect(sim.broker.machine.consumer(group, queue)).toMatchObject({ inFlight: 2, committed: 1 })
@@ -78,7 +79,8 @@ test('it does not come again after its time, and may be acknowledged after it', 
   expect(await sim.finish(acked)).toEqual([true])
   await sim.run(2_000)
   expect(await receive()).toEqual([])
-  expect(sim.broker.receivers.expired).toBe(1)
+  await sim.run(100)
+  expect(sim.broker.traffic.expiredMessages).toBe(1)
 })
 
 test('a receiver that finds only such messages waits for others', async () => {
@@ -110,13 +112,15 @@ test('a pull passes it over', async () => {
   const { messages, nextOffset } = await sim.finish(sim.broker.queueReads.pull({ ...pull, filter, signal }))
   expect(messages.map(({ stored }) => messageIdOf(stored))).toEqual(['new'])
   expect(nextOffset).toBe(2)
+  expect(sim.broker.traffic.expiredMessages).toBe(1)
 })
 
 test('the time of a delayed message begins when it is due', () => {
   const dueMs = Math.ceil(sim.broker.now() / 1000 + 10) * 1000
   const stored = Buffer.concat(cut('later', '2000', dueMs).messages)
-  expect(isExpired(stored, (dueMs + 1_999) as Millis)).toBe(false)
-  expect(isExpired(stored, (dueMs + 2_000) as Millis)).toBe(true)
+  const all = { matches: () => true, mismatch: 'filtered' } as const
+  const at = (now: number) => verdictOf(sim.broker.machine, all, 0, undefined, stored, now)
+  expect([at(dueMs + 1_999), at(dueMs + 2_000)]).toEqual(['deliver', 'expired'])
 })
 
 test('a time to live that is no number of milliseconds is refused', () => {

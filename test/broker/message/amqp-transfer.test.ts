@@ -7,7 +7,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { messageGroupFault } from '../../../src/base/text/request-rules.ts'
 import { retryMessage } from '../../../src/broker/classic/retry-message.ts'
-import { expiresAtOf, isExpired } from '../../../src/broker/consume/time-to-live.ts'
+import { expiresAtOf } from '../../../src/broker/consume/time-to-live.ts'
 import { parseSelector } from '../../../src/broker/filter/jms/selector.ts'
 import { TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import { forwardedMessage } from '../../../src/broker/forward/forwarded-message.ts'
@@ -252,7 +252,7 @@ describe('the stored header', () => {
   ])('a message expires by %s', (_, message, afterMs) => {
     const stored = storedAmqp(message)
     expect(outgoingOf(stored, 0).expiresAtMs).toBe(NOW_MS + afterMs)
-    expect([-1, 0].map((ms) => isExpired(stored, millis(NOW_MS + afterMs + ms)))).toEqual([false, true])
+    expect(expiresAtOf(stored)).toBe(NOW_MS + afterMs)
   })
 
   test('a ttl and an expiry time of 0 mean none', () => {

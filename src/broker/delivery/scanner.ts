@@ -1,15 +1,18 @@
 /**
- * Evaluates filters that read message contents, for one planner. A message in memory is tested directly; any other is
- * reported as missing, together with its successors for read-ahead. The number of reads is bounded, and a filter stops
- * when the scheduler's budget is spent.
+ * Finds the messages that a planner may claim, using only memory. A pointer or message that is not in memory is reported
+ * as missing, a message together with its successors for read-ahead. The number of reads is bounded, and a filter stops
+ * when the scheduler's budget is spent. The final verdict (`verdict.ts`) follows when a claimed message is read.
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/view.ts'
-import type { MessageFilter } from './message-filter.ts'
-import type { Matcher } from './matcher.ts'
-import { ALL_MESSAGES } from './tag-filter.ts'
+import type { MessageFilter } from '../filter/message-filter.ts'
+import type { Matcher } from '../filter/matcher.ts'
+import { ALL_MESSAGES } from '../filter/tag-filter.ts'
+import type { Draft, Missing } from './draft.ts'
 
+/** The messages that one scan examines at most. */
+export const SCAN_MAX = 2048
 /** Messages that one planner's filters may read: a few milliseconds of work. */
 const READ_MAX = 1024
 /** The work that a planner does even if the budget is spent, so that its claim is worth a log entry. */
@@ -18,13 +21,6 @@ const UNITS_MIN = 192
 const AHEAD_MAX = 256
 const AHEAD_BYTES_MAX = 1024 * 1024
 
-/** A pointer that is not in memory or, if `pointer` is set, a message that is not. */
-export interface Missing {
-  readonly queue: QueueNumber
-  readonly offset: QueueOffset
-  readonly pointer: Pointer | undefined
-}
-
 export type PointerLookup = (queue: QueueNumber, offset: QueueOffset) => Pointer | undefined
 /** The stored message, if it is in memory, or `UNREADABLE`. */
 export type MessageLookup = (pointer: Pointer) => Uint8Array | undefined
@@ -32,14 +28,14 @@ export type MessageLookup = (pointer: Pointer) => Uint8Array | undefined
 /** The placeholder for an unreadable message. It matches every filter, so it is claimed, then dropped as a loss. */
 export const UNREADABLE = new Uint8Array(0)
 
-export interface FilterReadsOptions {
+export interface ScannerOptions {
   readonly view: MachineView
   readonly stored: MessageLookup
   /** Absent where a state machine is planned for without a member. */
   readonly matcher?: Matcher
 }
 
-export class FilterReads {
+export class Scanner {
   readonly #view: MachineView
   readonly #pointer: PointerLookup
   readonly #stored: MessageLookup
@@ -49,29 +45,54 @@ export class FilterReads {
   #left = READ_MAX
   #units = 0
 
-  constructor({ view, stored, matcher }: FilterReadsOptions, pointer: PointerLookup) {
+  constructor({ view, stored, matcher }: ScannerOptions, pointer: PointerLookup) {
     this.#matcher = matcher
     this.#view = view
     this.#pointer = pointer
     this.#stored = stored
   }
 
-  /** `undefined` if the result is not known yet: the message was added to `missing`, or a budget is spent. */
-  matches(
-    filter: MessageFilter,
+  /**
+   * Adds at most `countMax` matching messages from `start` on to the draft, and their offsets to `into`. Returns the new
+   * cursor, which skips the other messages permanently.
+   */
+  scan(
+    draft: Draft,
+    queue: QueueNumber,
+    start: QueueOffset,
+    countMax: number,
+    into: QueueOffset[],
+  ): QueueOffset {
+    const end = Math.min(this.#view.queue(queue)?.nextOffset ?? 0, start + SCAN_MAX)
+    let offset = start
+    for (; offset < end && into.length < countMax && !draft.full; offset++) {
+      const pointer = this.#pointer(queue, offset)
+      const verdict = this.screen(draft, queue, offset, pointer)
+      if (verdict === 'filtered') continue
+      if (verdict === 'unknown' || !draft.choose(queue, offset, pointer)) break
+      into.push(offset)
+    }
+    return offset
+  }
+
+  /** The verdict before a claim. `unknown`: the draft now lists the data to read, or a budget is spent. */
+  screen(
+    draft: Draft,
     queue: QueueNumber,
     offset: QueueOffset,
-    pointer: Pointer,
-    missing: Missing[],
-  ): boolean | undefined {
-    if (filter === ALL_MESSAGES) return true
+    pointer: Pointer | undefined,
+  ): 'deliver' | 'filtered' | 'unknown' {
+    const { filter } = draft
+    if (!draft.isLocated(queue, offset, pointer)) return 'unknown'
+    if (filter === ALL_MESSAGES) return 'deliver'
     const matcher = this.#matcher
-    if (this.#units++ >= UNITS_MIN && matcher?.scheduler.isSpent === true) return undefined
+    if (this.#units++ >= UNITS_MIN && matcher?.scheduler.isSpent === true) return 'unknown'
     matcher?.scheduler.charge(1)
-    if (!filter.mayMatch(pointer.tagHash)) return false
-    if (!filter.readsMessage) return true
-    const stored = this.read(queue, offset, pointer, missing)
-    return stored && (stored === UNREADABLE || this.#evaluate(filter, stored, pointer))
+    if (!filter.mayMatch(pointer.tagHash)) return 'filtered'
+    if (!filter.readsMessage) return 'deliver'
+    const stored = this.read(draft, queue, offset, pointer)
+    if (stored === undefined) return 'unknown'
+    return stored === UNREADABLE || this.#evaluate(filter, stored, pointer) ? 'deliver' : 'filtered'
   }
 
   #evaluate(filter: MessageFilter, stored: Uint8Array, pointer: Pointer): boolean {
@@ -82,12 +103,12 @@ export class FilterReads {
     return matches
   }
 
-  /** The stored message; `undefined` as with `matches`. */
+  /** The stored message; `undefined` if it is missing or the budget of reads is spent. */
   read(
+    { missing }: Draft,
     queue: QueueNumber,
     offset: QueueOffset,
     pointer: Pointer,
-    missing: Missing[],
   ): Uint8Array | undefined {
     if (this.#left === 0) return undefined
     const stored = this.#stored(pointer)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { priorityTurn } from '../../../src/broker/consume/priority-turn.ts'
+import { priorityTurn } from '../../../src/broker/delivery/queue-order.ts'
 
 test.each([0, 37, 2 ** 40])(
   'of 100 receives from %i on the factor go by priority, and each kind counts its own turns',
