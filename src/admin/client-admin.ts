@@ -7,6 +7,7 @@ import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import { clientHash } from '../broker/consume/client-liveness.ts'
 import type { LiteTaken, MachineView } from '../broker/machine/view.ts'
 import type {
@@ -98,8 +99,7 @@ export interface ClientAdminOptions {
 export class ClientAdmin {
   readonly #options: ClientAdminOptions
   #warnings: readonly string[] = []
-  #cancelTimer: () => void = () => undefined
-  #stopped = false
+  readonly #checks: Repeater
 
   constructor(options: ClientAdminOptions) {
     this.#options = options
@@ -117,6 +117,7 @@ export class ClientAdmin {
       }),
     )
     calls.serve(RECONNECT, ({ clientId }) => this.#sourceOf(clientId).reconnect(clientId))
+    this.#checks = repeat(options.clock, LOOK_EVERY_MS, () => this.#look())
   }
 
   /** What is odd about the clients, as the leader saw it last; nothing on other members. */
@@ -126,15 +127,11 @@ export class ClientAdmin {
 
   /** Begins to look at subscriptions, every minute. */
   start(): void {
-    if (this.#stopped) return
-    this.#cancelTimer = this.#options.clock.timer(LOOK_EVERY_MS, () => {
-      void this.#look().finally(() => this.start())
-    })
+    this.#checks.start()
   }
 
   stop(): void {
-    this.#stopped = true
-    this.#cancelTimer()
+    this.#checks.stop()
   }
 
   /** The clients of all protocols that are connected to this member. */

@@ -9,6 +9,7 @@ import { splitEndpoint } from '../config/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { MEMBERS_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { KnownMember, KnownMembers } from '../dledger/membership/known-members.ts'
 import {
   encodeDetails,
@@ -52,20 +53,21 @@ export interface MemberChangesOptions {
 export class MemberChanges {
   readonly #options: MemberChangesOptions
   #isBusy = false
-  #cancelLook: () => void = () => undefined
+  readonly #promotions: Repeater
 
   constructor(options: MemberChangesOptions) {
     this.#options = options
+    this.#promotions = repeat(options.clock, LOOK_MS, () => this.#tryPromotion())
   }
 
   /** Starts or stops promoting learners when this member gains or loses the leadership. */
   lead(leading: boolean): void {
-    this.#cancelLook()
-    if (leading) this.#lookLater()
+    this.#promotions.stop()
+    if (leading) this.#promotions.start()
   }
 
   stop(): void {
-    this.#cancelLook()
+    this.#promotions.stop()
   }
 
   /**
@@ -247,13 +249,10 @@ export class MemberChanges {
     }
   }
 
-  #lookLater(): void {
-    this.#cancelLook = this.#options.clock.timer(LOOK_MS, () => {
-      this.#look().catch((error: unknown) => {
-        rethrowInvariant(error)
-        this.#options.logger.debug({ error: messageOf(error) }, 'learner not promoted yet')
-      })
-      this.#lookLater()
+  #tryPromotion(): void {
+    this.#look().catch((error: unknown) => {
+      rethrowInvariant(error)
+      this.#options.logger.debug({ error: messageOf(error) }, 'learner not promoted yet')
     })
   }
 

@@ -2,6 +2,7 @@
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import { Aborter } from '../base/signal.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { CallContext } from '../rpc/service.ts'
 import type { MethodGate, Needs } from './method-gate.ts'
 import { type Permission, permissionText } from './permission.ts'
@@ -17,29 +18,23 @@ const REOPEN = new AccessRefusal('unavailable', 'the access rules have changed; 
 
 /** The set of open calls. Its timer runs only while the set is not empty. */
 export class OpenCalls {
-  readonly #clock: Clock
   readonly #calls = new Set<OpenCall>()
-  #cancelTimer: (() => void) | undefined
+  readonly #reviews: Repeater
 
   constructor(clock: Clock) {
-    this.#clock = clock
+    this.#reviews = repeat(clock, REVIEW_EVERY_MS, () => {
+      for (const call of this.#calls) call.reviewUsers()
+    })
   }
 
   add(call: OpenCall): void {
     this.#calls.add(call)
-    this.#cancelTimer ??= this.#clock.timer(REVIEW_EVERY_MS, () => this.#review())
+    this.#reviews.start()
   }
 
   remove(call: OpenCall): void {
     this.#calls.delete(call)
-    if (this.#calls.size > 0) return
-    this.#cancelTimer?.()
-    this.#cancelTimer = undefined
-  }
-
-  #review(): void {
-    this.#cancelTimer = this.#clock.timer(REVIEW_EVERY_MS, () => this.#review())
-    for (const call of this.#calls) call.reviewUsers()
+    if (this.#calls.size === 0) this.#reviews.stop()
   }
 }
 

@@ -4,7 +4,6 @@
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { LeaderJob } from './leader-job.ts'
 import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
@@ -29,36 +28,23 @@ export interface ActivationOptions {
   readonly logger: Logger
 }
 
-export class Activation {
+export class Activation extends LeaderJob {
   readonly #options: ActivationOptions
-  readonly #rounds: LeaderJob
 
   constructor(options: ActivationOptions) {
-    this.#options = options
-    const { clock, logger } = options
-    const phrase = 'format level not raised'
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'activation',
+      phrase: 'format level not raised',
       everyMs: CHECK_INTERVAL_MS,
       round: () => this.#check(),
-      phrase,
-      clock,
-      logger,
     })
+    this.#options = options
   }
 
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
-    this.#rounds.start()
-    this.#rounds.poke()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+  override start(): void {
+    super.start()
+    this.poke()
   }
 
   /** The error for a command that needs a higher format level; otherwise `null`. */

@@ -36,7 +36,7 @@ import { DeadlineDriver } from './consume/deadline-driver.ts'
 import { Deduplicator } from './dedupe/deduplicator.ts'
 import { DroppedRepeats } from './dedupe/dropped-repeats.ts'
 import { windowExpiryJob } from './dedupe/window-expiry.ts'
-import type { LeaderJob } from './leader-job.ts'
+import { Jobs } from './jobs.ts'
 import { ChangeJournal } from './lease/change-journal.ts'
 import type { MemoryAdmission } from './lease/home-leader.ts'
 import { MessageRecall } from './timer/recall.ts'
@@ -46,7 +46,7 @@ import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
 import { PlacementProgress } from './groups/placement-progress.ts'
 import { WritePermission } from './groups/write-permission.ts'
-import { FloorLearner } from './retention/floor-learner.ts'
+import { floorLearnerJob } from './retention/floor-learner.ts'
 import { type DiskSpace, GroupDiskSpace, type PeerSpaces } from './retention/group-disk-space.ts'
 import { GroupReclaimer } from './catalog/group-reclaimer.ts'
 import { NameResolver } from './catalog/name-resolver.ts'
@@ -197,21 +197,12 @@ export class Broker {
   readonly #liveness = new ClientLiveness()
   readonly repeats: DroppedRepeats
   readonly #deduplicator: Deduplicator
-  readonly #windowExpiry: LeaderJob
   readonly #mqttChanges: ChangeJournal
-  readonly #mqttMaintenance: LeaderJob
   readonly #amqpLeader: AmqpLeader
   readonly #amqpChanges: ChangeJournal
-  readonly #amqpMaintenance: LeaderJob
-  readonly #floorLearner: FloorLearner
   readonly #driver: DeadlineDriver
   readonly #timers: TimerDriver
-  readonly #checker: TransactionChecker
-  readonly #liteCleanup: LiteCleanup
-  readonly #forwarder: Forwarder
-  readonly #bulk: BulkDriver
-  readonly #reclaimer: GroupReclaimer
-  readonly #userMaintenance: UserMaintenance
+  readonly #jobs = new Jobs()
   readonly #events: BrokerEvents
 
   constructor(options: BrokerOptions, events: BrokerEvents) {
@@ -283,42 +274,48 @@ export class Broker {
         failed: (error) => events.failed(error),
       },
     })
-    this.clocks = new ClockMonitor(options.peerClocks, clock, logger)
+    const jobs = this.#jobs
+    // The disk guard starts first, so that no other job runs before the free space is known.
+    this.diskGuard = jobs.add(
+      'member',
+      new DiskGuard(options.disk, options.diskReserveBytes, clock, logger, options.diskSharedBy),
+    )
+    this.clocks = jobs.add('member', new ClockMonitor(options.peerClocks, clock, logger))
     const log = this.log
-    this.usage = new Usage({ machine, log, clock, logger })
+    const shared = { view: machine, log, clock, logger }
+    this.usage = jobs.add('member', new Usage({ machine, log, clock, logger }))
     this.clusterChanges = new ClusterChanges(log)
     this.placementProgress = new PlacementProgress(machine, () => readBarrier(log))
     const stepped = (): void => {
       this.#driver.poke()
       this.#timers.poke()
     }
-    this.time = new LeaderClock({ view: machine, log, clocks: this.clocks, clock, logger, stepped })
+    this.time = jobs.add('leader', new LeaderClock({ ...shared, clocks: this.clocks, stepped }))
     this.unreadable = new UnreadableMessages(machine, options.clock, logger)
     const reader = new MessageReader(machine, log, this.unreadable, scheduler)
     this.reader = reader
     const now = (): Millis => this.now()
-    this.diskGuard = new DiskGuard(
-      options.disk,
-      options.diskReserveBytes,
-      clock,
-      logger,
-      options.diskSharedBy,
+    this.groupSpace = jobs.add(
+      'leader',
+      new GroupDiskSpace({
+        ownId: options.id,
+        own: this.diskGuard,
+        spaces: options.peerSpaces,
+        isUpgraded: () => machine.level >= OPERATIONS_LEVEL,
+        voters: () => log.status.configuration.configuration.voters,
+        clock,
+      }),
     )
-    this.groupSpace = new GroupDiskSpace({
-      ownId: options.id,
-      own: this.diskGuard,
-      spaces: options.peerSpaces,
-      isUpgraded: () => machine.level >= OPERATIONS_LEVEL,
-      voters: () => log.status.configuration.configuration.voters,
-      clock,
-    })
     const { groupSpace } = this
-    this.#floorLearner = new FloorLearner({
-      own: this.diskGuard,
-      spaces: options.peerSpaces,
-      retained: log.retained,
-      clock,
-    })
+    jobs.add(
+      'member',
+      floorLearnerJob({
+        own: this.diskGuard,
+        spaces: options.peerSpaces,
+        retained: log.retained,
+        clock,
+      }),
+    )
     const protocols = new GroupProtocols({ view: machine, log, clock })
     this.receivers = new Receivers({
       view: machine,
@@ -330,76 +327,58 @@ export class Broker {
       clock: this.clientClock,
       now,
     })
-    this.#driver = new DeadlineDriver({
-      view: machine,
-      log,
-      reader,
-      clock,
-      logger,
-      liveness: this.#liveness,
-      space: groupSpace,
-      now,
-      pump: () => this.receivers.pumpAll(),
-    })
-    this.#timers = new TimerDriver({
-      view: machine,
-      log,
-      space: groupSpace,
-      clock,
-      logger,
-      metrics: this.timerMetrics,
-      time: this.time,
-    })
-    this.grace = new RetentionGrace({
-      config: settings.retention,
-      view: machine,
-      log,
-      clock,
-      logger,
-      now,
-      pausedMs: () => this.time.pausedMs,
-      setBackMs: () => this.time.setBackMs,
-    })
+    this.#driver = jobs.add(
+      'leader',
+      new DeadlineDriver({
+        ...shared,
+        reader,
+        liveness: this.#liveness,
+        space: groupSpace,
+        now,
+        pump: () => this.receivers.pumpAll(),
+      }),
+    )
+    this.#timers = jobs.add(
+      'leader',
+      new TimerDriver({ ...shared, space: groupSpace, metrics: this.timerMetrics, time: this.time }),
+    )
+    this.grace = jobs.add(
+      'leader',
+      new RetentionGrace({
+        ...shared,
+        config: settings.retention,
+        now,
+        pausedMs: () => this.time.pausedMs,
+        setBackMs: () => this.time.setBackMs,
+      }),
+    )
     const expiryTime = (): Millis => this.grace.expiryTime()
-    this.retention = new Retention({
-      config: settings.retention,
-      view: machine,
-      log,
-      retained: log.retained,
-      reader,
-      clock,
-      logger,
-      expiryTime,
-      passed: () => this.#driver.poke(),
-      room: () => groupSpace.room(),
-      hasSpace: () => groupSpace.hasSpace,
-    })
-    this.#checker = new TransactionChecker({
-      settings,
-      view: machine,
-      log,
-      reader,
-      relay: options.relay,
-      space: groupSpace,
-      clock,
-      logger,
-      now,
-    })
-    this.#liteCleanup = new LiteCleanup({
-      view: machine,
-      log,
-      liveness: this.#liveness,
-      space: groupSpace,
-      clock,
-      logger,
-      now,
-      expiryTime,
-    })
-    this.#forwarder = new Forwarder({ view: machine, log, reader, space: groupSpace, clock, logger, now })
-    this.#bulk = new BulkDriver({ view: machine, log, clock, logger })
-    this.activation = new Activation({ view: machine, log, levels: options.peerLevels, clock, logger })
+    this.retention = jobs.add(
+      'leader',
+      new Retention({
+        ...shared,
+        config: settings.retention,
+        retained: log.retained,
+        reader,
+        expiryTime,
+        passed: () => this.#driver.poke(),
+        room: () => groupSpace.room(),
+        hasSpace: () => groupSpace.hasSpace,
+      }),
+    )
+    jobs.add(
+      'leader',
+      new TransactionChecker({ ...shared, settings, reader, relay: options.relay, space: groupSpace, now }),
+    )
+    jobs.add(
+      'leader',
+      new LiteCleanup({ ...shared, liveness: this.#liveness, space: groupSpace, now, expiryTime }),
+    )
+    jobs.add('leader', new Forwarder({ ...shared, reader, space: groupSpace, now }))
+    jobs.add('leader', new BulkDriver(shared))
+    this.activation = jobs.add('leader', new Activation({ ...shared, levels: options.peerLevels }))
     const { firstUser = () => undefined } = options
-    this.#userMaintenance = new UserMaintenance({ view: machine, log, firstUser, now, clock, logger })
+    jobs.add('leader', new UserMaintenance({ ...shared, firstUser, now }))
     const names = new NameResolver({ view: machine, log, reader, settings, now })
     this.names = names
     this.arrivals = new Arrivals(clock)
@@ -441,18 +420,10 @@ export class Broker {
     this.repeats = new DroppedRepeats(log)
     this.#deduplicator = new Deduplicator({ view: machine, log, timeWithLeader, repeats: this.repeats })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
-    this.#windowExpiry = windowExpiryJob({ view: machine, log, timeWithLeader, canWrite, clock, logger })
-    this.leases = new Leases({ view: machine, log, timeWithLeader, canWrite, clock, logger })
+    jobs.add('leader', windowExpiryJob({ ...shared, timeWithLeader, canWrite }))
+    this.leases = jobs.add('leader', new Leases({ ...shared, timeWithLeader, canWrite }))
     this.#mqttChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    this.#mqttMaintenance = mqttMaintenanceJob({
-      view: machine,
-      log,
-      timeWithLeader,
-      expiryTime,
-      canWrite,
-      clock,
-      logger,
-    })
+    jobs.add('leader', mqttMaintenanceJob({ ...shared, timeWithLeader, expiryTime, canWrite }))
     const mqttLeader = new MqttLeader({
       view: machine,
       log,
@@ -468,7 +439,7 @@ export class Broker {
       ...mqttReads({ view: machine, log, reader, scheduler, journal: this.#mqttChanges, clock }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    this.#amqpMaintenance = amqpMaintenanceJob({ view: machine, log, timeWithLeader, clock, logger })
+    jobs.add('leader', amqpMaintenanceJob({ ...shared, timeWithLeader }))
     this.#amqpLeader = new AmqpLeader({
       view: machine,
       log,
@@ -494,64 +465,37 @@ export class Broker {
       ...amqpReads({ view: machine, log, reader, matcher, traffic, journal: this.#amqpChanges, clock, now }),
     }
     this.writePermission = new WritePermission({ view: machine, log, settings, timeWithLeader, logger })
-    this.#reclaimer = new GroupReclaimer({
-      view: machine,
-      log,
-      settings,
-      canWrite,
-      timeWithLeader,
-      idleMs: options.groupIdleMs,
-      clock,
-      logger,
-    })
-    this.classic = new ClassicBroker({
-      repeats: this.repeats,
-      resets,
-      leases: this.leases,
-      writePermission: this.writePermission,
-      timeWithLeader,
-      restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
-      view: machine,
-      log,
-      reader,
-      names,
-      protocols,
-      operations: this.operations,
-      reads: this.queueReads,
-      scheduler,
-      delays,
-      room: this.room,
-      space: groupSpace,
-      clock,
-      logger,
-      now,
-    })
+    jobs.add(
+      'leader',
+      new GroupReclaimer({ ...shared, settings, canWrite, timeWithLeader, idleMs: options.groupIdleMs }),
+    )
+    this.classic = jobs.add(
+      'leader',
+      new ClassicBroker({
+        ...shared,
+        repeats: this.repeats,
+        resets,
+        leases: this.leases,
+        writePermission: this.writePermission,
+        timeWithLeader,
+        restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
+        reader,
+        names,
+        protocols,
+        operations: this.operations,
+        reads: this.queueReads,
+        scheduler,
+        delays,
+        room: this.room,
+        space: groupSpace,
+        now,
+      }),
+    )
   }
 
   /** The broker's background jobs. */
   get jobs(): readonly JobHealth[] {
-    return [
-      this.retention,
-      this.grace,
-      this.time,
-      this.#timers,
-      this.#driver,
-      this.#checker,
-      this.#liteCleanup,
-      this.#forwarder,
-      this.#bulk,
-      this.#reclaimer,
-      this.#windowExpiry,
-      this.#mqttMaintenance,
-      this.#amqpMaintenance,
-      this.activation,
-      this.#userMaintenance,
-      this.leases,
-      this.classic,
-      this.diskGuard,
-      this.log.retained,
-      this.usage,
-    ].map(({ health }) => health)
+    return [...this.#jobs.health, this.log.retained.health]
   }
 
   /** What this member reports to its peers. */
@@ -582,36 +526,13 @@ export class Broker {
   }
 
   async start(): Promise<void> {
-    await this.diskGuard.start()
-    this.#floorLearner.start()
-    this.clocks.start()
+    await this.#jobs.startMember()
     this.log.start()
-    this.usage.refresh()
   }
 
   async close(): Promise<void> {
-    this.#driver.stop()
-    this.#timers.stop()
-    this.retention.stop()
-    this.grace.stop()
-    this.clocks.stop()
-    this.time.stop()
-    this.#checker.stop()
-    this.#liteCleanup.stop()
-    this.#forwarder.stop()
-    this.#bulk.stop()
-    this.#reclaimer.stop()
-    this.#windowExpiry.stop()
-    this.#mqttMaintenance.stop()
-    this.#amqpMaintenance.stop()
-    this.activation.stop()
-    this.#userMaintenance.stop()
-    this.leases.stop()
-    this.classic.stop()
-    this.groupSpace.stop()
-    this.diskGuard.stop()
-    this.#floorLearner.stop()
-    this.usage.stop()
+    this.#jobs.stop('leader')
+    this.#jobs.stop('member')
     await this.log.close()
   }
 
@@ -622,45 +543,11 @@ export class Broker {
 
   #leadingChanged(leading: boolean): void {
     if (leading) {
-      this.time.start()
       this.#liveness.start(this.#clock.mono())
-      this.#driver.start()
-      this.#timers.start()
-      this.retention.start()
-      this.grace.start()
-      this.#checker.start()
-      this.#liteCleanup.start()
-      this.#forwarder.start()
-      this.#bulk.start()
-      this.#reclaimer.start()
-      this.#windowExpiry.start()
-      this.#mqttMaintenance.start()
-      this.#amqpMaintenance.start()
-      this.activation.start()
-      this.#userMaintenance.start()
-      this.leases.start()
-      this.classic.start()
-      this.groupSpace.start()
+      this.#jobs.startLeader()
       this.receivers.pumpAll()
     } else {
-      this.time.stop()
-      this.#driver.stop()
-      this.#timers.stop()
-      this.retention.stop()
-      this.grace.stop()
-      this.#checker.stop()
-      this.#liteCleanup.stop()
-      this.#forwarder.stop()
-      this.#bulk.stop()
-      this.#reclaimer.stop()
-      this.#windowExpiry.stop()
-      this.#mqttMaintenance.stop()
-      this.#amqpMaintenance.stop()
-      this.activation.stop()
-      this.#userMaintenance.stop()
-      this.leases.stop()
-      this.classic.stop()
-      this.groupSpace.stop()
+      this.#jobs.stop('leader')
       this.receivers.leadershipLost()
       this.arrivals.leadershipLost()
       this.#amqpLeader.leadershipLost()
@@ -673,8 +560,8 @@ export class Broker {
     this.users.applied()
     this.#deduplicator.followLevel()
     this.brokerGroups.applied()
-    this.usage.refresh()
     const effects = this.machine.takeEffects()
+    this.#jobs.applied('member', effects)
     if (effects.catalogChanged) this.traffic.catalogChanged()
     if (effects.catalogChanged) this.#events.catalogChanged()
     this.classic.applied(effects.consumersChanged)
@@ -686,9 +573,6 @@ export class Broker {
       this.receivers.arrived(effects.arrived)
       this.arrivals.arrived(effects.arrived)
     }
-    this.#timers.made(effects.timersAdded)
-    this.#forwarder.onApplied(effects.arrived, effects.catalogChanged)
-    this.#driver.onApplied()
-    this.#userMaintenance.applied()
+    this.#jobs.applied('leader', effects)
   }
 }

@@ -4,7 +4,6 @@
  */
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { JobHealth } from '../base/health/job-health.ts'
 import { BULK_STEP_COST_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
@@ -74,35 +73,17 @@ function withUnknownOutcome(error: unknown): unknown {
   return new BrokerError(error.code, message, { outcome: 'unknown', cause: error })
 }
 
-export class BulkDriver {
-  readonly #rounds: LeaderJob
-
+export class BulkDriver extends LeaderJob {
   constructor(options: BulkLog & { readonly clock: Clock; readonly logger: Logger }) {
-    const { view, clock, logger } = options
-    const round = async (): Promise<void> => {
-      if (view.bulkOperation !== undefined) await complete(options, view.bulkOperation)
-    }
-    const phrase = 'a deletion or offset reset could not be completed'
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'bulk_operations',
+      phrase: 'a deletion or offset reset could not be completed',
       everyMs: CHECK_INTERVAL_MS,
-      round,
-      phrase,
-      clock,
-      logger,
+      round: async () => {
+        const { bulkOperation } = options.view
+        if (bulkOperation !== undefined) await complete(options, bulkOperation)
+      },
     })
-  }
-
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
-    this.#rounds.start()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
   }
 }

@@ -2,6 +2,7 @@
 import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
+import type { Job } from './jobs.ts'
 
 export interface LeaderJobOptions {
   /** The name of the job in `status` and in the metrics. */
@@ -15,7 +16,7 @@ export interface LeaderJobOptions {
   readonly logger: Logger
 }
 
-export class LeaderJob {
+export class LeaderJob implements Job {
   readonly health: JobHealth
   readonly #options: LeaderJobOptions
   readonly #rounds: Repeater

@@ -5,6 +5,7 @@
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
 import type { Input, RaftStatus, Ready, RoleChange, Write } from '../raft/types.ts'
 import { AppliedWaiters } from './replication/applied-waiters.ts'
@@ -61,7 +62,7 @@ export class DLedgerServer<Reply> {
   readonly #schedule: (run: () => void) => void
   #inbox: Input[] = []
   #turnScheduled = false
-  #cancelTick: () => void = () => undefined
+  readonly #ticks: Repeater
   #stopped = false
   /** Closed, or failed in a way that rules out an orderly close. */
   #isStopped = false
@@ -136,12 +137,13 @@ export class DLedgerServer<Reply> {
     })
     this.#pace = new BatchPacer(options.clock, () => this.#wake(), CatchUpThrottle.of(options))
     this.#sender = new PeerSender(options, (input) => this.#input(input))
+    this.#ticks = repeat(options.clock, options.tickMs, () => this.#tick())
   }
 
   /** Starts the ticks and the retention work. */
   start(): void {
     this.retained.onApplied()
-    this.#tick()
+    this.#ticks.start()
   }
 
   /** Stops the member. Pending proposals fail, with an unknown outcome if they were appended. */
@@ -262,18 +264,15 @@ export class DLedgerServer<Reply> {
 
   /** Stops participating, and fails the requests that depend on this member's leadership. */
   #leaveAll(): void {
-    this.#cancelTick()
+    this.#ticks.stop()
     this.#proposals.leadershipLost()
     this.requests.stop()
     this.#setLeading(false)
   }
 
   #tick(): void {
-    this.#cancelTick = this.#options.clock.timer(this.#options.tickMs, () => {
-      this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind, unfit: this.#options.unfit?.() })
-      this.retained.tick()
-      this.#tick()
-    })
+    this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind, unfit: this.#options.unfit?.() })
+    this.retained.tick()
   }
 
   #input(input: Input): void {

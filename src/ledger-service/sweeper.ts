@@ -3,6 +3,7 @@ import type { Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeLedgerCommand } from '../broker/machine/ledger/index.ts'
 import type { LedgersView } from '../broker/machine/ledger/view.ts'
@@ -21,27 +22,25 @@ export interface SweeperOptions {
 export class Sweeper {
   readonly health: JobHealth
   readonly #options: SweeperOptions
-  #cancelTimer: () => void = () => undefined
-  #stopped = false
+  readonly #checks: Repeater
 
   constructor(options: SweeperOptions) {
     this.#options = options
     this.health = new JobHealth('ledger_sweeper', 'ledger cleanup failed', {
       ...options,
-      isStopped: () => this.#stopped,
+      isStopped: () => !this.#checks.isRunning,
     })
+    this.#checks = repeat(options.clock, CHECK_INTERVAL_MS, () => this.#expireIfDue())
   }
 
   /** Checks immediately and then every second. */
-  async start(): Promise<void> {
-    await this.#expireIfDue()
-    if (this.#stopped) return
-    this.#cancelTimer = this.#options.clock.timer(CHECK_INTERVAL_MS, () => void this.start())
+  start(): Promise<void> {
+    this.#checks.startNow()
+    return this.#checks.settled()
   }
 
   stop(): void {
-    this.#stopped = true
-    this.#cancelTimer()
+    this.#checks.stop()
   }
 
   async #expireIfDue(): Promise<void> {

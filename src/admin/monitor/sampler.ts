@@ -1,6 +1,7 @@
 /** Turns a member's counters and histograms into one sample for each interval of the wall clock. */
 import type { Histogram } from '../../base/health/metrics.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat } from '../../base/tasks/repeat.ts'
 import type { Journal } from './journal.ts'
 import { SAMPLE_INTERVAL_MS } from './records.ts'
 import type { TotalLag } from './total-lag.ts'
@@ -58,7 +59,7 @@ export function startSampler(options: SamplerOptions): () => void {
     last = now
     delayMs = 0
   }
-  const probe = (): void => {
+  const probes = repeat(clock, PROBE_MS, () => {
     delayMs = Math.max(delayMs, clock.mono() - dueMono)
     const isDue = slotOf(clock.wall()) !== last.slotMs
     if (!options.isLeading()) lag.reset()
@@ -66,10 +67,9 @@ export function startSampler(options: SamplerOptions): () => void {
     lag.advance()
     if (isDue) sample()
     dueMono = clock.mono() + PROBE_MS
-    cancel = clock.timer(PROBE_MS, probe)
-  }
-  let cancel = clock.timer(PROBE_MS, probe)
-  return () => cancel()
+  })
+  probes.start()
+  return () => probes.stop()
 }
 
 /** The last end of an interval at or before `timeMs`. */

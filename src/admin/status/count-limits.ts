@@ -5,6 +5,7 @@ import { BROKER_GROUPS_MAX } from '../../base/cluster/broker-groups.ts'
 import * as limits from '../../base/limits.ts'
 import * as mqtt from '../../base/mqtt/mqtt-limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'
 import type { MachineCounts, MachineView } from '../../broker/machine/view.ts'
 import type { RetainedBudget } from '../../broker/retention/retained-budget.ts'
@@ -196,27 +197,29 @@ interface Usage {
 export class CountLimits {
   readonly #options: CountLimitsOptions
   #logged: ReadonlySet<string> = new Set()
-  #cancelTimer: () => void = () => undefined
+  readonly #checks: Repeater
 
   constructor(options: CountLimitsOptions) {
     this.#options = options
+    this.#checks = repeat(options.clock, LOG_CHECK_MS, () => this.#logNearLimits())
   }
 
   /** From now on, logs each limit once when it comes near. */
   start(): void {
-    this.#cancelTimer = this.#options.clock.timer(LOG_CHECK_MS, () => {
-      const near = this.#usages().filter(({ warning }) => warning !== undefined)
-      for (const { resource, used, max } of near) {
-        if (!this.#logged.has(resource))
-          this.#options.logger.warn({ resource, used, max }, 'a limit is nearly reached')
-      }
-      this.#logged = new Set(near.map(({ resource }) => resource))
-      this.start()
-    })
+    this.#checks.start()
   }
 
   stop(): void {
-    this.#cancelTimer()
+    this.#checks.stop()
+  }
+
+  #logNearLimits(): void {
+    const near = this.#usages().filter(({ warning }) => warning !== undefined)
+    for (const { resource, used, max } of near) {
+      if (!this.#logged.has(resource))
+        this.#options.logger.warn({ resource, used, max }, 'a limit is nearly reached')
+    }
+    this.#logged = new Set(near.map(({ resource }) => resource))
   }
 
   warnings(): string[] {

@@ -1,6 +1,7 @@
 /** Predicts when this member's disk reaches its reserve, from the recent growth of the log and from what retention will delete. */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { timesOf } from '../../broker/machine/codec/entry-codec.ts'
 import type { RetentionConfig } from '../../config/config.ts'
@@ -44,26 +45,28 @@ export class DiskForecaster {
   #oldest: { readonly start: number; readonly stampMs: number } | undefined
   #isReading = false
   #wasShort = false
-  #cancelTimer: () => void = () => undefined
+  readonly #checks: Repeater
 
   constructor(options: DiskForecasterOptions) {
     this.#options = options
+    this.#checks = repeat(options.clock, SAMPLE_MS, () => this.#check())
   }
 
   start(): void {
-    this.#cancelTimer = this.#options.clock.timer(SAMPLE_MS, () => {
-      this.#sample()
-      void this.#readOldest()
-      const isShort = this.#isShort
-      if (isShort && !this.#wasShort)
-        this.#options.logger.warn({ ...this.forecast }, 'the disk will be full soon')
-      this.#wasShort = isShort
-      this.start()
-    })
+    this.#checks.start()
   }
 
   stop(): void {
-    this.#cancelTimer()
+    this.#checks.stop()
+  }
+
+  #check(): void {
+    this.#sample()
+    void this.#readOldest()
+    const isShort = this.#isShort
+    if (isShort && !this.#wasShort)
+      this.#options.logger.warn({ ...this.forecast }, 'the disk will be full soon')
+    this.#wasShort = isShort
   }
 
   /** `undefined` while the write rate is unknown. */

@@ -5,10 +5,14 @@ export interface Repeater {
   readonly isRunning: boolean
   /** Schedules the first round after one pause. Does nothing while running. */
   start(): void
+  /** Starts without the first pause. A round from before a stop ends first. Does nothing while running. */
+  startNow(): void
   /** Begins a round now, unless the repeater is stopped or a round is in progress. */
   poke(): void
   /** Cancels the next round. A round in progress continues, and its `isCurrent` returns false from now on. */
   stop(): void
+  /** Resolves when the round in progress, if any, has ended. */
+  settled(): Promise<void>
 }
 
 /** `isCurrent` is false once the repeater was stopped during this round, even if it was started again. */
@@ -26,20 +30,24 @@ export function repeat(
   let cancelTimer: (() => void) | undefined
   let isRunning = false
   let isInRound = false
+  let skipsPause = false
   let stops = 0
+  let lastRound = Promise.resolve()
 
   const pause = (): void => {
     isInRound = false
-    if (isRunning) cancelTimer = clock.timer(typeof pauseMs === 'number' ? pauseMs : pauseMs(), poke)
+    if (skipsPause) poke()
+    else if (isRunning) cancelTimer = clock.timer(typeof pauseMs === 'number' ? pauseMs : pauseMs(), poke)
   }
 
   const poke = (): void => {
     if (!isRunning || isInRound) return
     cancelTimer?.()
     isInRound = true
+    skipsPause = false
     const stopsAtStart = stops
     const result = round(() => stops === stopsAtStart)
-    if (result instanceof Promise) void result.then(pause)
+    if (result instanceof Promise) lastRound = result.then(pause)
     else pause()
   }
 
@@ -52,9 +60,17 @@ export function repeat(
       isRunning = true
       if (!isInRound) pause()
     },
+    startNow: () => {
+      if (isRunning) return
+      isRunning = true
+      skipsPause = true
+      poke()
+    },
     poke,
+    settled: () => lastRound,
     stop: () => {
       isRunning = false
+      skipsPause = false
       stops++
       cancelTimer?.()
     },

@@ -1,7 +1,6 @@
 /** The leader's work on users: it stores the first user once, and deletes previous secrets whose grace period has ended. */
 import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../../base/errors.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -30,42 +29,31 @@ export interface UserMaintenanceOptions {
   readonly logger: Logger
 }
 
-export class UserMaintenance {
+export class UserMaintenance extends LeaderJob {
   readonly #options: UserMaintenanceOptions
-  readonly #rounds: LeaderJob
   #seenLevel = 0
 
   constructor(options: UserMaintenanceOptions) {
-    this.#options = options
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'users',
+      phrase: 'could not store the first user or expire a secret',
       everyMs: ROUND_EVERY_MS,
       round: () => (options.view.users.hasEverHadUsers ? this.#expireSecrets() : this.#storeFirstUser()),
-      phrase: 'could not store the first user or expire a secret',
-      clock: options.clock,
-      logger: options.logger,
     })
+    this.#options = options
   }
 
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** This member is now the leader. */
-  start(): void {
-    this.#rounds.start()
-    this.#rounds.poke()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+  override start(): void {
+    super.start()
+    this.poke()
   }
 
   /** Entries were applied. A new group gets its first user as soon as its format level allows. */
-  applied(): void {
+  onApplied(): void {
     if (this.#seenLevel === this.#options.view.level) return
     this.#seenLevel = this.#options.view.level
-    this.#rounds.poke()
+    this.poke()
   }
 
   async #storeFirstUser(): Promise<void> {

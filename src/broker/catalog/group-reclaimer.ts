@@ -1,5 +1,4 @@
 /** Reclaims abandoned automatic consumer groups on the leader: after a day, and sooner the fuller the catalog is. */
-import type { JobHealth } from '../../base/health/job-health.ts'
 import { GROUP_IDLE_TIMES, GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -27,33 +26,18 @@ export interface GroupReclaimerOptions {
   readonly logger: Logger
 }
 
-export class GroupReclaimer {
+export class GroupReclaimer extends LeaderJob {
   readonly #options: GroupReclaimerOptions
-  readonly #job: LeaderJob
 
   constructor(options: GroupReclaimerOptions) {
-    this.#options = options
-    this.#job = new LeaderJob({
+    super({
+      ...options,
       name: 'abandoned_groups',
+      phrase: 'abandoned consumer groups not reclaimed',
       everyMs: CHECK_MS,
       round: () => this.#round(),
-      phrase: 'abandoned consumer groups not reclaimed',
-      clock: options.clock,
-      logger: options.logger,
     })
-  }
-
-  get health(): JobHealth {
-    return this.#job.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
-    this.#job.start()
-  }
-
-  stop(): void {
-    this.#job.stop()
+    this.#options = options
   }
 
   async #round(): Promise<void> {

@@ -1,6 +1,5 @@
 /** `ClassicOperations` on one member, and the leader's job that expires leases and transfers retries. */
 import { BrokerError } from '../../base/errors.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -52,46 +51,39 @@ const ROUND_EVERY_MS = 1_000
 const TRANSFER_BATCHES_MAX = 16
 const DELAYED_PAGE_MESSAGES = 256
 
-export class ClassicBroker implements ClassicOperations {
+export class ClassicBroker extends LeaderJob implements ClassicOperations {
   readonly #context: ClassicContext
   readonly #modes: ConsumeModes
   readonly #offsets: ClassicOffsets
   readonly #locks: QueueLocks
   readonly #members: GroupMembers
   readonly #copies: MessageCopies
-  readonly #job: LeaderJob
   readonly #listeners = new Set<(group: string) => void>()
 
   constructor(context: ClassicContext) {
+    super({
+      ...context,
+      name: 'classic_groups',
+      phrase: 'classic consumer groups could not be maintained',
+      everyMs: ROUND_EVERY_MS,
+      round: () => this.#round(),
+    })
     this.#context = context
     this.#modes = new ConsumeModes(context)
     this.#offsets = new ClassicOffsets(context, this.#modes)
     this.#locks = new QueueLocks(context)
     this.#members = new GroupMembers(context)
     this.#copies = new MessageCopies(context)
-    this.#job = new LeaderJob({
-      name: 'classic_groups',
-      everyMs: ROUND_EVERY_MS,
-      round: () => this.#round(),
-      phrase: 'classic consumer groups could not be maintained',
-      clock: context.clock,
-      logger: context.logger,
-    })
   }
 
-  get health(): JobHealth {
-    return this.#job.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
+  override start(): void {
     this.#context.protocols.start()
     this.#modes.start()
-    this.#job.start()
+    super.start()
   }
 
-  stop(): void {
-    this.#job.stop()
+  override stop(): void {
+    super.stop()
     this.#context.resets.clear()
     this.#copies.endSessions()
   }

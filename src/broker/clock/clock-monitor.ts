@@ -5,6 +5,7 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, NodeId } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { agreedReading, CLOCKS_AGREE_MS } from './agreed-time.ts'
 
 const ASK_EVERY_MS = 5_000
@@ -44,32 +45,31 @@ interface Reading {
 }
 
 export class ClockMonitor {
+  readonly health = null
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #clocks: PeerClocks
   readonly #readings = new Map<NodeId, Reading>()
-  #cancelTimer: () => void = () => undefined
+  readonly #rounds: Repeater
   /** The cached result: the majority's time minus the monotonic clock. */
   #base: number | undefined
   #checkedAt = Number.NEGATIVE_INFINITY
-  #running = false
   #wasOff = false
 
   constructor(clocks: PeerClocks, clock: Clock, logger: Logger) {
     this.#clocks = clocks
     this.#clock = clock
     this.#logger = logger
+    this.#rounds = repeat(clock, ASK_EVERY_MS, () => this.#round())
   }
 
   /** Starts polling. */
   start(): void {
-    this.#running = true
-    void this.#round()
+    this.#rounds.startNow()
   }
 
   stop(): void {
-    this.#running = false
-    this.#cancelTimer()
+    this.#rounds.stop()
   }
 
   /** Polls all members once. Resolves when each has answered or failed. */
@@ -108,12 +108,11 @@ export class ClockMonitor {
 
   async #round(): Promise<void> {
     await this.measure()
-    if (!this.#running) return
+    if (!this.#rounds.isRunning) return
     const { isOff, offsetMs } = this.state
     if (isOff && !this.#wasOff) this.#logger.warn({ offsetMs }, 'clock differs from the majority')
     if (!isOff && this.#wasOff) this.#logger.info({ offsetMs }, 'clock agrees with the majority again')
     this.#wasOff = isOff
-    this.#cancelTimer = this.#clock.timer(ASK_EVERY_MS, () => void this.#round())
   }
 
   async #ask(peer: NodeId): Promise<void> {

@@ -3,7 +3,6 @@
  * coming early while it is not (docs/decisions/time.md).
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { CLOCKS_AGREE_MS } from './agreed-time.ts'
 import type { ClockMonitor } from './clock-monitor.ts'
@@ -32,36 +31,30 @@ export interface LeaderClockOptions {
   readonly stepped: () => void
 }
 
-export class LeaderClock {
+export class LeaderClock extends LeaderJob {
   readonly #options: LeaderClockOptions
   readonly #logClock = new LogClock()
-  readonly #rounds: LeaderJob
   /** The last measurement of this term: when it ended, and this member's wall clock minus its monotonic clock before. */
   #measured: { readonly mono: number; readonly base: number } | null = null
   #measuring: Promise<void> | null = null
 
   constructor(options: LeaderClockOptions) {
+    super({
+      ...options,
+      name: 'log_time',
+      phrase: 'log time not checked',
+      everyMs: CHECK_EVERY_MS,
+      round: () => this.#check(),
+    })
     this.#options = options
-    const { clock, logger } = options
-    const job = { name: 'log_time', phrase: 'log time not checked', everyMs: CHECK_EVERY_MS }
-    this.#rounds = new LeaderJob({ ...job, round: () => this.#check(), clock, logger })
   }
 
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
+  override start(): void {
     const { view, clock } = this.#options
     this.#logClock.start(view.now, view.pausedMs, clock.mono(), clock.wall(), view.setBackMs)
     this.#measured = null
-    this.#rounds.start()
-    this.#rounds.poke()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+    super.start()
+    this.poke()
   }
 
   /** The current log time on the leader; on other members, the timestamp of the last applied entry. */

@@ -8,9 +8,8 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import { readForwardBatch } from './forward-reader.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
-import type { TopicId } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { ForwardView, MachineView } from '../machine/view.ts'
+import type { Effects, ForwardView, MachineView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
@@ -58,8 +57,8 @@ export class Forwarder {
     this.#cancelTimer()
   }
 
-  /** Messages arrived in these topics, or topics or forwards changed. */
-  onApplied(arrived: ReadonlySet<TopicId>, catalogChanged: boolean): void {
+  /** Wakes the job if a forwarded topic received messages, or topics or forwards changed. */
+  onApplied({ arrived, catalogChanged }: Effects): void {
     if (!this.#running) return
     for (const { from } of this.#options.view.forwards()) {
       if (catalogChanged || arrived.has(from)) return this.#wake()

@@ -5,7 +5,6 @@
  *
  * Log traffic: at most one command per lease and `slackMs`, and an `advance` while the log is otherwise idle.
  */
-import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -44,9 +43,8 @@ const NAMES_PER_COMMAND_MAX = 1_024
 const UNSTAMPED_MS_MAX = 5_000
 const UNSTAMPED_SHARE_MAX = 0.1
 
-export class Leases {
+export class Leases extends LeaderJob {
   readonly #options: LeasesOptions
-  readonly #job: LeaderJob
   /** The deadlines that this leader has granted, also those that it could not record. */
   readonly #granted = new Map<string, number>()
   /** Leases that were taken before the log could record them. */
@@ -54,26 +52,21 @@ export class Leases {
   #leadingSinceMono = 0
 
   constructor(options: LeasesOptions) {
+    super({
+      ...options,
+      name: 'leases',
+      phrase: 'leases could not be maintained',
+      everyMs: ROUND_EVERY_MS,
+      round: () => this.#round(),
+    })
     this.#options = options
-    const { clock, logger } = options
-    const job = { name: 'leases', phrase: 'leases could not be maintained', everyMs: ROUND_EVERY_MS }
-    this.#job = new LeaderJob({ ...job, round: () => this.#round(), clock, logger })
   }
 
-  get health(): JobHealth {
-    return this.#job.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
+  override start(): void {
     this.#granted.clear()
     this.#unrecorded.clear()
     this.#leadingSinceMono = this.#options.clock.mono()
-    this.#job.start()
-  }
-
-  stop(): void {
-    this.#job.stop()
+    super.start()
   }
 
   /**

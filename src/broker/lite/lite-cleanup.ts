@@ -3,7 +3,6 @@
  * subscribers. `apply` checks again, so anything that was used meanwhile is kept.
  */
 import type { Millis } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClientLiveness } from '../consume/client-liveness.ts'
@@ -31,36 +30,18 @@ export interface LiteCleanupOptions {
   readonly expiryTime: () => Millis
 }
 
-export class LiteCleanup {
+export class LiteCleanup extends LeaderJob {
   readonly #options: LiteCleanupOptions
-  readonly #rounds: LeaderJob
 
   constructor(options: LiteCleanupOptions) {
-    this.#options = options
-    const { clock, logger } = options
-    const round = (): Promise<void> => this.#round()
-    const phrase = 'lite topic cleanup failed'
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'lite_topics',
+      phrase: 'lite topic cleanup failed',
       everyMs: LITE_CHECK_MS,
-      round,
-      phrase,
-      clock,
-      logger,
+      round: () => this.#round(),
     })
-  }
-
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
-    this.#rounds.start()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+    this.#options = options
   }
 
   async #round(): Promise<void> {

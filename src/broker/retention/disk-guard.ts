@@ -8,6 +8,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 
 const CHECK_EVERY_MS = 1_000
 /** The last reserve, as a share of the reserve. */
@@ -44,8 +45,7 @@ export class DiskGuard {
   #freeBytes = Number.POSITIVE_INFINITY
   #refusedMono = Number.NEGATIVE_INFINITY
   #totalBytes = 0
-  #isStopped = false
-  #cancelTimer: () => void = () => undefined
+  readonly #checks: Repeater
 
   constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger, sharedBy = 1) {
     this.#sharedBy = sharedBy
@@ -54,6 +54,7 @@ export class DiskGuard {
     this.#clock = clock
     this.#logger = logger
     this.health = new JobHealth('disk_space', 'free space could not be read', { clock, logger })
+    this.#checks = repeat(clock, CHECK_EVERY_MS, () => this.#check())
   }
 
   get space(): { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } {
@@ -106,15 +107,13 @@ export class DiskGuard {
   }
 
   /** Checks now and then every second. */
-  async start(): Promise<void> {
-    await this.#check()
-    if (this.#isStopped) return
-    this.#cancelTimer = this.#clock.timer(CHECK_EVERY_MS, () => void this.start())
+  start(): Promise<void> {
+    this.#checks.startNow()
+    return this.#checks.settled()
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#cancelTimer()
+    this.#checks.stop()
   }
 
   /** Throws DISK_FULL when less than the reserve is left. */

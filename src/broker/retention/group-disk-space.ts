@@ -8,6 +8,7 @@ import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { type DiskGuard, LAST_SHARE, roomOf, SPARED_SHARE } from './disk-guard.ts'
 import type { EncodedCommand } from '../../dledger/replication/proposals.ts'
 import { freesSpace, isCopy } from '../machine/index.ts'
@@ -61,6 +62,7 @@ export interface GroupDiskSpaceOptions {
 const UNREPORTED: DiskSpace = { freeBytes: Number.POSITIVE_INFINITY, reserveBytes: 0 }
 
 export class GroupDiskSpace {
+  readonly health = null
   readonly #options: GroupDiskSpaceOptions
   /** The members that answered the latest poll, and the growth of the log that their figures do not include. */
   #known: ReadonlyMap<NodeId, DiskSpace> = new Map()
@@ -73,10 +75,14 @@ export class GroupDiskSpace {
   #unfitToLead: ReadonlySet<NodeId> | undefined
   /** Incremented at each leadership change, so that the result of a stale round is discarded. */
   #epoch = 0
-  #cancelTimer: () => void = () => undefined
+  readonly #polls: Repeater
 
   constructor(options: GroupDiskSpaceOptions) {
     this.#options = options
+    this.#polls = repeat(options.clock, ASK_EVERY_MS, async (isCurrent) => {
+      const known = await this.poll()
+      if (isCurrent()) this.#evaluate(known)
+    })
   }
 
   /** Why sends are refused because of the group's disks; `null` if they are not. */
@@ -180,25 +186,18 @@ export class GroupDiskSpace {
 
   /** Called when this member becomes the leader. Polls the other members now and every second. */
   start(): void {
-    void this.#round(++this.#epoch)
+    this.#epoch++
+    this.#polls.startNow()
   }
 
   stop(): void {
     this.#epoch++
-    this.#cancelTimer()
+    this.#polls.stop()
     this.#known = new Map()
     this.#refusal = null
     this.#isReserveExhausted = false
     this.#spared = new Set()
     this.#unfitToLead = undefined
-  }
-
-  async #round(epoch: number): Promise<void> {
-    const { clock } = this.#options
-    const known = await this.poll()
-    if (epoch !== this.#epoch) return
-    this.#evaluate(known)
-    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
   /** Asks the members now. Those that do not answer are left out. */

@@ -1,7 +1,6 @@
 /** The leader's side of the grace period (`machine/grace.ts`): decides its length, and gives the time that expiry uses. */
 import { millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -34,37 +33,21 @@ export interface RetentionGraceOptions {
 }
 
 /** Runs on every member; only the leader decides. */
-export class RetentionGrace {
+export class RetentionGrace extends LeaderJob {
   readonly #options: RetentionGraceOptions
-  readonly #rounds: LeaderJob
   /** The decision while the group is below `RETENTION_LEVEL` and its log cannot hold one. */
   #local: Grace
 
   constructor(options: RetentionGraceOptions) {
-    this.#options = options
-    const { view, clock, logger } = options
-    this.#local = { reviewedPausedMs: view.pausedMs, endsAt: 0 }
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'retention_grace',
+      phrase: 'the retention grace period could not be recorded',
       everyMs: REVIEW_EVERY_MS,
       round: () => this.#review(),
-      phrase: 'the retention grace period could not be recorded',
-      clock,
-      logger,
     })
-  }
-
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
-    this.#rounds.start()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+    this.#options = options
+    this.#local = { reviewedPausedMs: options.view.pausedMs, endsAt: 0 }
   }
 
   /** The time against which ages are measured: log time, or 0 during a grace period, when nothing is old. */

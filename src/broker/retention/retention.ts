@@ -7,7 +7,6 @@
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
@@ -61,11 +60,10 @@ export interface Forecast {
   readonly minOffsets: ReadonlyMap<QueueNumber, number>
 }
 
-export class Retention {
+export class Retention extends LeaderJob {
   readonly purge: TopicPurge
   readonly compaction: Compaction
   readonly #options: RetentionOptions
-  readonly #rounds: LeaderJob
   readonly #raiser: FloorRaiser
   #ledgers: PartMover | null = null
   /** Held by each step of a round, a purge or a compaction. */
@@ -77,25 +75,18 @@ export class Retention {
   #searchedLevel = 0
 
   constructor(options: RetentionOptions) {
+    super({
+      ...options,
+      name: 'retention',
+      phrase: 'retention failed',
+      everyMs: RETENTION_CHECK_MS,
+      round: () => this.deleteExpired(),
+    })
     this.#options = options
-    const { clock, logger } = options
     const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#steps.run(work)
     this.purge = new TopicPurge({ ...options, exclusively })
     this.#raiser = new FloorRaiser({ ...options, exclusively, ledgers: () => this.#ledgers })
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
-    const phrase = 'retention failed'
-    this.#rounds = new LeaderJob({
-      name: 'retention',
-      everyMs: RETENTION_CHECK_MS,
-      round: () => this.deleteExpired(),
-      phrase,
-      clock,
-      logger,
-    })
-  }
-
-  get health(): JobHealth {
-    return this.#rounds.health
   }
 
   /** Deletes what has expired, on the leader. It also runs periodically. */
@@ -119,10 +110,9 @@ export class Retention {
     this.#ledgers = mover
   }
 
-  /** Called when this member becomes the leader. */
-  start(): void {
+  override start(): void {
     this.#searchedLevel = 0
-    this.#rounds.start()
+    super.start()
   }
 
   /** On the leader: ledger entries that cannot be moved yet keep the floor from rising. */
@@ -135,9 +125,9 @@ export class Retention {
     return this.#raiser.givenUp
   }
 
-  stop(): void {
+  override stop(): void {
     this.#isHeldByLedgers = false
-    this.#rounds.stop()
+    super.stop()
   }
 
   /** What rounds would delete under `config` at log time `now`. It changes nothing. */

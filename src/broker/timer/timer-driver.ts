@@ -10,7 +10,7 @@ import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { Timer } from '../machine/commands.ts'
 import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { Effects, MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 import { TimerWindow, WINDOW_TIMERS } from './timer-window.ts'
@@ -84,8 +84,8 @@ export class TimerDriver {
     if (this.#running) this.#sleepUntil(this.#options.clock.mono())
   }
 
-  /** Applied entries created or moved these timers. */
-  made(timers: readonly Timer[]): void {
+  /** Schedules the timers that the applied entries created or moved. */
+  onApplied({ timersAdded: timers }: Effects): void {
     if (!this.#running || timers.length === 0) return
     for (const timer of timers) {
       this.#window.add(timer)

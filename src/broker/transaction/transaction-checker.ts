@@ -5,7 +5,6 @@
  * group, so if that is unreachable, only that transaction is deferred.
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { TopicId } from '../machine/commands.ts'
@@ -62,39 +61,25 @@ export interface TransactionCheckerOptions {
   readonly now: () => Millis
 }
 
-export class TransactionChecker {
+export class TransactionChecker extends LeaderJob {
   readonly #options: TransactionCheckerOptions
   /** The monotonic time until which each topic is skipped. */
   readonly #unreached = new Map<TopicId, number>()
-  readonly #rounds: LeaderJob
 
   constructor(options: TransactionCheckerOptions) {
-    this.#options = options
-    const { clock, logger } = options
-    const round = (): Promise<void> => this.#round()
-    const phrase = 'transactions could not be checked'
-    this.#rounds = new LeaderJob({
+    super({
+      ...options,
       name: 'transaction_checks',
+      phrase: 'transactions could not be checked',
       everyMs: CHECK_INTERVAL_MS,
-      round,
-      phrase,
-      clock,
-      logger,
+      round: () => this.#round(),
     })
+    this.#options = options
   }
 
-  get health(): JobHealth {
-    return this.#rounds.health
-  }
-
-  /** Called when this member becomes the leader. */
-  start(): void {
+  override start(): void {
     this.#unreached.clear()
-    this.#rounds.start()
-  }
-
-  stop(): void {
-    this.#rounds.stop()
+    super.start()
   }
 
   async #round(): Promise<void> {

@@ -79,8 +79,12 @@ export class Usage {
     return this.#options.machine.headSizes.unmeasuredCount === 0
   }
 
-  /** Measures the interpolated sizes. Called at the start, and after entries were applied. */
-  refresh(): void {
+  start(): void {
+    this.onApplied()
+  }
+
+  /** Measures the interpolated sizes. */
+  onApplied(): void {
     if (this.isExact || this.#isMeasuring || this.#isStopped) return
     this.#isMeasuring = true
     void this.#run()

@@ -9,6 +9,7 @@ import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import {
   type CallOptions,
   type Ending,
@@ -53,7 +54,7 @@ export class PeerTransport {
   /** The settings that the open connections conform to. */
   #tls: PeerTls | undefined
   #lastTick = 0
-  #cancelTick: () => void = () => undefined
+  readonly #ticks: Repeater
   #state: 'new' | 'running' | 'closed' = 'new'
   #isDialling = false
 
@@ -71,6 +72,7 @@ export class PeerTransport {
       accepted: (connection, greeting, serial) => this.#accepted(connection, greeting, serial),
     })
     this.setMembers(options.members)
+    this.#ticks = repeat(options.clock, this.#tickMs, () => this.#tick())
   }
 
   /**
@@ -111,7 +113,7 @@ export class PeerTransport {
     await this.#listener.start()
     if (this.#closed) return
     this.#lastTick = this.#options.clock.mono()
-    this.#tickLater()
+    this.#ticks.start()
     for (const dialer of this.#allDialers()) dialer.start()
     this.#isDialling = true
   }
@@ -120,7 +122,7 @@ export class PeerTransport {
   async close(): Promise<void> {
     if (this.#closed) return
     this.#state = 'closed'
-    this.#cancelTick()
+    this.#ticks.stop()
     for (const dialer of this.#allDialers()) dialer.stop('the transport is closing')
     for (const inbound of this.#allInbound()) inbound.connection.end('local', 'the transport is closing')
     this.cluster.close()
@@ -287,19 +289,16 @@ export class PeerTransport {
     this.#handlers.onConnection({ type: 'down', peer, channel, direction: 'in', ending, reason })
   }
 
-  #tickLater(): void {
-    this.#cancelTick = this.#options.clock.timer(this.#tickMs, () => {
-      const now = this.#options.clock.mono()
-      // After a long pause of this process, received bytes may be unread, so silence is not counted.
-      const judge = now - this.#lastTick < 2 * this.#tickMs
-      this.#lastTick = now
-      for (const dialer of this.#allDialers()) dialer.tick(judge)
-      for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
-      this.cluster.tick(judge)
-      if (this.#closed) return
-      this.#upgrade.tick(this.#allDialers())
-      this.#tickLater()
-    })
+  #tick(): void {
+    const now = this.#options.clock.mono()
+    // After a long pause of this process, received bytes may be unread, so silence is not counted.
+    const judge = now - this.#lastTick < 2 * this.#tickMs
+    this.#lastTick = now
+    for (const dialer of this.#allDialers()) dialer.tick(judge)
+    for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
+    this.cluster.tick(judge)
+    if (this.#closed) return
+    this.#upgrade.tick(this.#allDialers())
   }
 }
 

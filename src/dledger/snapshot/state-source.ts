@@ -2,6 +2,7 @@
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { FrozenState } from './frozen-state.ts'
 import { readPage } from './row-pages.ts'
 import type { RowsRequest } from './state-calls.ts'
@@ -21,11 +22,16 @@ export class StateSource {
   #freezing: Promise<FrozenState> | null = null
   /** The time of each receiver's latest request. */
   readonly #askedAt = new Map<NodeId, number>()
-  #cancelTimer: (() => void) | null = null
+  readonly #idleChecks: Repeater
   #closed = false
 
   constructor(options: StateSourceOptions) {
     this.#options = options
+    this.#idleChecks = repeat(options.clock, IDLE_MS / 4, () => {
+      if (!this.#isIdle) return
+      this.#idleChecks.stop()
+      void this.#releaseHeld()
+    })
   }
 
   /** The head of a snapshot at `needed` or later. */
@@ -61,8 +67,7 @@ export class StateSource {
 
   async close(): Promise<void> {
     this.#closed = true
-    this.#cancelTimer?.()
-    this.#cancelTimer = null
+    this.#idleChecks.stop()
     await this.#freezing?.catch(() => undefined)
     await this.#releaseHeld()
   }
@@ -86,12 +91,6 @@ export class StateSource {
   #asked(peer: NodeId): void {
     const { clock } = this.#options
     this.#askedAt.set(peer, clock.mono())
-    if (this.#cancelTimer !== null || this.#closed) return
-    const checkIdle = (): void => {
-      this.#cancelTimer = null
-      if (this.#isIdle) void this.#releaseHeld()
-      else this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
-    }
-    this.#cancelTimer = clock.timer(IDLE_MS / 4, checkIdle)
+    if (!this.#closed) this.#idleChecks.start()
   }
 }

@@ -4,6 +4,7 @@ import type { AccessControl } from '../../auth/access-control.ts'
 import type { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { SESSION_AGE_MS_MAX, SESSION_IDLE_MS_MAX, SESSIONS_MAX, SESSIONS_PER_USER_MAX } from './limits.ts'
 
 /** A revocation ends an unused session within this time, so that enabling the user again does not revive it. */
@@ -24,12 +25,13 @@ export class Sessions {
   readonly #sessions = new Map<string, Session>()
   readonly #clock: Clock
   readonly #access: () => AccessControl | undefined
-  #cancelSweep: (() => void) | undefined
+  readonly #sweeps: Repeater
 
   /** `access` is `undefined` while the member is not open. */
   constructor(clock: Clock, access: () => AccessControl | undefined) {
     this.#clock = clock
     this.#access = access
+    this.#sweeps = repeat(clock, SWEEP_MS, () => this.#sweep())
   }
 
   /** Returns the token. At a limit, the least recently used session ends. */
@@ -48,7 +50,7 @@ export class Sessions {
       startedMono: nowMono,
       usedMono: nowMono,
     })
-    this.#scheduleSweep()
+    this.#sweeps.start()
     return token
   }
 
@@ -69,8 +71,7 @@ export class Sessions {
 
   close(): void {
     this.#sessions.clear()
-    this.#cancelSweep?.()
-    this.#cancelSweep = undefined
+    this.#sweeps.stop()
   }
 
   #revalidate(session: Session): boolean {
@@ -87,13 +88,9 @@ export class Sessions {
     return true
   }
 
-  #scheduleSweep(): void {
-    if (this.#sessions.size === 0) return
-    this.#cancelSweep ??= this.#clock.timer(SWEEP_MS, () => {
-      this.#cancelSweep = undefined
-      for (const [key, session] of this.#sessions) if (!this.#revalidate(session)) this.#sessions.delete(key)
-      this.#scheduleSweep()
-    })
+  #sweep(): void {
+    for (const [key, session] of this.#sessions) if (!this.#revalidate(session)) this.#sessions.delete(key)
+    if (this.#sessions.size === 0) this.#sweeps.stop()
   }
 }
 

@@ -8,6 +8,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { mebibytes, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { SendQuota } from './send-quota.ts'
 
@@ -50,9 +51,7 @@ export class GroupMemory {
   #quota: { readonly bucket: SendQuota; readonly refusal: BrokerError } | undefined
   #peerRefusal: BrokerError | null = null
   #ownRefusal: BrokerError | undefined
-  /** Changes with leadership, so that a polling round from an earlier term has no effect. */
-  #epoch = 0
-  #cancelTimer: () => void = () => undefined
+  readonly #rounds: Repeater
 
   constructor(options: GroupMemoryOptions) {
     const { clock, logger } = options
@@ -63,6 +62,7 @@ export class GroupMemory {
       'send refused: the rate exceeds what the memory limit allows',
     )
     this.refused = new RefusalLog(clock, logger, 'send refused: the memory of a member is exhausted')
+    this.#rounds = repeat(options.clock, ASK_EVERY_MS, (isCurrent) => this.#round(isCurrent))
   }
 
   /** The sustained send rate that the leader allows; Infinity if it sets none. */
@@ -92,12 +92,11 @@ export class GroupMemory {
   start(): void {
     this.stop()
     this.#applyPlan()
-    void this.#round(this.#epoch)
+    this.#rounds.startNow()
   }
 
   stop(): void {
-    this.#epoch++
-    this.#cancelTimer()
+    this.#rounds.stop()
     this.#quota = undefined
     this.#peerRefusal = null
   }
@@ -110,12 +109,12 @@ export class GroupMemory {
     return this.#ownRefusal
   }
 
-  async #round(epoch: number): Promise<void> {
-    const { peers, ask, clock } = this.#options
+  async #round(isCurrent: () => boolean): Promise<void> {
+    const { peers, ask } = this.#options
     const answers = await Promise.all(
       peers().map(async (peer) => ({ peer, report: await ask(peer).catch(withoutAnswer) })),
     )
-    if (epoch !== this.#epoch) return
+    if (!isCurrent()) return
     this.#peerRefusal = null
     for (const { peer, report } of answers) {
       if (report === undefined) continue
@@ -123,7 +122,6 @@ export class GroupMemory {
       if (report.isExhausted) this.#peerRefusal = exhaustedError(peer, report)
     }
     this.#applyPlan()
-    this.#cancelTimer = clock.timer(ASK_EVERY_MS, () => void this.#round(epoch))
   }
 
   /** The plan of the smallest limit among the current members. */

@@ -6,6 +6,7 @@
  * stays far below an election timeout. V8 shrinks a larger heap by itself, incrementally.
  */
 import type { Clock } from '../../base/ports.ts'
+import { repeat } from '../../base/tasks/repeat.ts'
 import type { ProcessMemory } from './process-memory.ts'
 
 const CHECK_MS = 5_000
@@ -48,14 +49,7 @@ export class IdleRelease {
   start(): void {
     this.#activeMs = this.#options.activeMs()
     this.#shrink()
-    this.#schedule()
-  }
-
-  #schedule(): void {
-    this.#options.clock.timer(CHECK_MS, () => {
-      this.#check()
-      this.#schedule()
-    })
+    repeat(this.#options.clock, CHECK_MS, () => this.#check()).start()
   }
 
   #check(): void {

@@ -8,6 +8,7 @@
  */
 import type { MemoryPlan } from '../../base/memory/memory-plan.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { MemorySample, ProcessMemory } from './process-memory.ts'
 
 /** The interval between samples. */
@@ -46,10 +47,11 @@ export class MemoryGuard {
   #grewMono = Number.NEGATIVE_INFINITY
   #residentPeakBytes = 0
   #isExhausted = false
-  #cancelTimer: () => void = () => undefined
+  readonly #checks: Repeater
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options
+    this.#checks = repeat(options.clock, SAMPLE_MS, () => this.#check())
   }
 
   get isExhausted(): boolean {
@@ -67,13 +69,11 @@ export class MemoryGuard {
   }
 
   start(): void {
-    if (!Number.isFinite(this.#options.plan.limitBytes)) return
-    this.#check()
-    this.#cancelTimer = this.#options.clock.timer(SAMPLE_MS, () => this.start())
+    if (Number.isFinite(this.#options.plan.limitBytes)) this.#checks.startNow()
   }
 
   stop(): void {
-    this.#cancelTimer()
+    this.#checks.stop()
   }
 
   #check(): void {

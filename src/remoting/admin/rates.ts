@@ -5,6 +5,7 @@
  */
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
 import type { GroupView, MachineView } from '../../broker/machine/view.ts'
@@ -48,29 +49,29 @@ export class Rates {
     today: new Map(),
     yesterday: new Map(),
   }
-  #cancel: (() => void) | undefined
-  #isStopped = false
+  readonly #samples: Repeater
+  /** Set until the member has caught up with the log. */
+  #caughtUp: (() => Promise<void>) | undefined
 
   constructor(view: MachineView, clock: Clock, counters: () => Iterable<readonly [string, number]>) {
     this.#counters = counters
     this.#view = view
     this.#clock = clock
+    this.#samples = repeat(
+      clock,
+      () => (this.#caughtUp === undefined ? SAMPLE_MS : RETRY_MS),
+      (isCurrent) => this.#round(isCurrent),
+    )
   }
 
   /** Samples from the time at which `caughtUp` first succeeds, because a replay of the log is not traffic. */
   start(caughtUp: () => Promise<void>): void {
-    caughtUp().then(
-      () => this.#tick(),
-      (error: unknown) => {
-        rethrowInvariant(error)
-        if (!this.#isStopped) this.#cancel = this.#clock.timer(RETRY_MS, () => this.start(caughtUp))
-      },
-    )
+    this.#caughtUp = caughtUp
+    this.#samples.startNow()
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#cancel?.()
+    this.#samples.stop()
   }
 
   /** Of a window that ends at the latest sample. */
@@ -88,8 +89,15 @@ export class Rates {
     return { now: this.#counts.get(key) ?? 0, today: today.get(key) ?? 0, yesterday: yesterday.get(key) ?? 0 }
   }
 
+  #round(isCurrent: () => boolean): Promise<void> | void {
+    if (this.#caughtUp === undefined) return this.#tick()
+    return this.#caughtUp().then(() => {
+      this.#caughtUp = undefined
+      if (isCurrent()) this.#tick()
+    }, rethrowInvariant)
+  }
+
   #tick(): void {
-    if (this.#isStopped) return
     const day = new Date(this.#clock.wall()).toDateString()
     if (day !== this.#midnights.day)
       this.#midnights = { day, today: this.#counts, yesterday: this.#midnights.today }
@@ -102,7 +110,6 @@ export class Rates {
         sample.mono - (samples.at(-1)?.mono ?? -Infinity) >= WINDOWS[name].stepMs
       if (isDue && samples.push(sample) > WINDOWS[name].steps + 1) samples.shift()
     }
-    this.#cancel = this.#clock.timer(SAMPLE_MS, () => this.#tick())
   }
 
   #count(): void {

@@ -13,6 +13,7 @@ import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import type { ConsumerContext } from './context.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 
 /**
  * A rebalance fails until id 0 leads to a live member, so the notification is repeated. The first one waits too, so that
@@ -47,10 +48,11 @@ export class LostPulls {
   readonly #restarts = new WeakMap<Connection, Restart | null>()
   #lostMono = Number.NEGATIVE_INFINITY
   #notified = 0
-  #cancelTimer: (() => void) | undefined
+  readonly #notifications: Repeater
 
   constructor(context: ConsumerContext) {
     this.#context = context
+    this.#notifications = repeat(context.clock, NOTIFY_EVERY_MS, () => this.#notify())
   }
 
   handlers(): Handler[] {
@@ -71,22 +73,21 @@ export class LostPulls {
     if (stableAddressKind === undefined || clients.local.consumerConnections().length === 0) return
     this.#lostMono = clock.mono()
     this.#notified = 0
-    this.#cancelTimer ??= clock.timer(NOTIFY_EVERY_MS, () => this.#notify())
+    this.#notifications.start()
   }
 
   stop(): void {
-    this.#cancelTimer?.()
+    this.#notifications.stop()
   }
 
   /** Every consumer is notified once, because an idle connection to a silent host notices nothing until it is used. */
   #notify(): void {
-    const { clients, clock } = this.#context
+    const { clients } = this.#context
     for (const { connection, library, consumerGroup } of clients.local.consumerConnections()) {
       if (this.#notified === 0 || this.#keepsLostPulls(library)) rebalance(connection, consumerGroup)
     }
     this.#notified++
-    this.#cancelTimer =
-      this.#notified < NOTIFICATIONS ? clock.timer(NOTIFY_EVERY_MS, () => this.#notify()) : undefined
+    if (this.#notified >= NOTIFICATIONS) this.#notifications.stop()
   }
 
   async #list(call: EntryCall, command: Command): Promise<Reply> {

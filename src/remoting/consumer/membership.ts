@@ -5,6 +5,7 @@
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
 import { rethrowInvariant } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Call, Command, EntryCall, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
@@ -26,12 +27,13 @@ export class Membership {
   readonly #departures: Departures
   /** The members, topics and modes that this member's connections were last told about, by group. */
   readonly #announced = new Map<string, string>()
-  #cancelTimer: (() => void) | undefined
+  readonly #sweeps: Repeater
   #unwatch: (() => void) | undefined
 
   constructor(context: ConsumerContext) {
     this.#context = context
     this.#departures = new Departures(context)
+    this.#sweeps = repeat(context.clock, SWEEP_EVERY_MS, () => this.#sweep())
   }
 
   handlers(): Handler[] {
@@ -78,12 +80,12 @@ export class Membership {
     const { broker, clients } = this.#context
     this.#unwatch = broker.classic.watchConsumers((group) => this.#announce(group))
     clients.local.onDisconnect = (group, clientId) => this.#disconnected(group, clientId)
-    this.#scheduleSweep()
+    this.#sweeps.start()
   }
 
   stop(): void {
     this.#unwatch?.()
-    this.#cancelTimer?.()
+    this.#sweeps.stop()
     this.#context.clients.local.onDisconnect = undefined
   }
 
@@ -186,14 +188,10 @@ export class Membership {
     this.#context.members.toLeader(request, MEMBERSHIP_MS).catch((error: unknown) => this.#failed(error))
   }
 
-  #scheduleSweep(): void {
-    const { clock, clients } = this.#context
-    this.#cancelTimer = clock.timer(SWEEP_EVERY_MS, () => {
-      this.#scheduleSweep()
-      clients.local.expire()
-      announceStalledResets(this.#context).catch((error: unknown) => this.#failed(error))
-      this.#departures.sweep().catch((error: unknown) => this.#failed(error))
-    })
+  #sweep(): void {
+    this.#context.clients.local.expire()
+    announceStalledResets(this.#context).catch((error: unknown) => this.#failed(error))
+    this.#departures.sweep().catch((error: unknown) => this.#failed(error))
   }
 
   #failed(error: unknown): void {

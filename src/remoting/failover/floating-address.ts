@@ -5,6 +5,7 @@
 import { z } from 'zod'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
@@ -78,18 +79,19 @@ export class FloatingAddress {
   #leadership: Leadership | undefined
   #leaderlessMs = 0
   #isStopping = false
-  #cancelTimer: (() => void) | undefined
+  readonly #ticks: Repeater
 
   constructor(options: FloatingAddressOptions) {
     this.#options = options
     this.#holder = new AddressHolder(options)
     this.#vacancy = new JobHealth('floating_assignment', 'no member holds the floating address', options)
     options.calls.serve(ASSIGN_CALL, ({ address, ...assignment }, _signal, from): AddressReport | null => {
-      if (address !== options.address || this.#cancelTimer === undefined) return null
+      if (address !== options.address || !this.#ticks.isRunning) return null
       if (from.group === options.group && from.id === options.role().leader) this.#follow(assignment)
       const standing = this.#isStopping ? 'stopping' : this.#holder.isFailing ? 'failing' : 'ready'
       return { standing, phase: this.#holder.phase }
     })
+    this.#ticks = repeat(options.clock, TICK_MS, () => this.#tick())
   }
 
   get isHeld(): boolean {
@@ -118,8 +120,7 @@ export class FloatingAddress {
   }
 
   start(): void {
-    this.#cancelTimer = this.#options.clock.timer(TICK_MS, () => this.start())
-    this.#tick()
+    this.#ticks.startNow()
   }
 
   /** Asks the leader to move the address elsewhere. This member keeps it until another has taken it. */
@@ -129,7 +130,7 @@ export class FloatingAddress {
 
   /** Gives another member a bounded time to take the address, and releases it. */
   async close(): Promise<void> {
-    if (this.#cancelTimer === undefined) return
+    if (!this.#ticks.isRunning) return
     const { clock, role, voters, ownId } = this.#options
     this.leave()
     const endMono = clock.mono() + HAND_OVER_MS
@@ -137,8 +138,7 @@ export class FloatingAddress {
       role().leader !== 0 && voters().some(({ id, hasExited }) => id !== ownId && !hasExited)
     while (this.isHeld && hasSuccessor() && clock.mono() < endMono)
       await new Promise<void>((resolve) => clock.timer(TICK_MS, resolve))
-    this.#cancelTimer()
-    this.#cancelTimer = undefined
+    this.#ticks.stop()
     await this.#holder.close()
   }
 

@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Core } from '../../core/core.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { addressOf } from '../../routing/peer-link.ts'
@@ -44,11 +45,12 @@ export class MemberName {
   /** Whether a peer is connected. Set from the start of the member until it begins to stop. */
   #isConnected: ((peer: NodeId) => boolean) | undefined
   #wasDirecting = true
-  #cancelTimer: (() => void) | undefined
+  readonly #lookups: Repeater
 
   constructor(core: Core, options: MemberNameOptions) {
     this.#core = core
     this.#options = options
+    this.#lookups = repeat(core.clock, RESOLVE_EVERY_MS, () => this.#resolveMembers())
   }
 
   /** Returns the IP address that the member answers with. Rejects with `BrokerError` CONFIG_INVALID. */
@@ -84,7 +86,7 @@ export class MemberName {
       const message = `cannot answer DNS queries on ${dnsListen} (${messageOf(cause)}): check remoting.failover.dnsListen${hint}`
       throw new BrokerError('CONFIG_INVALID', message, { cause })
     }
-    this.#resolvePeriodically()
+    this.#lookups.startNow()
     return ownAddress
   }
 
@@ -104,7 +106,7 @@ export class MemberName {
   async close(): Promise<void> {
     const server = this.#server
     this.#server = undefined
-    this.#cancelTimer?.()
+    this.#lookups.stop()
     await server?.close()
   }
 
@@ -127,10 +129,8 @@ export class MemberName {
   }
 
   /** A host that does not resolve keeps its last address. */
-  #resolvePeriodically(): void {
-    const { members, clock } = this.#core
-    this.#cancelTimer = clock.timer(RESOLVE_EVERY_MS, () => this.#resolvePeriodically())
-    for (const { id, client } of members.members) {
+  #resolveMembers(): void {
+    for (const { id, client } of this.#core.members.members) {
       lookup(addressOf(client).host).then(
         ({ address }) => this.#addresses.set(id, address),
         () => undefined,

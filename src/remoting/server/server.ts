@@ -14,6 +14,7 @@ import {
   REQUESTS_WAITING_MAX,
 } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { RequestMeter } from '../../observe/request-meter.ts'
 import { Admission } from '../../routing/admission.ts'
@@ -70,7 +71,7 @@ export class RemotingServer implements ConnectionHost {
   readonly #responseCounts = new Map<number, number>()
   readonly #closeCounts = new Map<CloseReason, number>()
   readonly #timers: RequestTimers
-  #cancelSweep: (() => void) | undefined
+  readonly #sweeps: Repeater
   #isStopping = false
 
   constructor(options: RemotingServerOptions) {
@@ -79,6 +80,7 @@ export class RemotingServer implements ConnectionHost {
     this.clock = options.clock
     this.logger = options.logger
     this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, options.clock, options.logger)
+    this.#sweeps = repeat(this.clock, SWEEP_MS, () => this.#sweep())
   }
 
   get connectionCount(): number {
@@ -90,12 +92,10 @@ export class RemotingServer implements ConnectionHost {
     return (socket, gate) => {
       const connection = new RemotingConnection(socket, gate, listener, this)
       this.#connections.add(connection)
-      this.#cancelSweep ??= this.clock.timer(SWEEP_MS, () => this.#sweep())
+      this.#sweeps.start()
       connection.onClose(() => {
         this.#connections.delete(connection)
-        if (this.#connections.size > 0) return
-        this.#cancelSweep?.()
-        this.#cancelSweep = undefined
+        if (this.#connections.size === 0) this.#sweeps.stop()
       })
       return connection
     }
@@ -296,7 +296,6 @@ export class RemotingServer implements ConnectionHost {
   }
 
   #sweep(): void {
-    this.#cancelSweep = this.clock.timer(SWEEP_MS, () => this.#sweep())
     const { access } = this.#options
     for (const connection of this.#connections) {
       connection.closeIfIdle()

@@ -3,6 +3,7 @@ import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { CallOptions, ClusterChannel } from '../../dledger/peers/index.ts'
 import type { CallHead } from '../call-head.ts'
@@ -69,7 +70,7 @@ export class Links implements GroupLinks {
   #version: number | undefined
   #ownLeaderlessMono: number | undefined
   #state: 'new' | 'running' | 'closed' = 'new'
-  #cancelPrune: (() => void) | undefined
+  readonly #pruning: Repeater
 
   constructor(options: LinksOptions) {
     this.ownGroup = options.ownGroup
@@ -88,6 +89,7 @@ export class Links implements GroupLinks {
     calls.serve(METHOD_CALL, ({ caller, path, request }, signal, { group }) =>
       services.methodCall(group, caller, path, request, signal),
     )
+    this.#pruning = repeat(options.clock, IDLE_MS, () => this.#prune())
   }
 
   get directory(): GroupDirectory {
@@ -107,7 +109,7 @@ export class Links implements GroupLinks {
 
   close(): void {
     this.#state = 'closed'
-    this.#cancelPrune?.()
+    this.#pruning.stop()
     for (const { remote } of this.#remotes.values()) remote.close('this member is stopping')
   }
 
@@ -131,7 +133,7 @@ export class Links implements GroupLinks {
     }
     this.#options.channel.groupsChanged()
     this.#reports.refresh()
-    if (this.#cancelPrune === undefined) this.#prune()
+    this.#pruning.startNow()
   }
 
   /** The own group's leadership or members have changed. */
@@ -246,8 +248,7 @@ export class Links implements GroupLinks {
 
   #prune(): void {
     for (const { remote } of this.#remotes.values()) remote.prune()
-    const isJoined = this.#remotes.size > 0
-    this.#cancelPrune = isJoined ? this.#options.clock.timer(IDLE_MS, () => this.#prune()) : undefined
+    if (this.#remotes.size === 0) this.#pruning.stop()
   }
 }
 

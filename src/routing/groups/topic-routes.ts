@@ -6,6 +6,7 @@ import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { Deadline, DeadlineExceeded } from '../deadline.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import { TOPIC_PARTS_CALL, type TopicPart } from './topic-routes-codec.ts'
@@ -56,12 +57,13 @@ export class TopicRouteCache implements TopicRoutes {
   readonly #entries = new Map<string, Entry>()
   readonly #queries = new Map<string, RouteQuery>()
   readonly #listeners = new Set<(topic: string) => void>()
-  #cancelRefresh: (() => void) | undefined
+  readonly #refreshes: Repeater
   #isClosed = false
 
   constructor(options: TopicRouteCacheOptions) {
     this.#options = options
     options.links.calls.serve(TOPIC_PARTS_CALL, (topics) => this.#localParts(topics))
+    this.#refreshes = repeat(options.clock, ROUTE_REFRESH_MS, () => this.#refresh())
   }
 
   /** The number of cached topics, including those that exist in no group. */
@@ -111,7 +113,7 @@ export class TopicRouteCache implements TopicRoutes {
 
   close(): void {
     this.#isClosed = true
-    this.#cancelRefresh?.()
+    this.#refreshes.stop()
   }
 
   /** Asks the available groups of `open`, and removes from it those that answer, also after `dueMono`. */
@@ -143,7 +145,7 @@ export class TopicRouteCache implements TopicRoutes {
       usedMono: clock.mono(),
     }
     this.#entries.set(topic, entry)
-    this.#scheduleRefresh()
+    if (!this.#isClosed) this.#refreshes.start()
     return entry
   }
 
@@ -154,14 +156,6 @@ export class TopicRouteCache implements TopicRoutes {
     for (const [topic] of sorted.slice(0, count)) this.#entries.delete(topic)
   }
 
-  #scheduleRefresh(): void {
-    if (this.#cancelRefresh !== undefined || this.#isClosed) return
-    this.#cancelRefresh = this.#options.clock.timer(ROUTE_REFRESH_MS, () => {
-      this.#cancelRefresh = undefined
-      this.#refresh()
-    })
-  }
-
   #refresh(): void {
     const { links, clock } = this.#options
     const { groups, version } = links.directory
@@ -170,11 +164,10 @@ export class TopicRouteCache implements TopicRoutes {
       if (clock.mono() - entry.usedMono > ROUTE_IDLE_MS) this.#entries.delete(topic)
       else if (entry.version !== version) this.#merge(topic, entry)
     }
-    if (this.#entries.size === 0) return
+    if (this.#entries.size === 0) return this.#refreshes.stop()
     for (const group of groups.keys()) {
       if (links.isAvailable(group)) void this.#queryOf(group).ask(this.#entries.keys())
     }
-    this.#scheduleRefresh()
   }
 
   #queryOf(group: string): RouteQuery {

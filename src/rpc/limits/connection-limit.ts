@@ -6,6 +6,7 @@
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
 import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Descriptors } from './file-descriptors.ts'
 import { RefusalLog } from './refusal-log.ts'
 
@@ -64,12 +65,12 @@ export class ConnectionLimit {
   readonly #redirected = new Map<string | undefined, number>()
   readonly #holdings = new Holdings()
   #ownDescriptors = 0
-  #cancelTimer: () => void = () => undefined
-  #isStopped = false
+  readonly #measurements: Repeater
 
   constructor(options: ConnectionLimitOptions) {
     this.#options = options
     this.refused = new RefusalLog(options.clock, options.logger, 'client connection refused')
+    this.#measurements = repeat(options.clock, MEASURE_EVERY_MS, () => this.#measure())
   }
 
   get count(): number {
@@ -104,15 +105,13 @@ export class ConnectionLimit {
   }
 
   /** Measures now, and again at intervals until `stop`. */
-  async start(): Promise<void> {
-    await this.#measure()
-    if (this.#isStopped) return
-    this.#cancelTimer = this.#options.clock.timer(MEASURE_EVERY_MS, () => void this.start())
+  start(): Promise<void> {
+    this.#measurements.startNow()
+    return this.#measurements.settled()
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#cancelTimer()
+    this.#measurements.stop()
   }
 
   /** Classifies a new connection. The caller closes a refused one immediately, and an overflow connection soon. */

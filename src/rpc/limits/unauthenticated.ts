@@ -3,6 +3,7 @@
  * handshake, and are lifted permanently by the connection's first authenticated call.
  */
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { RefusalLog } from './refusal-log.ts'
 
 export const UNAUTHENTICATED_CONNECTIONS_MAX = 1_024
@@ -38,11 +39,14 @@ export class UnauthenticatedConnections {
   /** By host, in the order of arrival. Rule: no set is empty. */
   readonly #byHost = new Map<string | undefined, Set<ConnectionBudget>>()
   #count = 0
-  #cancelSweep: (() => void) | undefined
+  readonly #sweeps: Repeater
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock
     this.closed = new RefusalLog(clock, logger, 'unauthenticated connection closed')
+    this.#sweeps = repeat(clock, SWEEP_MS, () => {
+      for (const budgets of this.#byHost.values()) for (const budget of budgets) budget.check()
+    })
   }
 
   get count(): number {
@@ -55,7 +59,7 @@ export class UnauthenticatedConnections {
     const budget = new ConnectionBudget(connection, this.#clock, this)
     this.#byHost.set(connection.host, (this.#byHost.get(connection.host) ?? new Set()).add(budget))
     this.#count += 1
-    this.#sweepLater()
+    this.#sweeps.start()
     return budget
   }
 
@@ -65,9 +69,7 @@ export class UnauthenticatedConnections {
     if (budgets?.delete(budget) !== true) return
     if (budgets.size === 0) this.#byHost.delete(host)
     this.#count -= 1
-    if (this.#count > 0) return
-    this.#cancelSweep?.()
-    this.#cancelSweep = undefined
+    if (this.#count === 0) this.#sweeps.stop()
   }
 
   /** Closes the oldest connection of the host that has the most, so that a flood displaces only itself. */
@@ -76,15 +78,6 @@ export class UnauthenticatedConnections {
     for (const budgets of this.#byHost.values()) if (budgets.size > largest.size) largest = budgets
     const [oldest] = largest
     oldest?.close('connections')
-  }
-
-  #sweepLater(): void {
-    if (this.#count === 0) return
-    this.#cancelSweep ??= this.#clock.timer(SWEEP_MS, () => {
-      this.#cancelSweep = undefined
-      for (const budgets of this.#byHost.values()) for (const budget of budgets) budget.check()
-      this.#sweepLater()
-    })
   }
 }
 

@@ -10,6 +10,7 @@ import { assert } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import {
   type CertificateUse,
   type CheckedMaterial,
@@ -65,13 +66,14 @@ export class CertificateHolder implements CertificateSource {
   #warnedMono = Number.NEGATIVE_INFINITY
   /** Loads run one after the other, because they may write files. */
   readonly #loads = new Mutex()
-  #cancelPoll: () => void = () => undefined
+  readonly #polls: Repeater
   #isClosed = false
 
   constructor(origin: CertificateOrigin, clock: Clock, logger: Logger) {
     this.#origin = origin
     this.#clock = clock
     this.#logger = logger
+    this.#polls = repeat(clock, CERTIFICATE_POLL_MS, () => this.poll())
   }
 
   /** Loads the certificate and starts to follow the files, unless it already does. Rejects with CONFIG_INVALID. */
@@ -79,7 +81,7 @@ export class CertificateHolder implements CertificateSource {
     await this.#loads.run(async () => {
       if (this.#loaded !== undefined) return
       this.#apply(await this.#load(this.#origin))
-      this.#pollLater()
+      if (!this.#isClosed) this.#polls.start()
     })
   }
 
@@ -142,7 +144,7 @@ export class CertificateHolder implements CertificateSource {
   /** Resolves when no load is running any more. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#cancelPoll()
+    this.#polls.stop()
     await this.#loads.settled()
   }
 
@@ -204,14 +206,6 @@ export class CertificateHolder implements CertificateSource {
       this.#logger.warn({ warning }, 'certificate expiry')
       this.#warnedMono = this.#clock.mono()
     }
-  }
-
-  #pollLater(): void {
-    if (this.#isClosed) return
-    this.#cancelPoll = this.#clock.timer(
-      CERTIFICATE_POLL_MS,
-      () => void this.poll().then(() => this.#pollLater()),
-    )
   }
 
   #started(): Loaded {

@@ -8,6 +8,7 @@ import { TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT, REQUEST_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { ByteBudget } from '../limits/byte-budget.ts'
 import { ConnectionLimit } from '../limits/connection-limit.ts'
 import { processDescriptors } from '../limits/file-descriptors.ts'
@@ -114,7 +115,7 @@ class PortServer implements RpcServer {
   readonly #limit: ConnectionLimit
   readonly #sessions = new Set<TransportConnection>()
   readonly #others = new Set<OtherConnection>()
-  #stopPings: () => void = () => undefined
+  readonly #pings: Repeater
 
   constructor(options: RpcServerOptions) {
     this.#options = options
@@ -158,6 +159,10 @@ class PortServer implements RpcServer {
     })
     if (options.tls !== undefined) this.setTls(options.tls)
     else if (options.certificate !== undefined) this.setCertificate(options.certificate)
+    this.#pings = repeat(clock, options.pingEveryMs ?? PING_EVERY_MS, () => {
+      for (const session of this.#sessions) session.ping()
+      this.#acceptor.review()
+    })
   }
 
   get port(): number {
@@ -188,7 +193,7 @@ class PortServer implements RpcServer {
       if (this.#options.sharesLimit !== true) this.#limit.stop()
       throw error
     }
-    this.#pingLater()
+    this.#pings.start()
   }
 
   startDraining(): void {
@@ -196,7 +201,7 @@ class PortServer implements RpcServer {
   }
 
   async close(graceMs: number): Promise<void> {
-    this.#stopPings()
+    this.#pings.stop()
     if (this.#options.sharesLimit !== true) this.#limit.stop()
     const closed = this.#acceptor.close(graceMs, () => {
       for (const other of this.#others) other.close()
@@ -244,13 +249,5 @@ class PortServer implements RpcServer {
     gate.serve(session)
     this.#sessions.add(session)
     if (this.#acceptor.isClosing) session.drain()
-  }
-
-  #pingLater(): void {
-    this.#stopPings = this.#options.clock.timer(this.#options.pingEveryMs ?? PING_EVERY_MS, () => {
-      for (const session of this.#sessions) session.ping()
-      this.#acceptor.review()
-      this.#pingLater()
-    })
   }
 }

@@ -53,3 +53,18 @@ test('a stop leaves no timer, in a pause or in a round', async () => {
   await endRound()
   expect(clock.timers).toBe(0)
 })
+
+test('an immediate start waits only for the round from before the stop', async () => {
+  const { clock, rounds, repeater, endRound } = setUp()
+  repeater.startNow()
+  repeater.stop()
+  repeater.startNow()
+  expect(rounds).toHaveLength(1)
+  await endRound()
+  expect(rounds.map(({ isCurrent }) => isCurrent())).toEqual([false, true])
+  const timersWhenSettled = repeater.settled().then(() => clock.timers)
+  await settle()
+  await endRound()
+  repeater.startNow()
+  expect([await timersWhenSettled, rounds.length]).toEqual([1, 2])
+})

@@ -37,7 +37,7 @@ function lead(): void {
   const space = { isReserveExhausted: false }
   const time = { dueTime: now, verify: () => null }
   driver = new TimerDriver({ view: machine, log, space, clock, logger: new QuietLogger(), metrics, time })
-  log.onEffects = ({ timersAdded }) => driver.made(timersAdded)
+  log.onEffects = (effects) => driver.onApplied(effects)
   driver.start()
 }
 

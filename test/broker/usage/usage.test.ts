@@ -66,7 +66,7 @@ class Member {
 
   async expectExact(): Promise<void> {
     await this.flush()
-    this.usage.refresh()
+    this.usage.onApplied()
     await expect.poll(() => this.usage.isExact, { interval: 1, timeout: 20_000 }).toBe(true)
     expect(this.usage.storedBytes(1)).toBe(sum(this.sizes.slice(this.minOffset)))
   }
