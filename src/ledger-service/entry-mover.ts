@@ -6,8 +6,7 @@ import type { LogPosition } from '../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../base/bytes.ts'
 import { LEDGER_POINTER_BYTES, MOVED_BYTES_TARGET } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
-import type { PartMover } from '../broker/retention/floor-raiser.ts'
-import type { Extent } from '../broker/retention/live-data.ts'
+import type { Extent, PinMover } from '../broker/retention/pin-movers.ts'
 import { EntryReader } from './entry-reader.ts'
 import type { LedgerLog } from './ledger-log.ts'
 import { encodeMove, type PageToMove } from '../broker/machine/ledger/move-codec.ts'
@@ -22,7 +21,7 @@ export interface EntryMoverOptions {
   readonly clock: Clock
 }
 
-export class EntryMover implements PartMover {
+export class EntryMover implements PinMover {
   readonly #options: EntryMoverOptions
   readonly #reader: EntryReader
   #pages: PageToMove[] = []

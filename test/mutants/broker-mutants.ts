@@ -83,7 +83,11 @@ export const BROKER_MUTANTS = [
     ['commits from below the rising floor', ' || open.position < state.rising', ''],
   ]),
   ...mutantsOf('broker/machine/retention/floor.ts', 'broker', [
-    ['passes a half message', 'neededByTransactions(state) ?? state.rising,', 'state.rising,'],
+    [
+      'passes a half message',
+      "command.position, state.rising, pinnedFrom(state, 'floor')",
+      'command.position, state.rising',
+    ],
   ]),
   ...mutantsOf('broker/machine/consume/pull-offset-commands.ts', null, [
     [

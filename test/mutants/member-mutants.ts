@@ -75,6 +75,6 @@ export const MEMBER_MUTANTS = [
   ...mutantsOf('admin/member-changes.ts', null, [
     ['gives the id of a member twice', 'if (id <= highestId) {', 'if (id < 1) {'],
     ['removes whom the others cannot do without', 'this.#checkAlive(target.voters)', ''],
-    ['makes no voter of a learner that a former leader added', 'if (leading) this.#lookLater()', ''],
+    ['makes no voter of a learner that a former leader added', 'if (leading) this.#promotions.start()', ''],
   ]),
 ]

@@ -30,15 +30,5 @@ export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']
 
 /** The largest holder of the data that retention never deletes: delayed, half and held messages, and ledgers. */
 export function retainedHolder(view: MachineView): string {
-  const bytesOf = (id: TopicId): number =>
-    (view.timerBytesByTopic.get(id) ?? 0) + (view.transactionBytesByTopic.get(id) ?? 0)
-  const topic = largestOf(view.topics(), ({ id }) => bytesOf(id))
-  const { heldBytes } = view.mqtt.holdings
-  const publisher = heldBytes.largest
-  const holders = [
-    [`topic "${topic?.name}"`, bytesOf(topic?.id ?? 0)],
-    [`MQTT ${ownerText(publisher)}`.trim(), heldBytes.ofUser(publisher)],
-    ['the ledgers (dledger-cli ledger list)', view.retainedByPart],
-  ] as const
-  return largestOf(holders, ([, bytes]) => bytes)?.[0] ?? ''
+  return largestOf(view.pinnedBytesByOwner(), ([, bytes]) => bytes)?.[0] ?? ''
 }

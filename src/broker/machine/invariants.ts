@@ -12,6 +12,7 @@ import { isLightQueue } from './queue/light-queues.ts'
 import { keyText, type MachineState } from './state.ts'
 import type { Topic } from './catalog/topics.ts'
 import { settingFaults } from './settings/change-settings.ts'
+import { PINS } from './retention/pins.ts'
 
 /** Returns the violated invariants as sentences; empty if all hold. */
 export function stateFaults(state: MachineState): string[] {
@@ -22,6 +23,8 @@ export function stateFaults(state: MachineState): string[] {
     ...transactionFaults(state),
   ]
   rule(faults, state.floor <= state.rising, 'the floor is not above the rising one')
+  for (const [name, { holds, lowest }] of Object.entries(PINS))
+    rule(faults, (lowest(state) ?? state[holds]) >= state[holds], `no floor passes the pin of ${name}`)
   faults.push(...danglingFaults(state), ...settingFaults(state))
   rule(faults, state.compaction.position <= state.rising, 'no compaction is ahead of the rising floor')
   for (const number of state.redriven.queues()) {
@@ -66,7 +69,6 @@ function transactionFaults(state: MachineState): string[] {
   const faults = [...state.transactions.faults(), ...state.ended.faults()]
   for (const { transaction, topicId, position } of state.transactions.byNumber.values()) {
     rule(faults, state.topics.byId.has(topicId), 'an open transaction has a topic')
-    rule(faults, position >= state.floor, 'no floor passes a half message')
     rule(faults, position >= transaction, 'a half message is moved up')
     const isOpen = state.ended.find(transaction, topicId, state.timeWithLeader) === undefined
     rule(faults, isOpen, 'what ended is not open')

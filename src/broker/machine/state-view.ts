@@ -71,6 +71,7 @@ import type {
   LiteTopicView,
   MachineCounts,
   MachineView,
+  PinName,
   MessageState,
   OrderLoad,
   PendingOwner,
@@ -79,6 +80,7 @@ import type {
   TopicView,
   TransactionView,
 } from './view.ts'
+import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
@@ -260,12 +262,16 @@ export class StateView implements MachineView {
     return claimsOf(this.state, connection).size
   }
 
-  get neededByPart(): LogPosition | undefined {
-    return this.state.neededByPart()
+  lowestPinned(pin: PinName): number {
+    return PINS[pin].lowest(this.state) ?? Number.POSITIVE_INFINITY
   }
 
-  get retainedByPart(): number {
-    return this.state.retainedByPart()
+  get pinnedBytes(): number {
+    return pinnedBytes(this.state)
+  }
+
+  pinnedBytesByOwner(): ReadonlyMap<string, number> {
+    return pinnedBytesByOwner(this.state)
   }
 
   get movedBytes(): number {

@@ -178,11 +178,6 @@ export class MachineState {
     return this.nextQueue++
   }
 
-  /** The lowest position that the rising floor may not pass, for ledgers and the held messages of MQTT. */
-  get pinnedFrom(): number {
-    return Math.min(this.neededByPart() ?? Number.POSITIVE_INFINITY, this.mqtt.heldFrom)
-  }
-
   /** Returns a fresh value for `Claim.mark`. */
   nextMark(): number {
     return ++this.#marks

@@ -297,10 +297,12 @@ export interface MachineView {
   amqpPositions(link: Link): readonly Position[]
   /** How many claims of consumer groups a connection holds. A grant keeps it within `CLAIMS_PER_CONNECTION_MAX`. */
   amqpClaimCount(connection: Connection): number
-  /** The lowest log position that another machine in this log needs. The floor never passes it. */
-  readonly neededByPart: LogPosition | undefined
-  /** The approximate number of bytes that this other machine needs, anywhere in the log. */
-  readonly retainedByPart: number
+  /** The position at which a pin stops its floor; infinite if there is none. */
+  lowestPinned(pin: PinName): number
+  /** The approximate size of the data of all pins. Admission limits it, and retention never deletes it. */
+  readonly pinnedBytes: number
+  /** Keyed by the owner's name in `status`. Visits every topic. */
+  pinnedBytesByOwner(): ReadonlyMap<string, number>
   /** Bytes of all messages that were moved up, interpolated in the first page of each queue. */
   readonly movedBytes: number
   /** The number of moved rows, which are in memory. */
@@ -467,6 +469,9 @@ export interface LiteTaken {
   readonly client: ClientHash
   readonly liteTopic: string
 }
+
+/** The pins of the log, which retention/pins.ts declares. */
+export type PinName = 'ledgers' | 'timers' | 'mqtt' | 'transactions'
 
 /** The effects of recently applied entries, which the shell acts on. Returned by `takeEffects`. */
 export interface Effects {

@@ -15,33 +15,25 @@ import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
-import { moveHeld } from '../mqtt/held-mover.ts'
-import { TimerMover } from '../timer/timer-mover.ts'
-import { TransactionMover } from '../transaction/transaction-mover.ts'
+import { type Pin, PIN_NAMES, PINS } from '../machine/retention/pins.ts'
+import type { PinName } from '../machine/view.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import type { DiskRoom } from './group-disk-space.ts'
-import { type Extent, LiveData, type LiveDataOptions, type Survey } from './live-data.ts'
+import { LiveData, type LiveDataOptions, type Survey } from './live-data.ts'
 import { MessageMover } from './message-mover.ts'
 import type { Budget } from './move-budget.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
+import type { PinMover } from './pin-movers.ts'
 
 const POLL_MS = 100
 /** How long a step waits for space, because the other members delete a segment and report it a little later. */
 const ROOM_MS_MAX = 10_000
 const MIB = 1024 * 1024
 
-/** Moves up the data of an embedded state machine, which is retained regardless of age. */
-export interface PartMover {
-  /** Re-appends the data that the machine needs from below `target`. Data that changed meanwhile may remain. */
-  moveAbove(target: LogPosition): Promise<void>
-  /** What `moveAbove` would copy. */
-  extentsBelow(target: LogPosition): Iterable<Extent>
-}
-
 export interface FloorRaiserOptions extends LiveDataOptions {
   readonly retained: RetainedLog
   readonly logger: Logger
-  readonly ledgers: () => PartMover | null
+  readonly movers: Readonly<Record<PinName, PinMover>>
   readonly room: () => Promise<DiskRoom>
   /** Runs work while nothing else moves messages or the floor. */
   readonly exclusively: <T>(work: () => Promise<T>) => Promise<T>
@@ -96,7 +88,7 @@ export class FloorRaiser {
   }
 
   /**
-   * Returns below the target if a ledger changed meanwhile, or a rise of the other kind is unfinished. Throws DISK_FULL
+   * Returns below the target if pinned data changed meanwhile, or a rise of the other kind is unfinished. Throws DISK_FULL
    * if the copies from the oldest segment do not fit, and as `propose` does.
    */
   async raise(target: LogPosition, expiry?: Expiry): Promise<void> {
@@ -118,7 +110,7 @@ export class FloorRaiser {
 
   /** The live data of each segment from `start` to `end`. */
   costs(end: number, survey: Partial<Survey> = {}): Promise<SegmentCost[]> {
-    const { retained, ledgers } = this.#options
+    const { retained, movers } = this.#options
     const { segmentBytes } = retained.span
     const { start } = this
     return this.live.costs({
@@ -126,7 +118,7 @@ export class FloorRaiser {
       segments: Math.max(0, Math.ceil((end - start) / segmentBytes)),
       segmentBytes,
       pointerRoom: Number.POSITIVE_INFINITY,
-      ledgerPages: ledgers()?.extentsBelow(end as LogPosition) ?? [],
+      movers: Object.values(movers),
       ...survey,
     })
   }
@@ -185,7 +177,7 @@ export class FloorRaiser {
     // This trim catches a staged batch that entered its queue from below the floor before the floor began to rise.
     const expired = expiry === undefined ? [] : await this.#trimmer.trim(expiry.mark, expiry.since)
     const mover = new MessageMover(view, log, reader, end, expired)
-    await new TransactionMover(view, log, reader).moveAll(end)
+    if (!(await this.#movePins('floor', end))) return
     if (expiry !== undefined && dropsStranded) await this.#finishWithinBudget(end, mover, expiry)
     else await this.#finishWithAll(end, mover, dropsStranded)
     const phrase = expiry === undefined ? 'segment compacted' : 'retention floor moved'
@@ -195,14 +187,10 @@ export class FloorRaiser {
 
   /** Moves the data that pins the floor, and raises the rising floor. False if the step cannot go on. */
   async #begin(end: LogPosition, isCompaction: boolean): Promise<boolean> {
-    const { view, log, reader, ledgers } = this.#options
+    const { view, log } = this.#options
     const { position, rising } = view.floors
     if (position >= end || (rising > position && view.isCompacting !== isCompaction)) return false
-    if ((view.neededByPart ?? end) < end) await ledgers()?.moveAbove(end)
-    if ((view.neededByPart ?? end) < end) return false
-    // Timers move first, because none can fire from below a rising floor.
-    await new TimerMover(view, log, reader).move(end)
-    await moveHeld(this.#options, end)
+    if (!(await this.#movePins('rising', end))) return false
     if (rising >= end) return true
     await log.propose(
       encodeCommand(
@@ -210,6 +198,17 @@ export class FloorRaiser {
       ),
     )
     return view.floors.rising >= end
+  }
+
+  /** Moves the pins that hold a floor. False if one still has data below `end`. */
+  async #movePins(floor: Pin['holds'], end: LogPosition): Promise<boolean> {
+    const { view, movers } = this.#options
+    for (const name of PIN_NAMES) {
+      if (PINS[name].holds !== floor) continue
+      await movers[name].moveAbove(end)
+      if (view.lowestPinned(name) < end) return false
+    }
+    return true
   }
 
   async #finishWithAll(end: LogPosition, mover: MessageMover, dropsStranded: boolean): Promise<void> {

@@ -9,22 +9,16 @@ import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
 import type { MachineView, QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { pendingTimers } from '../timer/timer-mover.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import { LatePointers } from './late-pointers.ts'
 import { mustMove } from './message-mover.ts'
 import { carriesPage } from './page-merger.ts'
+import type { Extent, PinMover } from './pin-movers.ts'
 
 /** An upper estimate of what a move writes besides the message: its part of the command, and its row. */
 const MOVE_OVERHEAD_BYTES = 64
 /** The part of that estimate that a page in the log replaces. */
 const MOVED_ROW_BYTES = 32
-
-/** A range of the log that a copy would append again. */
-export interface Extent {
-  readonly position: number
-  readonly size: number
-}
 
 export interface LiveDataOptions {
   readonly view: MachineView
@@ -40,8 +34,7 @@ export interface Survey {
   readonly segmentBytes: number
   /** The survey ends with the segment in which more messages than this would be moved for the first time. */
   readonly pointerRoom: number
-  /** The pages of ledgers in these segments. */
-  readonly ledgerPages: Iterable<Extent>
+  readonly movers: readonly PinMover[]
   /** Leaves out the messages that groups hold below the minimum of a queue. */
   readonly omitsStranded?: boolean
 }
@@ -59,8 +52,8 @@ export class LiveData {
 
   /** The cost of compacting each segment. */
   async costs(survey: Survey): Promise<SegmentCost[]> {
-    const { start, segments, segmentBytes, pointerRoom, ledgerPages, omitsStranded = false } = survey
-    const { view, log, reader } = this.#options
+    const { start, segments, segmentBytes, pointerRoom, movers, omitsStranded = false } = survey
+    const { view, reader } = this.#options
     const costs = Array.from({ length: segments }, () => ({ bytes: 0, queuedBytes: 0, newPointers: 0 }))
     const end = (): LogPosition => (start + costs.length * segmentBytes) as LogPosition
     // The new pointers in all segments but the last.
@@ -100,9 +93,12 @@ export class LiveData {
       add({ position: pointer.position, size }, isNew ? 1 : 0)
     }
     for (const cost of costs) cost.queuedBytes = cost.bytes
-    for await (const timer of pendingTimers(view, log, ({ position }) => position < end())) add(timer, 0)
-    for (const extent of [...view.transactions(), ...ledgerPages]) add(extent, 0)
-    for (const { fields } of view.mqtt.held.values()) add(fields, 0)
+    for (const mover of movers) {
+      const extents = mover.extentsBelow(end())
+      // Extents in memory are read without a wait, during which the state could change.
+      if (Symbol.iterator in extents) for (const extent of extents) add(extent, 0)
+      else for await (const extent of extents) add(extent, 0)
+    }
     return costs
   }
 

@@ -50,12 +50,11 @@ export class RetainedBudget {
 
   /** A request for this many more bytes of the budget. */
   demandOf(growth: number): Required<Demand> {
-    const { timers, movedBytes, transactionCounts, retainedByPart, mqtt } = this.#view
+    const { movedBytes, pinnedBytes } = this.#view
     const bytesMax = this.#bytesMax()
     // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
     const reservedBytes = Math.min(movedBytes, bytesMax / 4)
-    const retained = timers.bytes + transactionCounts.bytes + reservedBytes + retainedByPart + mqtt.heldBytes
-    return { capacity: bytesMax, total: retained + this.#bytes, growth }
+    return { capacity: bytesMax, total: pinnedBytes + reservedBytes + this.#bytes, growth }
   }
 
   /** Throws LIMIT_REACHED unless the growth fits the shares of the topic. */

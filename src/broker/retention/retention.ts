@@ -14,7 +14,7 @@ import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/index.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 import { Compaction } from './compaction.ts'
-import { type Expiry, FloorRaiser, type PartMover } from './floor-raiser.ts'
+import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -28,6 +28,7 @@ import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
+import { type PinMover, pinMovers } from './pin-movers.ts'
 
 const HOUR_MS = 3_600_000
 /** The rises of the floor in one round. The copies of a rise lengthen the log, which can then exceed its size again. */
@@ -65,7 +66,7 @@ export class Retention extends LeaderJob {
   readonly compaction: Compaction
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
-  #ledgers: PartMover | null = null
+  #ledgers: PinMover | null = null
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isHeldByLedgers = false
@@ -85,7 +86,11 @@ export class Retention extends LeaderJob {
     this.#options = options
     const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#steps.run(work)
     this.purge = new TopicPurge({ ...options, exclusively })
-    this.#raiser = new FloorRaiser({ ...options, exclusively, ledgers: () => this.#ledgers })
+    this.#raiser = new FloorRaiser({
+      ...options,
+      exclusively,
+      movers: pinMovers(options, () => this.#ledgers),
+    })
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
   }
 
@@ -106,7 +111,7 @@ export class Retention extends LeaderJob {
   }
 
   /** Without a mover, the floor stays below the oldest ledger entry. */
-  moveLedgersBy(mover: PartMover): void {
+  moveLedgersBy(mover: PinMover): void {
     this.#ledgers = mover
   }
 
@@ -269,13 +274,7 @@ export class Retention extends LeaderJob {
     const { bytes } = config
     if (bytes === undefined)
       return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
-    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - this.#pinnedBytes)
-  }
-
-  /** The data that admission limits (`retained-budget.ts`), and retention never. */
-  get #pinnedBytes(): number {
-    const { view } = this.#options
-    return view.timers.bytes + view.transactionCounts.bytes + view.retainedByPart + view.mqtt.heldBytes
+    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - view.pinnedBytes)
   }
 
   /**
@@ -297,7 +296,7 @@ export class Retention extends LeaderJob {
     const { config, retained: kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
     const canMove = this.#ledgers !== null && view.level >= PART_MOVES_LEVEL
-    const needed = canMove ? end : (view.neededByPart ?? end)
+    const needed = canMove ? end : Math.min(end, view.lowestPinned('ledgers'))
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const configured = config.bytes ?? Number.POSITIVE_INFINITY
@@ -323,11 +322,9 @@ export class Retention extends LeaderJob {
    * includes those of a compaction, although the size leaves them out too: the state does not say which of them are live.
    */
   #bytesMax(configured: number, exemptsCopies: boolean): number {
-    const { movedBytes } = this.#options.view
+    const { movedBytes, pinnedBytes } = this.#options.view
     const budgeted = Math.min(movedBytes, this.#budgetBytes)
-    return (
-      Math.max(configured, 2 * (this.#pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
-    )
+    return Math.max(configured, 2 * (pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
   }
 
   /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */

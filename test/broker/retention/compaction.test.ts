@@ -321,7 +321,7 @@ describe('a compaction', () => {
     const sim = await start()
     await fill(sim, 't', 4 * SEGMENT_MESSAGES)
     const { machine: view, log, reader } = sim.broker
-    const survey = { start: 0, segments: 4, segmentBytes: SEGMENT_BYTES, ledgerPages: [] }
+    const survey = { start: 0, segments: 4, segmentBytes: SEGMENT_BYTES, movers: [] }
     const live = new LiveData({ view, log, reader, clock: sim.clock })
     expect(await sim.finish(live.costs({ ...survey, pointerRoom: SEGMENT_MESSAGES }))).toHaveLength(2)
   })

@@ -329,7 +329,7 @@ describe('a log that is larger than the retention size', () => {
     }
     await send(sim, 5 * SEGMENT_MESSAGES)
     await sim.run(20_000, 1_000)
-    expect(machine.retainedByPart).toBeGreaterThanOrEqual(BY_SIZE.bytes / 2)
+    expect(machine.pinnedBytes).toBeGreaterThanOrEqual(BY_SIZE.bytes / 2)
     expect(machine.movedBytes).toBeLessThanOrEqual(BY_SIZE.bytes / 8)
     expect(machine.movedBytes).toBeGreaterThan(BY_SIZE.bytes / 10)
   })

@@ -8,7 +8,7 @@ import { hasRoom } from './shares.ts'
 type Rule = (holds: boolean, sentence: string) => void
 
 /** The violated invariants, as sentences. */
-export function mqttFaults({ amqp, mqtt, topics, rising }: MachineState): string[] {
+export function mqttFaults({ amqp, mqtt, topics }: MachineState): string[] {
   const faults = new Set<string>()
   const rule: Rule = (holds, sentence) => {
     if (!holds) faults.add(sentence)
@@ -17,8 +17,7 @@ export function mqttFaults({ amqp, mqtt, topics, rising }: MachineState): string
   checkSessions(mqtt, rule)
   checkHoldings(mqtt, rule)
   for (const message of mqtt.held.values()) {
-    const { position, isWill, name } = message.fields
-    rule(position >= rising, 'the rising floor does not pass a held message')
+    const { isWill, name } = message.fields
     rule(isWill || mqtt.retained.get(name) === message, 'a retained message is found by its name')
   }
   const lightQueues = [...topics.queues.values()].filter(

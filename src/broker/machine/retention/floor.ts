@@ -20,26 +20,21 @@ import { consumersOf, forgetMoved } from './move-up.ts'
 import type { MachineState } from '../state.ts'
 import { dropLeftBehind, dropStranded, strand } from '../fifo/stranded.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
-import { neededByTransactions } from '../transaction/transactions.ts'
+import { pinnedFrom } from './pins.ts'
 
 const DONE: Reply = { type: 'done' }
 /** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
 const PARKED_PER_COST = 16
 
 /**
- * Neither floor decreases or passes data that another machine in this log still needs. The floor itself never passes
- * the half message of an open transaction. In-flight and parked messages below their queue's minimum are dropped if
- * their bytes remain below the floor.
+ * Neither floor decreases or passes a pin that holds it. In-flight and parked messages below their queue's minimum are
+ * dropped if their bytes remain below the floor.
  */
 export function floor(state: MachineState, command: Floor): Reply {
-  const rising = Math.min(command.rising, state.pinnedFrom) as LogPosition
+  const rising = Math.min(command.rising, pinnedFrom(state, 'rising')) as LogPosition
   if (rising > state.rising) state.rising = rising
   if (command.position <= state.floor) return DONE
-  const passed = Math.min(
-    command.position,
-    state.rising,
-    neededByTransactions(state) ?? state.rising,
-  ) as LogPosition
+  const passed = Math.min(command.position, state.rising, pinnedFrom(state, 'floor')) as LogPosition
   if (passed <= state.floor) return DONE
   pruneLosses(state)
   if (!dropMessagesBelow(state, passed)) return unfinished(state)
@@ -49,14 +44,14 @@ export function floor(state: MachineState, command: Floor): Reply {
 
 /** Completes a rise as `floor` does, but keeps the stranded messages, whose pages still lead to their bytes. */
 export function passFloor(state: MachineState, { position }: PassFloor): Reply {
-  const reached = Math.min(position, state.rising, neededByTransactions(state) ?? position)
+  const reached = Math.min(position, state.rising, pinnedFrom(state, 'floor'))
   if (reached > state.floor) state.floor = reached as LogPosition
   return DONE
 }
 
-/** Starts a compaction, unless the floor is rising already or another machine still needs data below the position. */
+/** Starts a compaction, unless the floor is rising already or a pin holds the rising floor below the position. */
 export function compact(state: MachineState, { position }: Compact): Reply {
-  const isFree = state.pinnedFrom >= position
+  const isFree = pinnedFrom(state, 'rising') >= position
   if (state.rising > state.floor || position <= state.floor || !isFree) return { type: 'changedMeanwhile' }
   state.rising = position
   state.compaction.set(state.rows, position)
