@@ -1,5 +1,6 @@
 /** The feed of a queue or a named subscription. It claims messages against the link's credit, ahead of its reads. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
+import { assert } from '../../base/assert.ts'
 import { isReturn, type Receipt, type Result } from '../../broker/machine/amqp/operations.ts'
 import { faultOfResult } from './faults.ts'
 import { Feed } from './feed.ts'
@@ -56,6 +57,7 @@ export class ClaimFeed extends Feed {
   }
 
   #releaseFrom(count: number): void {
+    assert(!this.isReading || this.isClosed, 'the receipts of a read in progress stay queued')
     if (this.queued.length > count)
       for (const receipt of this.queued.splice(count)) this.settle(receipt, 'release')
   }

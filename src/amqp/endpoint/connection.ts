@@ -1,5 +1,6 @@
 /** One client's connection, from its first byte to its `close` in the log: reading, opening, idle time and the end. */
 import { FRAME_BYTES_MAX, NAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
+import { assert } from '../../base/assert.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { ConnectionMemory } from '../../core/holder/connection-memory.ts'
 import type { HeldConnection } from '../../core/holder/holder.ts'
@@ -188,6 +189,7 @@ export class Connection implements HeldConnection<Fault> {
     const { host, port } = this.#transport.peer
     const { containerId, idleTimeOut = 0 } = open
     checkOpen(open)
+    assert(this.#state === 'new', 'only a new connection is opened')
     this.#state = 'opening'
     this.#containerId = containerId.slice(0, NAME_BYTES_MAX)
     this.#writer.negotiate(open.maxFrameSize)
@@ -216,6 +218,7 @@ export class Connection implements HeldConnection<Fault> {
       const operation = { type: 'close', connection, isLost: true } as const
       return shared.stream.submit({ operation, bytes: 0, owner: undefined, done: () => undefined })
     }
+    assert(this.#state === 'opening', 'the log opens a connection once')
     this.#state = 'open'
     this.#heardMono = shared.clock.mono()
     this.#sessions = new Sessions({
@@ -274,6 +277,7 @@ export class Connection implements HeldConnection<Fault> {
   #close(cause: Cause): void {
     if (this.#state === 'closed') return
     const shared = this.#shared
+    assert(this.#state === 'ending', 'a connection ends in the log before its transport closes')
     this.#state = 'closed'
     this.#heartbeat?.stop()
     shared.ended(this, cause, { host: this.#transport.peer.host, containerId: this.#containerId })

@@ -1,4 +1,5 @@
 /** A link on which the client receives: its source in the log, from the `attach` to the `detach`. */
+import { assert } from '../../base/assert.ts'
 import type { Attach as AttachRequest, Lookup, Result, Source } from '../../broker/machine/amqp/operations.ts'
 import {
   type Attach,
@@ -82,6 +83,7 @@ export class ConsumerLink extends Link {
     this.host.requests.exclusive(request, (result) => {
       if (!this.isActive) return
       if (result.type !== 'attached') return this.refuse(attach, faultOfResult(result))
+      assert(this.#attached === undefined, 'a link attaches to one source')
       this.#attached = result
       const fault = request.type === 'lookup' ? this.#faultOf(result.source) : undefined
       if (fault === undefined) this.#accept(attach, result)
@@ -128,6 +130,7 @@ export class ConsumerLink extends Link {
         return new CopyFeed(host, sink, link, cursor, source.mode === 'topic')
       },
     })
+    assert(this.isActive, 'only an active link starts to deliver')
     this.#dispatcher = dispatcher
     host.sources.set(link, source)
     host.memory.keep(source.selector.length)

@@ -1,4 +1,5 @@
 /** Passes the messages of a feed to one link, as its credit allows, and answers `drain` (AMQP 1.0, section 2.6.7). */
+import { assert } from '../../base/assert.ts'
 import type { Outgoing } from '../../broker/amqp/amqp-store.ts'
 import type { Receipt } from '../../broker/machine/amqp/operations.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
@@ -88,6 +89,7 @@ export class Dispatcher implements Sink, Sender {
   sent({ receipt, message: { bytes, expiresAtMs } }: Queued, id: number): void {
     const { feed } = this
     const { session, defaultOutcome } = this.#options
+    assert(this.#queuedCount > 0, 'a delivery is queued before it is sent')
     this.#host.buffers.release(bytes.length)
     this.#host.shared.counters.delivered++
     if (--this.#queuedCount === 0) this.wake()
@@ -141,6 +143,7 @@ export class Dispatcher implements Sink, Sender {
   }
 
   #useCredit(count: number): void {
+    assert(count <= this.credit, 'a link sends within its credit')
     this.credit -= count
     this.#deliveryCount = (this.#deliveryCount + count) >>> 0
   }
@@ -164,6 +167,7 @@ export class Dispatcher implements Sink, Sender {
     const fits = this.#host.buffers.reserve(message.bytes.length)
     this.#deferredBytes = fits ? 0 : message.bytes.length
     if (!fits) return false
+    assert(!this.#isClosed, 'only an open link queues a delivery')
     this.#useCredit(1)
     this.#queuedCount++
     session.outbox.add({ sender: this, receipt, message })

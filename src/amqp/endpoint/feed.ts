@@ -1,5 +1,6 @@
 /** The messages of one link's source: when to look for more, and the reads of those whose receipts are known. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
+import { assert } from '../../base/assert.ts'
 import type { Outgoing } from '../../broker/amqp/amqp-store.ts'
 import type { Receipt } from '../../broker/machine/amqp/operations.ts'
 import { faultOfError } from './faults.ts'
@@ -87,6 +88,7 @@ export abstract class Feed {
 
   /** After `failed`, the next attempt waits for a tick. */
   protected fetched(state: 'exhausted' | 'more' | 'failed'): void {
+    assert(this.#isFetching, 'each fetch ends once')
     this.#isFetching = false
     if (state !== 'exhausted') this.#mayHaveMore = true
     else if (!this.#needsBarrier) this.#hasReachedEnd = true
@@ -96,6 +98,7 @@ export abstract class Feed {
 
   /** Runs `read` in its turn among the member's reads. It resolves to false if the next attempt should wait for a tick. */
   protected read(read: () => Promise<boolean>): void {
+    assert(!this.isReading, 'a feed has one read in flight')
     this.isReading = true
     this.host.shared.reads.add(this.host.permissions.user, async () => {
       try {
@@ -111,6 +114,7 @@ export abstract class Feed {
 
   /** The messages are those of the first receipts. What the link cannot take is read again. False if it took none. */
   protected deliverQueued(messages: readonly (Outgoing | undefined)[]): boolean {
+    assert(this.isReading, 'only a read delivers, so the messages match the first receipts')
     return this.queued.splice(0, this.sink.deliver(this.queued, messages)).length > 0
   }
 

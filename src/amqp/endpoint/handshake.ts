@@ -1,4 +1,5 @@
 /** The protocol headers and the SASL exchange, which precede `open` (AMQP 1.0, sections 2.2 and 5.3). */
+import { assert } from '../../base/assert.ts'
 import type { Output } from '../../core/holder/output.ts'
 import { decodeSasl } from '../codec/decode.ts'
 import { encodeSasl } from '../codec/encode.ts'
@@ -41,6 +42,7 @@ export class Handshake {
 
   /** Handles the next header or frame. False if it has not arrived. */
   read(frames: FrameReader): boolean {
+    assert(!this.isBusy, 'a SASL step ends before the next frame is read')
     if (this.#state === 'header' || this.#state === 'amqpHeader') {
       const header = frames.header()
       if (header !== undefined) this.#header(header)
@@ -80,6 +82,7 @@ export class Handshake {
     output.answer(PROTOCOL_HEADER[expected])
     if (header !== expected)
       throw new ProtocolFault(CONDITION.framing, 'expected an AMQP 1.0 protocol header')
+    assert(isFirst || this.permissions !== undefined, 'only an authenticated client completes the handshake')
     this.#state = isFirst ? 'saslInit' : 'done'
     if (isFirst) output.answer(encodeSasl({ type: 'saslMechanisms', mechanisms: this.#exchange.mechanisms }))
   }

@@ -1,5 +1,6 @@
 /** A link on which the client sends: its credit, the assembly of transfers into messages, and their answers. */
 import { FRAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
+import { assert } from '../../base/assert.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
 import {
   type Attach,
@@ -128,9 +129,11 @@ export abstract class InboundLink extends Link {
   #begin({ deliveryId: id, messageFormat = 0 }: Transfer): Inbound {
     if (id === undefined)
       throw new ProtocolFault(CONDITION.invalidField, 'a first transfer needs a delivery-id')
+    assert(this.#credit > 0, 'a delivery without credit was refused before it began')
     this.#credit--
     this.#deliveryCount = (this.#deliveryCount + 1) >>> 0
     this.#unansweredCount++
+    assert(this.#credit + this.#unansweredCount <= LINK_CREDIT, 'the credit bounds the unanswered messages')
     const fault = messageFormat === 0 ? undefined : UNKNOWN_FORMAT
     return { id, isSettled: false, transaction: undefined, fault, bytes: 0 }
   }
@@ -160,6 +163,7 @@ export abstract class InboundLink extends Link {
   }
 
   #finish(): void {
+    assert(this.#unansweredCount > 0, 'each delivery is answered once')
     this.#unansweredCount--
     if (this.#isShortOfCredit) this.host.shared.work.add(this.#grant)
   }

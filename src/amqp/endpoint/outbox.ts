@@ -1,4 +1,5 @@
 /** Cuts the deliveries of one session into transfer frames, and writes them as the client's window allows. */
+import { assert } from '../../base/assert.ts'
 import { putUint32 } from '../../base/bytes.ts'
 import type { Outgoing } from '../../broker/amqp/amqp-store.ts'
 import type { Receipt } from '../../broker/machine/amqp/operations.ts'
@@ -83,6 +84,7 @@ export class Outbox {
     while (this.#window > 0) {
       const start = this.#sentBytes
       const end = start + this.#writer.frameBytesMax - TRANSFER_HEAD_BYTES_MAX
+      assert(end > start, 'the negotiated frame size leaves room for a payload')
       const more = end < bytes.length
       this.#writer.transfer(
         this.#channel,

@@ -1,4 +1,5 @@
 /** Runs the reads of all links, in rotation by user. A page is charged only when it has arrived, so few are in flight. */
+import { assert } from '../../base/assert.ts'
 
 const READS_MAX = 32
 /** Further slots for users without a running read, because another user's scans may wait long for the scheduler. */
@@ -34,6 +35,7 @@ export class ReadQueue {
   }
 
   #ended(user: string): void {
+    assert(this.#running.includes(user), 'only a running read ends')
     this.#running.splice(this.#running.indexOf(user), 1)
     this.#startNext()
   }

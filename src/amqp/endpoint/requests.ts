@@ -1,4 +1,5 @@
 /** The requests of one connection that await their results, which come in order. */
+import { assert } from '../../base/assert.ts'
 import { DONE, type Request, type Result, type Transfer } from '../../broker/machine/amqp/operations.ts'
 import type { Shared } from './shared.ts'
 
@@ -88,9 +89,11 @@ export class Requests {
   }
 
   #settle(bytes: number, expectsEnded: boolean, result: Result, done: (result: Result) => void): void {
+    assert(this.#count > 0, 'each request has one result')
     this.#shared.memory.release(bytes)
     this.#bytes -= bytes
     if (--this.#count === 0) this.#isShortOfMemory = false
+    assert(this.#count > 0 || this.#bytes === 0, 'only pending requests are charged')
     try {
       if (result.type === 'refused' && result.refusal === 'ended' && !expectsEnded) this.#host.ended()
       else done(result)

@@ -1,4 +1,5 @@
 /** The message bytes that one connection buffers: incomplete transfers, transactions, and deliveries that await a window. */
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ClientMemory, WaitingBytes } from '../../core/holder/ports.ts'
 import { InputWait } from '../../rpc/limits/input-wait.ts'
@@ -55,6 +56,7 @@ export class Reservation {
 
   release(bytes: number): void {
     if (this.#isClosed || bytes === 0) return
+    assert(bytes <= this.#charged.bytes + this.#overdrawnBytes, 'only reserved bytes are released')
     const repaidBytes = Math.min(bytes, this.#overdrawnBytes)
     this.#overdraw(this.#overdrawnBytes - repaidBytes)
     this.#charged.resize(this.#charged.bytes - bytes + repaidBytes)

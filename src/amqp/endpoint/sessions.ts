@@ -4,7 +4,7 @@ import {
   LINKS_PER_CONNECTION_MAX,
   SESSIONS_PER_CONNECTION_MAX,
 } from '../../base/amqp/amqp-limits.ts'
-import { unreachable } from '../../base/assert.ts'
+import { assert, unreachable } from '../../base/assert.ts'
 import type { Source } from '../../broker/machine/amqp/operations.ts'
 import { decodePerformative } from '../codec/decode.ts'
 import type { FrameReader } from '../codec/frame-reader.ts'
@@ -125,6 +125,7 @@ export class Sessions {
 
   #countLinks(change: number): void {
     this.#linkCount += change
+    assert(this.#linkCount >= 0, 'each link is removed once')
     this.#host.memory.keep(change * LINK_BYTES)
   }
 }

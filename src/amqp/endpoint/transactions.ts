@@ -4,6 +4,7 @@ import {
   TRANSACTION_RECEIPTS_MAX,
   TRANSACTION_SENDS_MAX,
 } from '../../base/amqp/amqp-limits.ts'
+import { assert } from '../../base/assert.ts'
 import { putUint32, uint32At } from '../../base/bytes.ts'
 import type { Receipt, Result, Transfer } from '../../broker/machine/amqp/operations.ts'
 import type { ConnectionMemory } from '../../core/holder/connection-memory.ts'
@@ -77,6 +78,7 @@ export class Transaction {
   #messages: Transfer[] = []
   #messageBytes = 0
   #reservedBytes = 0
+  #isDischarged = false
   /** Why it can only be rolled back. */
   #failure: string | undefined
   /** How a rollback returns its receipts. A shortage at the broker says nothing about a message, and must not use its attempts. */
@@ -107,6 +109,7 @@ export class Transaction {
   }
 
   acquire(acquired: Acquired): void {
+    assert(!this.#isDischarged, 'only an open transaction acquires a delivery')
     this.#host.memory.keep(ENTRY_BYTES)
     if (this.#acquired.push(acquired) > TRANSACTION_RECEIPTS_MAX)
       this.doom(`a transaction acknowledges at most ${TRANSACTION_RECEIPTS_MAX} messages`)
@@ -125,6 +128,7 @@ export class Transaction {
     if (this.incompleteCount > 0) this.doom('one of its messages was not received completely')
     const failure = this.#failure
     if (failure !== undefined) return this.rollback(() => done(rolledBack(failure)))
+    assert(this.incompleteCount === 0, 'a transaction commits with all its messages')
     const messages = this.#messages
     const settlements = this.#acquired
       .filter(({ feed }) => feed.isClaiming)
@@ -166,6 +170,8 @@ export class Transaction {
   }
 
   #end(): void {
+    assert(!this.#isDischarged, 'a transaction is discharged once')
+    this.#isDischarged = true
     this.#discharged()
     this.doom('it has been discharged')
     this.#host.memory.keep(-ENTRY_BYTES * (1 + this.#acquired.length))

@@ -1,4 +1,5 @@
 /** The deliveries of one session that the client has not settled, and what its dispositions do to them. */
+import { assert } from '../../base/assert.ts'
 import type { Receipt } from '../../broker/machine/amqp/operations.ts'
 import type { Disposition, Outcome as WireOutcome } from '../codec/performatives.ts'
 import { CONDITION, faultOf } from './faults.ts'
@@ -43,6 +44,7 @@ export class Unsettled {
   }
 
   add(delivery: Delivery): void {
+    assert(!this.#isClosed, 'only an open session sends a delivery')
     this.#byId.set(delivery.id, delivery)
     this.#host.memory.keep(DELIVERY_BYTES)
     if (this.#byId.size <= UNSETTLED_PER_SESSION_MAX) return
@@ -98,6 +100,7 @@ export class Unsettled {
 
   /** The session has ended, and its channel may be reused. */
   close(): void {
+    assert(this.#byId.size === 0, 'the links of a session return their deliveries before it ends')
     this.#isClosed = true
   }
 

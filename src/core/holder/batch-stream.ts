@@ -2,6 +2,7 @@
  * Sends the operations of all connections of this member to the log, in order and exactly once. One batch is in flight,
  * and is repeated through elections until it has results. Operations gather meanwhile, so batches grow with the load.
  */
+import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { HOLDER_LEASE_MS } from '../../base/limits.ts'
@@ -187,6 +188,7 @@ export class BatchStream<Request, Result> {
       taken.push(result)
     }
     const answered = this.#queue.splice(0, taken.length)
+    assert(answered.length === taken.length, 'the batch in flight stays queued until it has results')
     const isCutShort = answered.length < queuedCount
     const lingered = this.#linger(isCutShort ? 0 : answered.filter(({ recurs }) => recurs).length)
     for (const [at, { done }] of answered.entries()) done(taken[at] ?? protocol.ended)
@@ -242,6 +244,8 @@ export class BatchStream<Request, Result> {
     if (aborter.aborted) return []
     if (submitted.results === undefined)
       throw new BrokerError('CLOSED', 'the lease of this member has expired')
+    assert(batch.incarnation === this.#incarnation, 'results belong to the current incarnation')
+    assert(batch.sequence === this.#sequence, 'one batch is in flight')
     this.index = submitted.index
     this.#sequence++
     this.#renewedMono = startedMono

@@ -1,4 +1,5 @@
 /** What one connection has charged to the member's memory budget, except for its requests. */
+import { assert } from '../../base/assert.ts'
 import type { FrameBuffer } from '../../base/memory/frame-buffer.ts'
 import type { Clock } from '../../base/ports.ts'
 import { type ByteBudget, ClientBytes, PROGRESS_BYTES } from '../../rpc/limits/byte-budget.ts'
@@ -67,6 +68,7 @@ export class ConnectionMemory {
   keep(change: number): void {
     if (this.#isClosed) return
     this.#keptBytes += change
+    assert(this.#keptBytes >= 0, 'a connection releases only what it has kept')
     const bytes = Math.max(0, this.#keptBytes - KEPT_FREE_BYTES)
     if (this.#kept.resize(bytes)) return this.#kept.progressed()
     if (!this.#isClosed && this.#memory.isMinor(bytes)) return this.#kept.overdraw(bytes - this.#kept.bytes)

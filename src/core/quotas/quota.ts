@@ -1,4 +1,5 @@
 /** One quota as one member enforces it: a rate, a number of connections, or the size of a topic. */
+import { assert } from '../../base/assert.ts'
 import type { QuotaKey, SettingScope } from '../../base/attributes/settings.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { divideConnections, divideRate } from './allowances.ts'
@@ -124,6 +125,7 @@ export class RateQuota extends Quota {
   }
 
   charge(write: Write): void {
+    assert(this.#tokens > 0, 'only an admitted write is charged')
     this.#tokens -= write[this.#unit]
     this.#windowAmount += write[this.#unit]
   }
@@ -182,6 +184,7 @@ export class ConnectionQuota extends Quota {
 
   charge({ connection }: Write): void {
     if (connection === undefined || this.#connections.has(connection)) return
+    assert(this.#connections.size < this.#allowance, 'only an admitted connection is counted')
     this.#connections.add(connection)
     this.#watch(connection)
   }

@@ -1,4 +1,5 @@
 /** One client's connection, from its first byte to its `close` in the log: reading, flow control, keep-alive and the end. */
+import { assert } from '../../base/assert.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { MQTT_CLIENT_ID_BYTES_MAX, MQTT_SESSION_EXPIRY_SECONDS_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { Eviction } from '../../broker/machine/mqtt/mqtt-rows.ts'
@@ -228,6 +229,7 @@ export class Connection implements HeldConnection<Fault> {
   }
 
   #establish(established: Established): void {
+    assert(this.#established === undefined, 'the log establishes a connection once')
     this.#established = established
     this.#shared.byId.set(established.connection, this)
     this.#shared.connected()
@@ -235,6 +237,7 @@ export class Connection implements HeldConnection<Fault> {
   }
 
   #open(established: Established, stored: StoredSession, dialect: Dialect, receiveMaximum: number): void {
+    assert(this.#state === 'connecting', 'a CONNACK answers a CONNECT')
     this.#state = 'open'
     this.#heardMono = this.#shared.clock.mono()
     this.#output.answer(encodeConnack(dialect, established))
@@ -271,6 +274,7 @@ export class Connection implements HeldConnection<Fault> {
 
   /** The `close` follows the requests in the log at once. The transport stays open until they have their answers. */
   #finish(cause: Cause, ending: Ending): void {
+    assert(!this.#isOver, 'a connection begins to end once')
     this.#state = 'ending'
     this.#cause = cause
     this.#frames.clear()
@@ -307,6 +311,7 @@ export class Connection implements HeldConnection<Fault> {
   }
 
   #close(cause: Cause): void {
+    assert(this.#established === undefined, 'a connection leaves the log before its transport closes')
     this.#state = 'closed'
     this.#requests.isCancelled = true
     this.#frames.clear()

@@ -1,4 +1,5 @@
 /** Stores the messages that one client publishes. A reason code in an acknowledgement means that nothing was stored. */
+import { assert } from '../../base/assert.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../base/mqtt/names.ts'
@@ -135,6 +136,7 @@ export class Inbox {
         `at most ${MQTT_IN_FLIGHT_MAX} publishes can be unacknowledged`,
       )
     const receipt = { isCounted, fingerprint, fault: undefined }
+    assert(!this.#receipts.has(packetId), 'a receipt is released before its packet id is used again')
     this.#receipts.set(packetId, receipt)
     this.#host.memory.keep(RECEIPT_BYTES)
     return receipt
@@ -144,6 +146,7 @@ export class Inbox {
     if (this.#receipts.get(packetId) !== receipt) return
     this.#receipts.delete(packetId)
     if (receipt.isCounted) this.#countedReceipts--
+    assert(this.#countedReceipts >= 0, 'each receipt is removed once')
     this.#host.memory.keep(-RECEIPT_BYTES)
   }
 

@@ -2,6 +2,7 @@
  * The recently read messages of feeds. All subscribers of a filter share one read, and connections keep only offsets, so
  * a slow subscriber holds no message.
  */
+import { assert } from '../../base/assert.ts'
 import { utf8 } from '../../base/bytes.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { FeedMessage, FeedPage } from '../../broker/mqtt/mqtt-store.ts'
@@ -125,6 +126,7 @@ export class MessageCache {
   #dropOldest(feed: number): void {
     const ofFeed = this.#byFeed.get(feed) ?? []
     const page = ofFeed.shift()
+    assert(page?.isPinned !== true, 'a page stays until its waiters have run')
     if (page !== undefined && this.#pages.delete(page)) this.#bytes -= page.bytes
     if (ofFeed.length === 0) this.#byFeed.delete(feed)
   }
@@ -159,6 +161,7 @@ export class MessageCache {
       if (page !== undefined) page.isPinned = false
       this.#reading--
       this.#readingBytes -= pageBytes
+      assert(this.#reading > 0 || this.#readingBytes === 0, 'only reads in progress are charged')
       this.trim()
       this.#startReads()
     })

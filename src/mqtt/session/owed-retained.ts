@@ -1,4 +1,5 @@
 /** The retained messages that a subscription is owed because of its SUBSCRIBE: those with ids in `[start, end)`. */
+import { assert } from '../../base/assert.ts'
 import type { Cursor } from '../../broker/machine/mqtt/operations.ts'
 import type { CachedMessage, Gap } from './message-cache.ts'
 import type { SessionHost } from './session-host.ts'
@@ -54,6 +55,7 @@ export class OwedRetained {
   }
 
   advance(): void {
+    assert(this.#ids.at(-1) === this.start, 'the cursor passes the first listed message')
     this.#ids.pop()
     this.start = this.#ids.at(-1) ?? this.#listedEnd
     this.#host.memory.keep(-ID_BYTES)

@@ -4,6 +4,7 @@
  * Most reports are periodic, so after a crash the latest messages of QoS 1 are sent again. A report is urgent if a packet
  * of QoS 2 waits for it, or a share, which assigns more only after a report.
  */
+import { assert } from '../../base/assert.ts'
 import type { Delivery, Result } from '../../broker/machine/mqtt/operations.ts'
 import type { SubscriptionReader } from './reader.ts'
 import type { SessionHost } from './session-host.ts'
@@ -45,6 +46,7 @@ export class Progress {
   }
 
   changed(delivery: Delivery, isUrgent: boolean): void {
+    assert(delivery.packetId !== 0, 'only deliveries of QoS 1 and 2 are reported')
     this.#changed.set(delivery.packetId, delivery)
     this.#isUrgent ||= isUrgent
   }
@@ -92,6 +94,7 @@ export class Progress {
     const cursors = moved.map(({ cursor }) => cursor)
     const operation = { type: 'progress', connection, finished, deliveries, cursors } as const
     const done = ({ type }: Result): void => {
+      assert(this.#reporting > 0, 'each report has one result')
       this.#reporting--
       if (type === 'done') this.#recorded(deliveries)
     }

@@ -1,4 +1,5 @@
 /** One subscription's place in its retained messages and in its feed. The retained ones come first. */
+import { assert } from '../../base/assert.ts'
 import { splitShare } from '../../base/mqtt/names.ts'
 import type { Cursor, Delivery, SubscriptionOptions } from '../../broker/machine/mqtt/operations.ts'
 import type { StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
@@ -105,6 +106,7 @@ export class SubscriptionReader {
 
   /** Passes the message that `peek` returned. */
   advance(): void {
+    assert(!this.isSuspended, 'a suspended subscription passes no message')
     if (this.#retained.isEmpty) return this.#moveTo(this.#offset + 1)
     this.isMoved = true
     this.#retained.advance()
@@ -129,6 +131,7 @@ export class SubscriptionReader {
   }
 
   #moveTo(offset: number): void {
+    assert(offset > this.#offset, 'a cursor moves forward')
     this.#offset = offset
     this.#order = undefined
     this.isMoved = true

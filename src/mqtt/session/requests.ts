@@ -1,4 +1,5 @@
 /** The requests of one connection that await their results, which come in order. */
+import { assert } from '../../base/assert.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { Operation, Result } from '../../broker/machine/mqtt/operations.ts'
 import type { Publication } from '../../broker/message/mqtt-message.ts'
@@ -76,9 +77,11 @@ export class Requests {
   }
 
   #settle(bytes: number, result: Result, done: (result: Result) => void): void {
+    assert(this.#count > 0, 'each request has one result')
     this.#shared.memory.release(bytes)
     this.#bytes -= bytes
     if (--this.#count === 0) this.#isShortOfMemory = false
+    assert(this.#count > 0 || this.#bytes === 0, 'only pending requests are charged')
     if (result.type === 'refused' && result.refusal === 'ended' && !this.isCancelled)
       this.#host.failed(new ProtocolFault(FAULTS.ended.reason, FAULTS.ended.text))
     try {

@@ -5,6 +5,7 @@
  * In a persistent session, a PUBLISH of QoS 2 and its PUBREL each wait for their report, so that a successor repeats
  * exactly the step that is open (MQTT 5.0, 4.3.3).
  */
+import { assert } from '../../base/assert.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { Delivery } from '../../broker/machine/mqtt/operations.ts'
 import { encodeAck } from '../codec/encode.ts'
@@ -80,6 +81,7 @@ export class SendWindow {
   }
 
   add(reader: SubscriptionReader, { isRetained, source }: Place, qos: number): void {
+    assert(this.#byPacketId.size < this.unfinishedMax, 'the log has room for each unfinished delivery')
     const { isPersistent } = this.#host
     const packetId = qos === 0 ? 0 : this.#freePacketId()
     const stage = qos === 2 ? 'awaitsPubrec' : 'awaitsPuback'
@@ -91,11 +93,14 @@ export class SendWindow {
 
   /** Its PUBLISH was written. */
   sent(outgoing: Outgoing): void {
+    assert(this.#waiting[0] === outgoing, 'messages leave in order')
+    assert(!outgoing.isHeldBack, 'a PUBLISH that needs a report follows that report')
     this.#waiting.shift()
     outgoing.isSent = true
     const { packetId } = outgoing.delivery
     if (packetId === 0) return
     this.#sentCount++
+    assert(this.#sentCount <= this.size, 'the server keeps to the Receive Maximum of the client')
     // Until now the message had to stay in its queue. From now on it must only if it can be sent again.
     if (!this.#host.isPersistent && outgoing.reader?.isShared !== true)
       this.#progress.finished(packetId, false)
@@ -135,6 +140,7 @@ export class SendWindow {
   }
 
   #release(outgoing: Outgoing): void {
+    assert(outgoing.delivery.stage === 'awaitsPubrec', 'only a PUBLISH of QoS 2 is released, and once')
     outgoing.delivery = { ...outgoing.delivery, stage: 'awaitsPubcomp' }
     if (!this.#host.isPersistent) return this.#writePubrel(outgoing.delivery.packetId)
     outgoing.isHeldBack = true
@@ -146,6 +152,7 @@ export class SendWindow {
   }
 
   #finish({ delivery: { packetId }, reader }: Outgoing): void {
+    assert(this.#byPacketId.get(packetId)?.isSent === true, 'a delivery finishes once, after it was sent')
     this.#byPacketId.delete(packetId)
     this.#sentCount--
     this.#progress.finished(packetId, reader?.isShared === true)
