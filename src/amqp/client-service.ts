@@ -15,7 +15,7 @@ import { authenticator } from './access/authenticate.ts'
 import { AmqpHolder } from './endpoint/holder.ts'
 import { AmqpListeners } from './listeners.ts'
 
-/** The leader checks each section against its own limit. */
+/** The limit on a whole encoded message. The leader also checks the body and the properties against their own limits. */
 const MESSAGE_BYTES_MAX = MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX
 
 export class ClientService {
@@ -43,7 +43,7 @@ export class ClientService {
     })
   }
 
-  /** Tells the clients that the member is stopping, and gives them and the log `graceMs` for the last frames and settlements. */
+  /** Reports the stop to the clients, and waits up to `graceMs` for their sockets to close and their acknowledgements to commit. */
   async close(graceMs: number): Promise<void> {
     await Promise.all([this.listeners.close(graceMs), this.holder.close(graceMs)])
   }

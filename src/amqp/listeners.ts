@@ -16,7 +16,10 @@ export class AmqpListeners extends StreamListeners<Connection> {
     })
   }
 
-  /** Puts the refusals of the port and of the level before `authenticate`, and tells the port of a client that passes it. */
+  /**
+   * Refuses a client before authentication if the listener or the format level does not allow it, and reports a successful
+   * sign-in to the listener.
+   */
   admitting(levelFault: () => Promise<string | undefined>, authenticate: Authenticate): Authenticate {
     return (peer) => {
       const authentication = authenticate(peer)

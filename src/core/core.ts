@@ -45,7 +45,7 @@ export interface Core {
 
   /** The members of this broker group. */
   readonly members: KnownMembers
-  /** What the connections to them reveal. */
+  /** Detects from the peer connections that another member has exited. */
   readonly connections: Pick<ConnectionMonitor, 'hasExited'>
   /** The location of this group's leader. */
   readonly cluster: GroupCluster

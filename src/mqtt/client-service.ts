@@ -34,7 +34,7 @@ export class ClientService {
     })
   }
 
-  /** Tells the clients that the member is stopping, and gives them and the log `graceMs` for the last packets and progress. */
+  /** Reports the stop to the clients, and waits up to `graceMs` for their sockets to close and their acknowledgements to commit. */
   async close(graceMs: number): Promise<void> {
     await Promise.all([this.listeners.close(graceMs), this.holder.close(graceMs)])
   }

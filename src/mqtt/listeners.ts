@@ -6,7 +6,7 @@ import { PACKET_BYTES_MAX } from './codec/encode.ts'
 import type { Connection } from './session/connection.ts'
 import type { Authenticate } from './session/ports.ts'
 
-/** A client may put small packets into the WebSocket message of the largest one. */
+/** A WebSocket message may exceed the largest packet by this much, because a client can add small packets to it. */
 const WEB_SOCKET_SLACK_BYTES = 64 * 1024
 
 export class MqttListeners extends StreamListeners<Connection> {
@@ -25,7 +25,10 @@ export class MqttListeners extends StreamListeners<Connection> {
     })
   }
 
-  /** Puts the refusals of the port and of the level before `authenticate`, and tells the port of a client that passes it. */
+  /**
+   * Refuses a client before authentication if the listener or the format level does not allow it, and reports a successful
+   * sign-in to the listener.
+   */
   admitting(levelFault: () => Promise<string | undefined>, authenticate: Authenticate): Authenticate {
     return async (packet, clientId, peer) => {
       const admission = this.takeAdmission(peer)

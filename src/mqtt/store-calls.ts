@@ -60,7 +60,7 @@ const SESSION = sessionCall(
   NUMBER,
   struct<StoredReceipt>({ packetId: NUMBER, fingerprint: optional(NUMBER) }),
 )
-/** For members that do not support `RESOURCES_LEVEL`. Its reply has no level and no fingerprints. */
+/** The session call for members that do not support `RESOURCES_LEVEL`. Its reply has no level and no fingerprints. */
 const FORMER_SESSION = sessionCall(
   131,
   { write: () => undefined, read: () => MQTT_LEVEL },

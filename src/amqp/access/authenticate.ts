@@ -1,4 +1,4 @@
-/** Who an AMQP client is: the SASL exchange of one connection. */
+/** Authenticates an AMQP client through the SASL exchange of its connection. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { Credentials } from '../../auth/credentials.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
@@ -110,7 +110,10 @@ class SaslExchange implements Authentication {
   }
 }
 
-/** A client takes the strongest, and SCRAM fails for a wrong password. It is therefore offered only where it is needed. */
+/**
+ * A client picks the strongest mechanism on offer, and SCRAM rejects a wrong password in every mode. SCRAM is therefore
+ * offered only under `enforce`, and under `log` without TLS.
+ */
 function mechanismsOf(mode: AccessControl['mode'], isTls: boolean): string[] {
   if (mode === 'enforce') return isTls ? [SCRAM, 'PLAIN'] : [SCRAM]
   return mode === 'log' && !isTls ? [SCRAM, 'PLAIN', 'ANONYMOUS'] : ['PLAIN', 'ANONYMOUS']

@@ -63,11 +63,11 @@ function toSend(address: string): Permission[] {
   return isTemporaryAddress(address) ? [] : [onTopic(topicOfAddress(address), 'Pub')]
 }
 
-/** The store lets only its own connection read a temporary. */
+/** A temporary destination needs no permission, because the store lets only the connection that created it read from it. */
 function toReceive({ address, subscription }: Source, containerId: string): Permission[] {
   const needs = isTemporaryAddress(address) ? [] : [onTopic(topicOfAddress(address), 'Sub')]
   if (subscription === undefined || isTemporaryAddress(address)) return needs
-  // The store refuses the subscription of another user.
+  // The owner needs no check here, because the store refuses the subscription of another user.
   const origin = { isJms: true, topics: [topicOfAddress(address)], owner: '' }
   return [...needs, { ...onGroup(subscriptionGroupName(subscription, containerId), 'Sub'), origin }]
 }

@@ -39,7 +39,7 @@ export interface Decoded {
   readonly payload: Uint8Array
 }
 
-/** The body of an AMQP frame that is not a heartbeat. */
+/** Decodes the body of an AMQP frame that is not a heartbeat. */
 export function decodePerformative(body: Uint8Array): Decoded {
   try {
     const reader = new AmqpReader(body)
@@ -61,7 +61,7 @@ export function decodeSasl(body: Uint8Array): SaslBody {
   }
 }
 
-/** A whole message to a coordinator. */
+/** Decodes a complete message to the transaction coordinator. */
 export function decodeControl(message: Uint8Array): TransactionControl {
   try {
     const reader = new AmqpReader(message)
@@ -197,7 +197,7 @@ function attachOf(list: AmqpReader): Attach {
   }
 }
 
-/** Passes the locales of `open`, or the unsettled state of `attach`. */
+/** Skips two unused fields: the locales of `open`, or the unsettled state of `attach`. */
 function afterTwo(list: AmqpReader): AmqpReader {
   list.skip()
   list.skip()

@@ -21,10 +21,10 @@ import type {
 } from './performatives.ts'
 
 export const HEARTBEAT = Uint8Array.of(0, 0, 0, FRAME_HEAD_BYTES, FRAME_HEAD_BYTES / 4, FRAME_TYPE.amqp, 0, 0)
-/** Bounds a `transfer` frame without its payload, unless its state has an error. */
+/** The largest size of a `transfer` frame without its payload, provided that its delivery state carries no error. */
 export const TRANSFER_HEAD_BYTES_MAX = 128
 
-/** Every encoder clears it first, and returns a copy. */
+/** The buffer that all encoders share. Each encoder clears it first, and returns a copy of the bytes. */
 const out = new AmqpWriter(4_096)
 
 /** The size of the frame includes `payloadBytes`, which the caller writes after the result. */
@@ -40,7 +40,7 @@ export function encodeSasl(body: SaslBody): Uint8Array {
   return frame(FRAME_TYPE.sasl, 0, 0)
 }
 
-/** A whole message to a coordinator. */
+/** Encodes a complete message to the transaction coordinator. */
 export function encodeControl(control: TransactionControl): Uint8Array {
   out.clear().descriptor(DESCRIPTOR.amqpValue).composite(DESCRIPTOR[control.type])
   if (control.type === 'declare') out.encoded(control.globalId)
@@ -149,7 +149,7 @@ function writeTarget(target: Target | Coordinator | undefined): AmqpWriter {
   return out.symbols(target.capabilities).end()
 }
 
-/** It leaves the list open. */
+/** Writes the fields that a source and a target share. The caller adds the other fields and ends the list. */
 function writeTerminus(descriptor: number, terminus: Source | Target): AmqpWriter {
   out.composite(descriptor).string(terminus.address).uint(terminus.durable).symbol(terminus.expiryPolicy)
   out.uint(terminus.timeout).boolean(terminus.dynamic)

@@ -126,7 +126,7 @@ export interface AmqpError extends Optional<{ description: string; info: Fields 
 
 type Terminus = Optional<{
   address: string
-  /** 0 (the default) keeps nothing, 1 the configuration, 2 also the unsettled state. */
+  /** What outlives the link: nothing (0, the default), the configuration (1), or also the unsettled state (2). */
   durable: number
   /** The default is `session-end`. */
   expiryPolicy: string
@@ -153,7 +153,7 @@ export interface Coordinator extends Optional<{ capabilities: readonly string[] 
 }
 
 export interface Filter {
-  /** Its key in the filter set, which the client chooses. */
+  /** The key of the filter in the filter set, which the client chooses. */
   readonly name: string
   /** For example `DESCRIPTOR.selectorFilter`. A filter with `UNKNOWN_DESCRIPTOR` is not encoded. */
   readonly descriptor: number
@@ -172,7 +172,7 @@ export type DeliveryState =
   | { readonly type: 'received'; readonly sectionNumber: number; readonly sectionOffset: number }
   | ({ readonly type: 'transactional'; readonly txnId: Uint8Array } & Optional<{ outcome: Outcome }>)
 
-/** The body of a message to a coordinator. A `globalId`, which is encoded, asks for a distributed transaction. */
+/** The body of a message to the transaction coordinator. A `globalId`, kept in wire form, asks for a distributed transaction. */
 export type TransactionControl =
   | ({ readonly type: 'declare' } & Optional<{ globalId: Uint8Array }>)
   | { readonly type: 'discharge'; readonly txnId: Uint8Array; readonly fail: boolean }

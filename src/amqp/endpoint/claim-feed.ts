@@ -1,4 +1,4 @@
-/** The feed of a queue or a named subscription. It claims messages against the link's credit, ahead of its reads. */
+/** The feed of a queue or a named subscription. The feed claims messages in the log, up to the link's credit, and then reads them. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { assert } from '../../base/assert.ts'
 import { isReturn, type Receipt, type Result } from '../../broker/machine/amqp/operations.ts'
@@ -11,7 +11,8 @@ export class ClaimFeed extends Feed {
 
   settle(receipt: Receipt, outcome: Outcome): void {
     this.host.settlements.add(receipt, outcome)
-    // The leader plans a `take` before it applies the batch, so one in the same batch would put new messages first.
+    // The leader plans a `take` before it applies the batch. A `take` in the batch of this settlement would miss the
+    // returned message and deliver newer ones first.
     if (isReturn(outcome)) this.synchronize()
   }
 
@@ -47,11 +48,11 @@ export class ClaimFeed extends Feed {
     }
     const refusal = result.type === 'refused' ? result.refusal : undefined
     if (refusal === 'limit' && this.sink.isDraining) {
-      // The client may acknowledge only after its drain, so the drain does not wait for the limit.
+      // The limit frees up only through acknowledgements, which a client may send only after its drain has ended.
       this.fetched('exhausted')
       return this.wake()
     }
-    // The changes will say whether the link or its whole connection has ended.
+    // After `ended` the feed only retries, until `Watch` reports whether the link or its whole connection has ended.
     if (refusal === 'limit' || refusal === 'unavailable' || refusal === 'ended') this.fetched('failed')
     else this.sink.fail(faultOfResult(result))
   }

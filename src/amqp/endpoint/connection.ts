@@ -22,7 +22,10 @@ import { Sessions } from './sessions.ts'
 import type { Cause, Shared } from './shared.ts'
 
 export const AUTHENTICATION_MS_MAX = 10_000
-/** A client that reconnects can arrive before the end of its earlier connection is in the log. */
+/**
+ * How long an `open` is retried while its container id is in use. A client that reconnects can arrive before the end of
+ * its earlier connection is in the log.
+ */
 export const IN_USE_MS_MAX = 2_000
 const READ_SLICE_MS = 5
 
@@ -41,13 +44,13 @@ export class Connection implements HeldConnection<Fault> {
   readonly #frames = new FrameReader()
   /** Frames are read only in `new` and `open`. In `ending`, the requests that were read still get their answers. */
   #state: 'new' | 'opening' | 'open' | 'ending' | 'closed' = 'new'
-  /** Set from the server's `open` on. */
+  /** `undefined` until the server has accepted the client's `open`. */
   #sessions: Sessions | undefined
-  /** Why it is `ending`, or is about to be. */
+  /** Why the connection is `ending`, or is about to be. */
   #cause: Cause | undefined
   #containerId = ''
   #isPaused = false
-  /** The client has closed its side. What it sent before is still handled. */
+  /** The client has closed its side of the transport. The input that arrived earlier is still handled. */
   #isInputEnded = false
   #heardMono: number
   #heartbeat: Repeater | undefined
@@ -113,7 +116,7 @@ export class Connection implements HeldConnection<Fault> {
     if (this.#isOver) return
     const { permissions } = this.#handshake
     const now = this.#shared.clock.mono()
-    // The client may have sent frames that the server has chosen not to read.
+    // While the server pauses reading, the client does not count as idle, unless it caused the pause by not reading.
     if (this.#state === 'open' && this.#isPaused && !this.#output.isCongested) this.#heardMono = now
     const silentMs = now - this.#heardMono
     if (permissions === undefined && silentMs > AUTHENTICATION_MS_MAX) return this.end(NOT_AUTHENTICATED)
@@ -135,7 +138,7 @@ export class Connection implements HeldConnection<Fault> {
     return !this.#output.isCongested || this.#isInputEnded
   }
 
-  /** The caller is in the middle of a change, so the connection ends in a later task. */
+  /** Ends the connection in a later task, because the caller may be in the middle of a change of state. */
   readonly #fail = (fault: Fault): void => {
     if (this.#cause !== undefined) return
     this.#cause = fault
@@ -166,7 +169,7 @@ export class Connection implements HeldConnection<Fault> {
     else this.#transport.resume()
   }
 
-  /** False if the next frame has not arrived. */
+  /** Handles the next frame. Returns false if that frame has not arrived completely. */
   #readNext(): boolean {
     const { permissions, isDone } = this.#handshake
     if (permissions === undefined || !isDone) return this.#handshake.read(this.#frames)
@@ -246,7 +249,7 @@ export class Connection implements HeldConnection<Fault> {
     else if (this.#isPaused) this.#shared.work.add(this.#read)
   }
 
-  /** The `close` follows the requests in the log at once. The transport stays open until they have their answers. */
+  /** Submits the `close` to the log at once, behind the pending requests. The transport stays open until they are answered. */
   #finish(cause: Cause, isLost: boolean): void {
     if (this.#isOver) return
     this.#state = 'ending'
@@ -254,7 +257,7 @@ export class Connection implements HeldConnection<Fault> {
     try {
       if (cause !== 'close') this.#sessions?.salvage(this.#frames)
     } catch (error) {
-      // It reports a defect. Malformed input only ends the search.
+      // `faultOfError` reports the error if it is a defect. A malformed frame only ends the search for acknowledgements.
       faultOfError(error)
     }
     this.#frames.clear()
@@ -267,7 +270,7 @@ export class Connection implements HeldConnection<Fault> {
     }
   }
 
-  /** Closes without the outstanding answers. */
+  /** Closes the connection without answering its pending requests. */
   #abort(fault: Fault): void {
     this.#finish(fault, true)
     // An answer to the client's `close` would confirm acknowledgements whose outcome is unknown.

@@ -1,4 +1,4 @@
-/** A link on which the client receives: its source in the log, from the `attach` to the `detach`. */
+/** A link on which the client receives messages. The link is recorded in the log from its `attach` to its `detach`. */
 import { assert } from '../../base/assert.ts'
 import type { Attach as AttachRequest, Lookup, Result, Source } from '../../broker/machine/amqp/operations.ts'
 import {
@@ -22,7 +22,7 @@ const NO_ADDRESS = faultOf(CONDITION.invalidField, 'the source of a receiving li
 type Attached = Extract<Result, { type: 'attached' }>
 
 export class ConsumerLink extends Link {
-  /** Set once it exists in the log. */
+  /** `undefined` until the link exists in the log. */
   #attached: Attached | undefined
   #dispatcher: Dispatcher | undefined
 
@@ -78,7 +78,7 @@ export class ConsumerLink extends Link {
   }
 
   #submit(attach: Attach, request: AttachRequest | Lookup): void {
-    // What an earlier link has returned comes first for this one.
+    // Messages that an earlier link has returned must reach the log first, so that this link receives them before newer ones.
     this.host.settlements.flush()
     this.host.requests.exclusive(request, (result) => {
       if (!this.isActive) return
@@ -112,7 +112,7 @@ export class ConsumerLink extends Link {
     })
   }
 
-  /** Rule: its closures keep nothing of the `attach`, whose size is not charged. */
+  /** Starts the deliveries. Rule: no closure here references `attach`, whose memory is not charged to the client. */
   #start(attach: Attach, { link, source, cursor }: Attached): void {
     const { host } = this
     const isLookup = attach.source === undefined
@@ -138,7 +138,10 @@ export class ConsumerLink extends Link {
     host.shared.watch.add(link, watched, host.shared.stream.index)
   }
 
-  /** The same changes may end its connection. The client should then see only that, and reconnect. */
+  /**
+   * The log has ended the link. The `detach` waits for a later task, because the same changes may end the connection too,
+   * and the client should then see only the `close` and reconnect.
+   */
   #ended(): void {
     this.host.shared.work.add(() => this.fail(SOURCE_DELETED))
   }

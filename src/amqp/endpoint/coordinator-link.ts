@@ -18,7 +18,7 @@ const TOO_MANY = faultOf(
 )
 
 export class CoordinatorLink extends InboundLink {
-  /** Those that it has declared. They are rolled back when it ends. */
+  /** The open transactions that this link declared. They are rolled back when the link ends. */
   readonly #open = new Set<Transaction>()
 
   attach(attach: Attach): void {
@@ -46,7 +46,7 @@ export class CoordinatorLink extends InboundLink {
     const transaction = this.host.transactions.declare()
     if (transaction === undefined) return this.reject(inbound, TOO_MANY)
     this.#open.add(transaction)
-    // A client pipelines it behind a discharge, whose answer comes first.
+    // A client may pipeline a declare behind a discharge, and the discharge must be answered first.
     this.host.requests.after(() => this.answer(inbound, { type: 'declared', txnId: transaction.txnId }))
   }
 

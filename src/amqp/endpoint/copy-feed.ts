@@ -1,22 +1,22 @@
 /**
  * The feed of a topic subscriber or a browser. It scans from a cursor in this member's memory, and writes nothing to the
- * log. A subscriber gets the messages that it returns again, first and in order.
+ * log. Messages that a subscriber returns are redelivered in order, before any new message.
  */
 import { type Cursor, isReturn, type Receipt } from '../../broker/machine/amqp/operations.ts'
 import { Feed, type Sink } from './feed.ts'
 import type { Host } from './host.ts'
 import type { Outcome } from './settlements.ts'
 
-/** The estimated memory of a receipt that waits. */
+/** The estimated memory of a receipt that awaits delivery. */
 const RECEIPT_BYTES = 64
-/** The largest that a receipt can hold. */
+/** The largest attempt number that a receipt can hold. */
 const ATTEMPT_MAX = 2 ** 16 - 1
 
 export class CopyFeed extends Feed {
   readonly isClaiming = false
   readonly #redelivers: boolean
   #cursor: Cursor
-  /** They join `queued` between reads. */
+  /** The receipts that the client has returned. They move to `queued` when no read is in progress. */
   #returned: Receipt[] = []
   #keptCount = 0
 

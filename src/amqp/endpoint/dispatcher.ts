@@ -15,7 +15,7 @@ export interface DispatcherOptions {
   readonly session: LinkSession
   readonly handle: number
   readonly isPresettled: boolean
-  /** The client's limit. */
+  /** The `max-message-size` that the client set for the link. */
   readonly messageBytesMax: number
   readonly defaultOutcome: Outcome
   /** Detaches the link. */
@@ -98,7 +98,7 @@ export class Dispatcher implements Sink, Sender {
     else session.unsettled.add({ id, feed, receipt, expiresAtMs, defaultOutcome, transaction: undefined })
   }
 
-  /** Releases what the client has not received. */
+  /** Stops the deliveries, and returns the messages that the client has not received to their source. */
   close(): void {
     this.#isClosed = true
     this.#host.blocked.delete(this.#pump)
@@ -119,7 +119,7 @@ export class Dispatcher implements Sink, Sender {
     }
   }
 
-  /** The state that it reports must not overtake the deliveries that it counts. */
+  /** Answers a drain or an echo. The `flow` counts the queued deliveries, so it waits until they have been written. */
   #answerFlow(): void {
     if (this.#queuedCount > 0 || this.#isClosed) return
     const drain = this.isDraining
@@ -134,7 +134,7 @@ export class Dispatcher implements Sink, Sender {
     this.#options.session.sendFlow({ handle, deliveryCount: this.#deliveryCount, linkCredit, drain })
   }
 
-  /** A read takes memory that is not charged, so a deferred message is read again only when it would fit. */
+  /** Whether the message that last lacked memory would fit now. Reading it again any earlier would waste uncharged memory. */
   #hasMemory(): boolean {
     if (this.#deferredBytes === 0) return true
     const fits = this.#host.buffers.reserve(this.#deferredBytes)

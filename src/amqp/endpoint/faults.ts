@@ -41,7 +41,7 @@ export function faultOf(condition: string, description: string): Fault {
   return { condition, description }
 }
 
-/** For a result that is not the expected one. */
+/** Translates a refusal of the store, or a result of an unexpected type, into the error for the client. */
 export function faultOfResult(result: Result): Fault {
   if (result.type === 'refused') return faultOf(CONDITION_OF_REFUSAL[result.refusal], result.text)
   return faultOf(CONDITION.internal, `the store returned the unexpected result ${result.type}`)
@@ -52,7 +52,10 @@ export function faultOfError(error: unknown): Fault {
   return faultOf(CONDITION.internal, asBrokerError(error).message)
 }
 
-/** Whether a connection ends because its member stops or its user lacks a permission, which no message has caused. */
+/**
+ * Whether the broker forced the end of a connection or its user lacks a permission. No message caused such a fault, so the
+ * unsettled deliveries use no attempt.
+ */
 export function isPassing({ condition }: Fault): boolean {
   return condition === CONDITION.forced || condition === CONDITION.unauthorized
 }

@@ -1,4 +1,4 @@
-/** The messages of one link's source: when to look for more, and the reads of those whose receipts are known. */
+/** Supplies one link with messages in two steps: a fetch gets receipts from the source, and a read gets their messages. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { assert } from '../../base/assert.ts'
 import type { Outgoing } from '../../broker/amqp/amqp-store.ts'
@@ -12,24 +12,24 @@ import type { Outcome } from './settlements.ts'
 export interface Sink {
   readonly credit: number
   readonly isDraining: boolean
-  /** Whether it can take messages now. If not, it pumps the feed when it can. */
+  /** Whether the link can take messages now. If not, the link calls `Feed.pump` once it can. */
   checkReady(): boolean
-  /** Returns how many of the first messages it has taken. Rule: there is a receipt for each. */
+  /** Sends messages in order, and returns how many the link took. Rule: `receipts[i]` belongs to `messages[i]`. */
   deliver(receipts: readonly Receipt[], messages: readonly (Outgoing | undefined)[]): number
-  /** Pumps the feed in this turn, or at the next tick. */
+  /** `wake` schedules `Feed.pump` at once, and `retry` at the holder's next tick. */
   wake(): void
   retry(): void
   fail(fault: Fault): void
 }
 
 export abstract class Feed {
-  /** Whether the log records the outcomes of its deliveries. */
+  /** Whether the log records the outcomes of this feed's deliveries. */
   abstract readonly isClaiming: boolean
   protected readonly host: Host
   protected readonly sink: Sink
   /** The id of the link in the log. */
   protected readonly link: number
-  /** To be read and delivered next. During a read it is only appended to. */
+  /** The receipts whose messages are read and delivered next. Rule: during a read, receipts are only appended. */
   protected queued: Receipt[] = []
   protected isReading = false
   protected isClosed = false
@@ -37,7 +37,7 @@ export abstract class Feed {
   #isFetching = false
   #mayHaveMore = true
   #needsBarrier = false
-  /** A fetch after the last barrier has found the end. */
+  /** A fetch after the last barrier has found the end of the source. */
   #hasReachedEnd = false
 
   constructor(host: Host, sink: Sink, link: number) {
@@ -51,10 +51,10 @@ export abstract class Feed {
   protected abstract barrier(done: () => void): void
   /** How many messages to ask for now. */
   protected abstract get wantedCount(): number
-  /** Looks for more messages. It must lead to one call of `fetched`. */
+  /** Asks the source for more receipts. Rule: each call leads to one call of `fetched`. */
   protected abstract fetch(countMax: number): void
 
-  /** Everything that was visible at the last `synchronize` has been delivered. */
+  /** Whether every message that was available at the last `synchronize` has been delivered. */
   get isDry(): boolean {
     return this.#hasReachedEnd && !this.#isFetching && this.queued.length === 0
   }
@@ -65,7 +65,7 @@ export abstract class Feed {
     if (this.sink.credit > 0) this.sink.wake()
   }
 
-  /** The next fetch follows a barrier. */
+  /** Makes the next fetch wait until all earlier requests of the connection have taken effect. */
   synchronize(): void {
     this.#needsBarrier = true
     this.#hasReachedEnd = false
@@ -73,7 +73,7 @@ export abstract class Feed {
   }
 
   pump(): void {
-    // A drain ends at the first end that it finds, however fast messages arrive.
+    // A drain completes when a fetch first finds the source empty, so that a fast producer cannot prolong it.
     const mayFetch = this.#mayHaveMore && !this.#isFetching && !(this.sink.isDraining && this.#hasReachedEnd)
     const countMax = mayFetch ? Math.min(this.wantedCount, TAKE_COUNT_MAX) : 0
     const mayRead = this.queued.length > 0 && !this.isReading
@@ -86,7 +86,7 @@ export abstract class Feed {
     this.isClosed = true
   }
 
-  /** After `failed`, the next attempt waits for a tick. */
+  /** Ends the fetch in flight. After `failed`, the next fetch waits for the holder's tick. */
   protected fetched(state: 'exhausted' | 'more' | 'failed'): void {
     assert(this.#isFetching, 'each fetch ends once')
     this.#isFetching = false
@@ -96,7 +96,7 @@ export abstract class Feed {
     else this.sink.wake()
   }
 
-  /** Runs `read` in its turn among the member's reads. It resolves to false if the next attempt should wait for a tick. */
+  /** Queues `read` among the member's reads. If `read` resolves to false, the next attempt waits for the holder's tick. */
   protected read(read: () => Promise<boolean>): void {
     assert(!this.isReading, 'a feed has one read in flight')
     this.isReading = true
@@ -112,7 +112,7 @@ export abstract class Feed {
     })
   }
 
-  /** The messages are those of the first receipts. What the link cannot take is read again. False if it took none. */
+  /** Delivers the messages of the first queued receipts, and returns whether the link took any. The rest are read again later. */
   protected deliverQueued(messages: readonly (Outgoing | undefined)[]): boolean {
     assert(this.isReading, 'only a read delivers, so the messages match the first receipts')
     return this.queued.splice(0, this.sink.deliver(this.queued, messages)).length > 0

@@ -9,7 +9,7 @@ import type { Fault } from './ports.ts'
 
 /** Every peer must take a frame of this size. */
 export const FRAME_BYTES_MIN = 512
-/** Bounds a frame with an error, except for the description. */
+/** The largest size of a frame that carries an error, without the error's description. */
 const ERROR_FRAME_BYTES = 192
 const DESCRIPTION_BYTES_MAX = 1_024
 
@@ -23,7 +23,7 @@ interface Range {
 }
 
 export class FrameWriter {
-  /** The smaller one of the two peers' limits. */
+  /** The smaller of the client's and the server's `max-frame-size`. */
   frameBytesMax = FRAME_BYTES_MIN
   readonly #output: Output
   readonly #work: WorkQueue
@@ -58,7 +58,7 @@ export class FrameWriter {
     this.#output.write(payload)
   }
 
-  /** Settles a delivery. Only the same `state` object joins a range. */
+  /** Settles a delivery. Consecutive ids share one disposition only if their `state` is the same object. */
   settle(channel: number, role: Role, id: number, state: DeliveryState): void {
     const range = this.#range
     if (
@@ -76,7 +76,7 @@ export class FrameWriter {
     }
   }
 
-  /** Cuts a description that may quote the client's input, so that its frame fits. */
+  /** Truncates the description, which may quote the client's input, so that the error fits into a frame. */
   errorOf(fault: Fault): AmqpError {
     const bytesMax = Math.min(DESCRIPTION_BYTES_MAX, this.frameBytesMax - ERROR_FRAME_BYTES)
     const bytes = Buffer.from(fault.description)

@@ -13,7 +13,7 @@ export const SASL_FRAME_BYTES_MAX = 8 * 1024
 export interface HandshakeOptions {
   readonly authenticate: () => Authentication
   readonly output: Output
-  /** It is no longer `isBusy`. */
+  /** Called when an authentication step has ended, so that the connection can read again. */
   readonly resumed: () => void
   readonly failed: (fault: Fault) => void
 }
@@ -23,7 +23,7 @@ export class Handshake {
   permissions: Permissions | undefined
   readonly #options: HandshakeOptions
   #authentication: Authentication | undefined
-  /** What it waits for. */
+  /** The input that the handshake awaits; `step` while the server checks the client's last SASL frame. */
   #state: 'header' | 'saslInit' | 'saslResponse' | 'step' | 'amqpHeader' | 'done' = 'header'
   #isClosed = false
 

@@ -20,13 +20,13 @@ export interface Host {
   readonly settlements: Settlements
   readonly transactions: Transactions
   readonly writer: FrameWriter
-  /** For state that the connection cannot do without. */
+  /** Charges the state that the connection cannot do without. A shortage can end the connection. */
   readonly memory: ConnectionMemory
-  /** For message bytes, which can be refused or read again. */
+  /** Charges buffered messages. In a shortage, a send is refused and a delivery is read again later. */
   readonly buffers: Reservation
-  /** What the attached links read, by their ids. */
+  /** The source of each attached consumer link, by the link's id in the log. */
   readonly sources: Map<number, Source>
-  /** Each runs once when the transport is no longer blocked. */
+  /** The tasks to run once when the transport is no longer blocked. */
   readonly blocked: Set<Task>
   /** Ends the connection, in a later task. */
   readonly fail: (fault: Fault) => void

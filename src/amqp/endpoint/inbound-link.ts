@@ -17,9 +17,9 @@ import { Link, type LinkSession } from './link.ts'
 import type { Fault } from './ports.ts'
 import type { Transaction } from './transactions.ts'
 
-/** Bounds the credit together with the messages that await their answers. */
+/** The limit on the sum of a link's credit and its unanswered messages. */
 export const LINK_CREDIT = 1_024
-/** The estimated memory of a part, besides its bytes. */
+/** The estimated memory of one buffered frame of a message, besides its payload. */
 const PART_BYTES = 128
 
 const NO_CREDIT = faultOf('amqp:link:transfer-limit-exceeded', 'a message was sent without link credit')
@@ -30,7 +30,7 @@ export interface Inbound {
   readonly id: number
   isSettled: boolean
   transaction: Transaction | undefined
-  /** Why it will be rejected. Its bytes are not kept then. */
+  /** Why the delivery will be rejected. Once this is set, further payload is dropped. */
   fault: Fault | undefined
   bytes: number
 }
@@ -50,7 +50,7 @@ export abstract class InboundLink extends Link {
     this.#deliveryCount = attach.initialDeliveryCount ?? 0
   }
 
-  /** It must lead to one call of `answer` or `reject`, unless the connection ends. */
+  /** Handles a complete message. Rule: each call leads to one call of `answer` or `reject`, unless the connection ends. */
   protected abstract received(inbound: Inbound, bytes: Uint8Array): void
 
   flow({ deliveryCount = this.#deliveryCount, echo }: Flow): void {
@@ -113,7 +113,7 @@ export abstract class InboundLink extends Link {
     this.#finish()
   }
 
-  /** Only a `detach` can tell the client of a delivery that it has settled. */
+  /** Rejects a delivery. A presettled delivery has no disposition, so its fault is reported by detaching the link. */
   protected reject(inbound: Inbound, fault: Fault): void {
     const { transaction, isSettled } = inbound
     const outcome = { type: 'rejected', error: this.host.writer.errorOf(fault) } as const

@@ -1,4 +1,4 @@
-/** What all links have in common: how they are refused, and the three ways in which they end (AMQP 1.0, section 2.6). */
+/** The base of all links: their refusal, and their end by a `detach` or with their session (AMQP 1.0, section 2.6). */
 import type { Attach, Detach, Flow, Transfer } from '../codec/performatives.ts'
 import { faultOfResult } from './faults.ts'
 import type { Host } from './host.ts'
@@ -17,7 +17,7 @@ export interface LinkSession {
 }
 
 export interface Ending {
-  /** The application may have seen the unsettled deliveries. */
+  /** The link ended abnormally. The application may have seen the unsettled deliveries, so they use an attempt. */
   readonly isLost: boolean
   /** The client has closed the link, which also deletes a durable subscription. */
   readonly isClosed: boolean
@@ -25,11 +25,11 @@ export interface Ending {
 
 export abstract class Link {
   readonly handle: number
-  /** False once either peer has ended it. Frames that crossed the server's `detach` are then dropped. */
+  /** False once either peer has ended the link. Frames that crossed the server's `detach` are then dropped. */
   isActive = true
   protected readonly session: LinkSession
   protected readonly host: Host
-  /** The address of the temporary that lives as long as the link. */
+  /** The address of the temporary destination that this link created, which is deleted when the link ends. */
   #temporary: string | undefined
 
   constructor(session: LinkSession, { handle }: Attach) {
@@ -38,7 +38,7 @@ export abstract class Link {
     this.handle = handle
   }
 
-  /** Rule: it answers from an exclusive request, after the `detach` of an earlier link with the handle. */
+  /** Rule: the answer is sent from `Requests.exclusive`, so that it follows the `detach` of an earlier link with the same handle. */
   abstract attach(attach: Attach): void
   abstract flow(flow: Flow): void
   abstract transfer(transfer: Transfer, payload: Uint8Array): void
@@ -64,31 +64,31 @@ export abstract class Link {
     this.#end({ isLost: error !== undefined, isClosed: closed }, (fault) => this.#sendDetach(closed, fault))
   }
 
-  /** The server detaches. */
+  /** Detaches the link from the server's side, with an error. */
   fail(fault: Fault): void {
     this.#end({ isLost: true, isClosed: false }, () => this.#sendDetach(true, fault))
   }
 
-  /** Ends it without a `detach`, as the end of its session does. */
+  /** Ends the link without sending a `detach`, as when its session ends. */
   end(isLost: boolean): void {
     this.#end({ isLost, isClosed: false }, () => undefined)
   }
 
-  /** Ends it on this member only. The end of its connection does the rest. */
+  /** Ends the link on this member only. The `close` of its connection ends the link in the log. */
   stop(): void {
     if (!this.isActive) return
     this.isActive = false
     this.release()
   }
 
-  /** Submits the requests that end it in the log. */
+  /** Submits the requests that end the link in the log. */
   protected leave(_ending: Ending, _refused: (fault: Fault) => void): void {}
 
   protected send(frame: Attach | Detach): void {
     this.host.writer.send(this.session.channel, frame)
   }
 
-  /** Calls `created` unless the link is refused or has ended. */
+  /** Creates a temporary destination, and calls `created` unless the store refuses or the link has ended meanwhile. */
   protected createTemporary(
     attach: Attach,
     kind: 'queue' | 'topic',

@@ -7,7 +7,7 @@ import { CONDITION, faultOf, faultOfResult } from './faults.ts'
 import { FRAME_BYTES_MIN } from './frame-writer.ts'
 import type { Fault } from './ports.ts'
 
-/** Half of it is announced, as the standard advises. */
+/** The silence after which the server closes a connection. Its `open` announces half this time, as the standard advises. */
 export const IDLE_MS_MAX = 60_000
 export const CLIENT_IDLE_MS_MIN = 100
 
@@ -25,7 +25,7 @@ export function isSole(open: Open): boolean {
   return open.desiredCapabilities?.includes(SOLE_CONNECTION) === true
 }
 
-/** With `isRefused`, it announces the `close` that follows. */
+/** The server's `open`. With `isRefused`, a property warns the client that a `close` follows. */
 export function openOf(member: string, isRefused: boolean): Open {
   const properties = new Map<string, Value>([['product', { type: 'string', value: 'dledger' }]])
   if (isRefused) properties.set('amqp:connection-establishment-failed', { type: 'boolean', value: true })
@@ -40,7 +40,7 @@ export function openOf(member: string, isRefused: boolean): Open {
   }
 }
 
-/** Qpid JMS recognizes a client id in use by the `info`. */
+/** The error for a refused `open`. Qpid JMS recognizes a client id that is in use by the error's `info` field. */
 export function faultOfOpen(result: Result): Fault & AmqpError {
   if (result.type !== 'refused' || result.refusal !== 'inUse') return faultOfResult(result)
   const info = new Map<string, Value>([['invalid-field', { type: 'symbol', value: 'container-id' }]])

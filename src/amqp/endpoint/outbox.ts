@@ -7,7 +7,7 @@ import { TRANSFER_HEAD_BYTES_MAX } from '../codec/encode.ts'
 import type { Flow } from '../codec/performatives.ts'
 import type { FrameWriter } from './frame-writer.ts'
 
-/** A frame is encoded at once, so all share it. */
+/** The buffer for the delivery tag. All deliveries can share it, because each frame is encoded synchronously. */
 const TAG = new Uint8Array(4)
 
 export interface Sender {
@@ -23,16 +23,16 @@ export interface Queued {
   readonly message: Outgoing
 }
 
-/** Ids are serial numbers, which wrap at 2^32. */
+/** Transfer ids and delivery ids are serial numbers, which wrap at 2^32. */
 export class Outbox {
   nextTransferId: number
   readonly #writer: FrameWriter
   readonly #channel: number
-  /** The frames that the client can take. */
+  /** How many more transfer frames the client's session window allows. */
   #window: number
   #deliveryId: number
   #queue: Queued[] = []
-  /** What has been written of the first delivery. */
+  /** How many bytes of the first queued delivery have been written. */
   #sentBytes = 0
 
   constructor(writer: FrameWriter, channel: number, window: number, firstId = 0) {
@@ -61,7 +61,7 @@ export class Outbox {
     this.#queue.splice(0, count)
   }
 
-  /** Returns the sender's deliveries that are not complete. Its `detach` ends one that has begun. */
+  /** Removes and returns the queued deliveries of a link. The link's `detach` aborts a partly written delivery. */
   remove(sender: Sender): Queued[] {
     if (this.#sentBytes > 0 && this.#queue[0]?.sender === sender) this.#endDelivery()
     const removed = this.#queue.filter((queued) => queued.sender === sender)
@@ -76,7 +76,7 @@ export class Outbox {
     return id
   }
 
-  /** False if the window ends before the delivery does. */
+  /** Writes the remaining frames of a delivery. Returns false if the session window closes before the last frame. */
   #writeFrames({ sender, message: { bytes } }: Queued): boolean {
     const { handle, isPresettled: settled } = sender
     const deliveryId = this.#deliveryId

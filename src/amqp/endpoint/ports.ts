@@ -25,11 +25,14 @@ export type SaslStep =
   | { readonly type: 'passed'; readonly data: Uint8Array | undefined; readonly permissions: Permissions }
   | { readonly type: 'failed'; readonly isTransient: boolean; readonly text: string }
 
-/** What one client may do, under the users and quotas of the moment. Each check returns why it may not. */
+/** What one client may do under the current users and quotas. Each check returns a fault, or `undefined` if it passes. */
 export interface Permissions {
-  /** Empty without access control. */
+  /** The name of the authenticated user; empty without access control. */
   readonly user: string
-  /** The member may have missed a revocation, or the user is being paced. Meanwhile nothing is read or delivered. */
+  /**
+   * True while the member may have missed a revocation, or the user exceeds its request rate. The connection then reads
+   * and delivers nothing.
+   */
   readonly isSuspended: boolean
   /** Charges the estimated size of a request to the rate of a user who has neither Pub nor Sub. */
   pace(bytes: number): void

@@ -1,4 +1,4 @@
-/** A link on which the client sends messages: to its target, to a temporary that it creates, or to each message's `to`. */
+/** A link on which the client sends messages: to a fixed address, to a new temporary destination, or to each message's `to`. */
 import { destinationOf } from '../../broker/message/amqp-sections.ts'
 import type { Attach, Target } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfResult } from './faults.ts'
@@ -14,7 +14,7 @@ const NO_ADDRESS = faultOf(
 )
 
 export class ProducerLink extends InboundLink {
-  /** `undefined` for the anonymous relay. */
+  /** The target address; `undefined` for the anonymous relay, where each message names its own. */
   #address: string | undefined
 
   attach(attach: Attach): void {

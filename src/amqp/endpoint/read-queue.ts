@@ -1,15 +1,18 @@
-/** Runs the reads of all links, in rotation by user. A page is charged only when it has arrived, so few are in flight. */
+/**
+ * Runs the reads of all links, in rotation by user. Few reads run at once, because messages are charged to the memory
+ * budget only after they have been read.
+ */
 import { assert } from '../../base/assert.ts'
 
 const READS_MAX = 32
 /** Further slots for users without a running read, because another user's scans may wait long for the scheduler. */
 const RESERVED_READS_MAX = 8
 
-/** It never rejects. */
+/** Rule: a read never rejects. */
 type Read = () => Promise<void>
 
 export class ReadQueue {
-  /** By user, in the order of the rotation. Rule: no queue is empty. */
+  /** The waiting reads of each user, with the users in the order of the rotation. Rule: no list is empty. */
   readonly #waiting = new Map<string, Read[]>()
   /** The user of each running read. */
   readonly #running: string[] = []

@@ -4,7 +4,7 @@ import { DONE, type Request, type Result, type Transfer } from '../../broker/mac
 import type { Shared } from './shared.ts'
 
 const PENDING_MAX = 4_096
-/** One batch in flight, and the next one. */
+/** Enough pending bytes to fill the batch in flight and the next batch. */
 const PENDING_BYTES_MAX = 2 * 1024 * 1024
 /** The estimated sizes of a request without its texts and messages, and of a settlement. */
 const REQUEST_BYTES = 256
@@ -38,21 +38,22 @@ export class Requests {
     return this.#count === 0
   }
 
-  /** No further frame should be read. */
+  /** Whether the connection must stop reading frames until more results have arrived. */
   get isFull(): boolean {
     if (this.#exclusiveCount > 0 || this.#isShortOfMemory) return true
     return this.#count >= PENDING_MAX || this.#bytes >= PENDING_BYTES_MAX
   }
 
-  /** Without a request, `done` only follows the earlier results, at once if there are none. */
+  /** Submits a request to the log. With `undefined`, `done` is called once all earlier requests have their results. */
   submit(request: Request | undefined, done: (result: Result) => void): void {
     if (this.#isClosed) return
     if (request === undefined && this.isEmpty) return done(DONE)
     const { stream, memory } = this.#shared
     const bytes = bytesOf(request)
-    // A link can end while its connection remains, and the `close` of an ended connection has nothing left to do.
+    // The result `ended` normally aborts the connection. For `take` and `detach` it may concern only the link, and for
+    // `close` it is the desired outcome.
     const expectsEnded = request?.type === 'take' || request?.type === 'detach' || request?.type === 'close'
-    // `TemporaryAllowance` bounds the bytes of messages.
+    // Message bytes do not count toward the user's request rate, because `TemporaryAllowance` limits them.
     if (request !== undefined) this.#host.submitted(bytes - messageBytesOf(request))
     this.#count++
     this.#bytes += bytes
@@ -65,7 +66,7 @@ export class Requests {
       done: settle,
     })
     if (memory.acquire(bytes)) return
-    // The request is in memory already, so refusing it would free nothing that pausing does not.
+    // The request already occupies memory, so the budget is overdrawn and the connection pauses instead of refusing it.
     memory.overdraw(bytes)
     this.#isShortOfMemory = true
   }
@@ -74,7 +75,7 @@ export class Requests {
     this.submit(undefined, done)
   }
 
-  /** No frame is read until the result, so the next frame finds the session or link that the result creates. */
+  /** As `submit`, but pauses reading until the result, so that the next frame finds the session or link that `done` creates. */
   exclusive(request: Request | undefined, done: (result: Result) => void): void {
     this.#exclusiveCount++
     this.submit(request, (result) => {

@@ -4,14 +4,14 @@ import type { Clock } from '../../base/ports.ts'
 import type { ClientMemory, WaitingBytes } from '../../core/holder/ports.ts'
 import { InputWait } from '../../rpc/limits/input-wait.ts'
 
-/** A connection that buffers more of the budget causes the shortage itself, so it does not wait for other clients. */
+/** A connection that buffers more than this share of the budget causes the shortage itself, so it may not wait for memory. */
 const WAITING_SHARE_MAX = 1 / 4
 
 export class Reservation {
   readonly #memory: ClientMemory
   readonly #charged: WaitingBytes
   readonly #wait: InputWait
-  /** Input that did not fit, and is overdrawn until it does. */
+  /** The input that did not fit the budget. These bytes are charged as an overdraft until `retry` can reserve them. */
   #overdrawnBytes = 0
   #isClosed = false
 
@@ -21,7 +21,7 @@ export class Reservation {
     this.#wait = new InputWait(clock)
   }
 
-  /** The connection must read nothing, and call `retry` at intervals. */
+  /** Whether input waits for memory. Meanwhile the connection must read nothing, and call `retry` at intervals. */
   get isWaiting(): boolean {
     return this.#wait.isWaiting
   }
@@ -33,7 +33,10 @@ export class Reservation {
     return true
   }
 
-  /** As `reserve`, for bytes that have been read. If they do not fit they begin a wait, unless the last wait was in vain. */
+  /**
+   * As `reserve`, for input that has already been read. Input that does not fit is overdrawn and sets `isWaiting`. Returns
+   * false if the connection may not wait, for example because its last wait timed out.
+   */
   reserveInput(bytes: number): boolean {
     if (this.reserve(bytes)) return true
     const heldBytes = this.#charged.bytes + bytes

@@ -19,9 +19,9 @@ import type { Fault } from './ports.ts'
 import { ProducerLink } from './producer-link.ts'
 import { Unsettled } from './unsettled.ts'
 
-/** A link beyond the limit needs a handle to be refused. */
+/** There are more handles than links, because refusing a link beyond the limit takes a handle too. */
 export const HANDLES_MAX = 2 * LINKS_PER_CONNECTION_MAX
-/** Link credit and the transport hold a sender back, so every `flow` opens the whole window again. */
+/** The session window is in effect unlimited, because link credit and the transport already slow a sender down. */
 const WINDOW = 2 ** 31 - 1
 
 export class Session implements LinkSession {
@@ -81,7 +81,7 @@ export class Session implements LinkSession {
     this.#linkOf(transfer.handle).transfer(transfer, payload)
   }
 
-  /** The server settles what it receives first, so a sender's disposition tells it nothing. */
+  /** A sender's disposition is ignored, because the server settles each incoming delivery without waiting for the client. */
   disposition(disposition: Disposition): void {
     if (disposition.role === 'receiver') this.unsettled.dispose(disposition)
   }

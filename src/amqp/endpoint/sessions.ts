@@ -30,7 +30,7 @@ const TOO_MANY_LINKS = faultOf(CONDITION.limit, `a connection has at most ${LINK
 export class Sessions {
   readonly #host: Host
   readonly #byChannel = new Map<number, Session>()
-  /** It includes the refused links that the client has not detached. */
+  /** The links of all sessions, including refused links that the client has not detached yet. */
   #linkCount = 0
 
   constructor(host: Omit<Host, 'settlements' | 'transactions' | 'sources' | 'blocked'>) {
@@ -85,7 +85,7 @@ export class Sessions {
       if (frame.body.length === 0) continue
       const { performative } = decodePerformative(frame.body)
       if (performative.type === 'disposition') this.#byChannel.get(frame.channel)?.disposition(performative)
-      // A later session on the channel has other deliveries.
+      // A later session on the same channel reuses delivery ids, so its dispositions must not settle this session's deliveries.
       if (performative.type === 'end') {
         this.#byChannel.get(frame.channel)?.stop()
         this.#byChannel.delete(frame.channel)

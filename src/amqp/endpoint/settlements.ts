@@ -13,7 +13,7 @@ export interface SettlementsOptions {
   readonly connection: number
   readonly requests: Requests
   readonly work: WorkQueue
-  /** Only the end of the connection can release the claims of a refused `settle`. */
+  /** Ends the connection after a refused `settle`, because nothing else would release the claims of that request. */
   readonly fail: (fault: Fault) => void
 }
 

@@ -14,7 +14,7 @@ export interface Shared extends HolderParts<Request, Result, Fault> {
   readonly reads: ReadQueue
   /** Tasks that lacked memory or met a transient failure. Each runs once, at the next tick. */
   readonly retries: Set<Task>
-  /** Both resolve to `undefined` after a failure. */
+  /** `read` and `scan` get messages from the store, and resolve to `undefined` after a failure. */
   readonly read: (receipts: readonly Receipt[]) => Promise<readonly (Outgoing | undefined)[] | undefined>
   readonly scan: (request: Omit<ScanRequest, 'index'>) => Promise<ScanPage | undefined>
   readonly authenticate: Authenticate
@@ -35,9 +35,9 @@ export interface Counters {
   delivered: number
   /** Messages that retention deleted before a link read them. */
   skipped: number
-  /** Transactions. */
+  /** The transactions that were committed, and that were rolled back. */
   committed: number
   rolledBack: number
-  /** Connections, by the error condition, or `close` or `lost` if the client ended them. */
+  /** Closed connections by their error condition, or by `close` or `lost` if the client ended them. */
   readonly ended: Map<string, number>
 }

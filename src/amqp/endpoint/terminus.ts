@@ -65,7 +65,7 @@ export function wireSourceOf({ address, subscription, isShared, selector, noLoca
   return { address, durable: DURABLE, expiryPolicy: 'never', distributionMode: 'copy', capabilities, filters }
 }
 
-/** Link names are unique, so the links of one subscription add a suffix. */
+/** The subscription name within a link name. Link names must be unique, so Qpid JMS appends a suffix after a vertical bar. */
 function nameOf(linkName: string): string {
   return linkName.split('|', 1)[0] ?? ''
 }

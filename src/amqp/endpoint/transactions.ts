@@ -35,7 +35,7 @@ export interface Acquired {
   readonly feed: { readonly isClaiming: boolean; settle(receipt: Receipt, outcome: Outcome): void }
   readonly receipt: Receipt
   readonly outcome: Outcome
-  /** Set if the client waits for the server to settle it. */
+  /** Receives the final outcome. `undefined` if the client has already settled the delivery and expects no disposition. */
   readonly decided: ((outcome: Outcome) => void) | undefined
 }
 
@@ -48,7 +48,7 @@ export class Transactions {
     this.#host = host
   }
 
-  /** `undefined` at the limit. */
+  /** Opens a transaction. Returns `undefined` if the connection has too many open transactions. */
   declare(): Transaction | undefined {
     if (this.#byId.size === TRANSACTIONS_PER_CONNECTION_MAX) return undefined
     do this.#lastId = (this.#lastId + 1) >>> 0
@@ -68,9 +68,9 @@ export class Transactions {
 
 export class Transaction {
   readonly txnId: Uint8Array
-  /** The answer to each of its sends. */
+  /** The delivery state that answers each accepted send of this transaction. */
   readonly accepted: DeliveryState
-  /** The sends that have begun and are not complete. One that is dropped stays counted, which prevents the commit. */
+  /** The messages whose last frame has not arrived. A message that is lost with its link stays counted, and prevents the commit. */
   incompleteCount = 0
   readonly #host: TransactionHost
   readonly #discharged: () => void
@@ -79,9 +79,9 @@ export class Transaction {
   #messageBytes = 0
   #reservedBytes = 0
   #isDischarged = false
-  /** Why it can only be rolled back. */
+  /** Why the transaction can no longer commit. */
   #failure: string | undefined
-  /** How a rollback returns its receipts. A shortage at the broker says nothing about a message, and must not use its attempts. */
+  /** The outcome of the acquired deliveries in a rollback. After a shortage at the broker it is `excuse`, which uses no attempt. */
   #returnAs: 'fail' | 'excuse' = 'fail'
 
   constructor(host: TransactionHost, txnId: Uint8Array, discharged: () => void) {
@@ -92,14 +92,14 @@ export class Transaction {
     host.memory.keep(ENTRY_BYTES)
   }
 
-  /** Returns why the message does not fit. The caller must then `doom` the transaction. */
+  /** Buffers a message until the commit, or returns why it is refused. After a refusal the caller must `doom` the transaction. */
   send({ address, bytes }: Transfer): Fault | undefined {
     if (this.#failure !== undefined) return faultOf(CONDITION.rollback, this.#failure)
     if (this.#messages.length === TRANSACTION_SENDS_MAX)
       return this.#tooLarge(`a transaction has at most ${TRANSACTION_SENDS_MAX} sends`)
     if (this.#messageBytes + bytes.length > TRANSACTION_BYTES_MAX)
       return this.#tooLarge(`a transaction sends at most ${TRANSACTION_BYTES_MAX} bytes`)
-    // The bytes are a view of a larger input buffer.
+    // The bytes are copied, because a view would keep the whole input buffer alive.
     const message = { address, bytes: Buffer.from(bytes) }
     if (!this.#host.buffers.reserveInput(bytesOfMessage(message))) return NO_MEMORY
     this.#reservedBytes += bytesOfMessage(message)
@@ -115,14 +115,14 @@ export class Transaction {
       this.doom(`a transaction acknowledges at most ${TRANSACTION_RECEIPTS_MAX} messages`)
   }
 
-  /** Part of its work is lost, so its commit will roll it back. */
+  /** Marks the transaction as rollback-only, because part of its work is lost. */
   doom(reason: string, returnAs: 'fail' | 'excuse' = 'fail'): void {
     if (this.#failure === undefined) this.#returnAs = returnAs
     this.#failure ??= reason
     this.#dropMessages()
   }
 
-  /** `done` gets the fault if it was rolled back instead. It is not called if the outcome is unknown. */
+  /** `done` receives a fault if the transaction was rolled back instead, and is not called if the outcome is unknown. */
   commit(done: (fault: Fault | undefined) => void): void {
     const { connection, requests, settlements: gathered, shared } = this.#host
     if (this.incompleteCount > 0) this.doom('one of its messages was not received completely')
@@ -157,7 +157,7 @@ export class Transaction {
     })
   }
 
-  /** The same work would exceed the limit again, so this rollback uses an attempt. */
+  /** Dooms a transaction that exceeds a size limit. A retry would exceed the limit again, so the rollback uses a delivery attempt. */
   #tooLarge(reason: string): Fault {
     this.doom(reason)
     return faultOf(CONDITION.limit, reason)

@@ -8,9 +8,9 @@ import type { Host } from './host.ts'
 import type { Outcome } from './settlements.ts'
 import type { Acquired, Transaction } from './transactions.ts'
 
-/** Claims have a lower limit, so only the links that copy can reach it. */
+/** Only topic subscribers and browsers can reach this limit, because the log has a lower limit on claimed messages. */
 export const UNSETTLED_PER_SESSION_MAX = 131_072
-/** The estimated memory of an entry. */
+/** The estimated memory of an unsettled delivery. */
 const DELIVERY_BYTES = 192
 
 export const WIRE_OUTCOMES: Readonly<Record<Outcome, WireOutcome>> = {
@@ -26,9 +26,9 @@ export interface Delivery {
   readonly feed: Feed
   readonly receipt: Receipt
   readonly expiresAtMs: number
-  /** For a delivery that the client settles without an outcome. */
+  /** The outcome that applies if the client settles the delivery without stating one. */
   readonly defaultOutcome: WireOutcome
-  /** The transaction that will decide its outcome. */
+  /** The transaction in which the client has acknowledged the delivery. */
   transaction: Transaction | undefined
 }
 
@@ -84,7 +84,7 @@ export class Unsettled {
       this.#host.settlements.after(() => toConfirm.forEach(([id, outcome]) => this.#confirm(id, outcome)))
   }
 
-  /** The link has ended. The deliveries in a transaction stay there. */
+  /** Returns the deliveries of an ended link to their source, except for deliveries that a transaction has acquired. */
   returnAll(feed: Feed, outcome: Outcome): void {
     for (const delivery of this.#byId.values()) {
       if (delivery.feed !== feed) continue
@@ -104,7 +104,7 @@ export class Unsettled {
     this.#isClosed = true
   }
 
-  /** A range can have 2^32 ids, so the shorter of the range and the table is walked. */
+  /** The deliveries in a range of ids. A range can span 2^32 ids, so the loop visits the range or the table, whichever is smaller. */
   #within(first: number, count: number): Delivery[] {
     const found: Delivery[] = []
     if (count > this.#byId.size) {
@@ -124,7 +124,7 @@ export class Unsettled {
     if (stated.type === 'rejected') return 'reject'
     if (stated.type !== 'modified') return 'release'
     if (stated.undeliverableHere !== true) return stated.deliveryFailed === true ? 'fail' : 'release'
-    // Qpid JMS also answers so for a message that has expired in its buffer.
+    // Qpid JMS also sets `undeliverable-here` for a message that expired in its buffer, which must not become a dead letter.
     return expiresAtMs > 0 && expiresAtMs <= this.#host.shared.clock.wall() ? 'accept' : 'reject'
   }
 

@@ -7,9 +7,9 @@ const RETRY_MS = 100
 
 /** A connection or a link that exists in the log. */
 export interface Watched {
-  /** It may have new messages. */
+  /** The source of the link may have new messages. */
   ready?(): void
-  /** The log has ended it. */
+  /** The log has ended the connection or link. */
   ended(): void
 }
 
@@ -23,12 +23,15 @@ export interface WatchOptions {
 }
 
 export class Watch {
-  /** The entry up to which changes have been passed on. */
+  /** The log index up to which changes have been passed on. */
   index = 0
   readonly #options: WatchOptions
   readonly #byId = new Map<number, { readonly watched: Watched; readonly index: number }>()
   #isFollowing = false
-  /** The next request starts no later than this. Changes can arrive before the result that names their subject. */
+  /**
+   * The next request for changes starts at or before this log index. A change of a new connection or link can arrive
+   * before `add` has registered its id, and must then be fetched again.
+   */
   #rewindIndex = Number.POSITIVE_INFINITY
 
   constructor(options: WatchOptions) {
@@ -39,7 +42,7 @@ export class Watch {
     return this.#byId.size === 0
   }
 
-  /** `index` is the entry that created it. */
+  /** Starts to watch a connection or link. `index` is the log entry that created it. */
   add(id: number, watched: Watched, index: number): void {
     this.#byId.set(id, { watched, index })
     this.#rewindIndex = Math.min(this.#rewindIndex, index)
@@ -53,7 +56,7 @@ export class Watch {
     this.#byId.delete(id)
   }
 
-  /** The incarnation is lost. */
+  /** Forgets all connections and links, after the holder has lost its lease. */
   reset(): void {
     this.#byId.clear()
     this.#isFollowing = false

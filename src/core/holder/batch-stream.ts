@@ -21,7 +21,10 @@ export const STALL_MS_MAX = 15_000
 export interface BatchProtocol<Request, Result> {
   /** The result of an item without an operation. */
   readonly done: Result
-  /** The result of an operation whose connection is gone, and its stand-in in a repeat. The operation may still have been applied. */
+  /**
+   * The result of an operation whose connection is gone, although an earlier attempt may have applied the operation. This
+   * value also takes the operation's place when its batch is sent again.
+   */
   readonly ended: Request & Result
   /** Makes an operation depend on the one at `position` of its batch. See `Queued.isRefusalFatal`. */
   readonly requiring?: (operation: Request, position: number) => Request
@@ -36,7 +39,7 @@ interface Batch<Request> {
 
 interface Submitted<Result> {
   readonly index: number
-  /** Those of the first operations. `undefined` if the connections of the incarnation have been ended. */
+  /** The results of the operations that the leader took, a prefix of the batch; `undefined` if the member's lease has expired. */
   readonly results: readonly Result[] | undefined
 }
 
@@ -51,19 +54,22 @@ export interface BatchStreamOptions<Request, Result> {
   readonly schedule: (run: () => void) => void
   /** Whether the member has connections, which need the lease. */
   readonly isHolding: () => boolean
-  /** The connections no longer exist in the log, or soon will not. */
+  /** Called when the lease is lost: the member's connections no longer exist in the log, or soon will not. */
   readonly lost: (error: BrokerError) => void
 }
 
 export interface Queued<Request, Result> {
-  /** Without an operation, `done` only waits for the earlier ones. */
+  /** `undefined` submits nothing, and only calls `done` after the results of all earlier operations. */
   readonly operation: Request | undefined
   readonly bytes: number
   /** Once its owner is cancelled, an operation is dropped, unless an earlier attempt has applied it. */
   readonly owner: Owner | undefined
-  /** Its refusal cancels the owner. The owner's later operations in the batch go through `requiring`, so that none overtakes the repeat. */
+  /**
+   * A refusal of this operation closes its connection. The connection's later operations in the batch are made to depend
+   * on this one (`requiring`), so that none is stored ahead of the client's resend.
+   */
   readonly isRefusalFatal?: boolean
-  /** Its client probably waits for the result and then sends another such operation. See `#linger`. */
+  /** The client probably waits for the result and then sends another such operation. See `#linger`. */
   readonly recurs?: boolean
   readonly done: (result: Result) => void
 }
@@ -78,13 +84,13 @@ interface Sent<Request> {
 }
 
 export class BatchStream<Request, Result> {
-  /** The entry of the last results. */
+  /** The log index of the last batch that has results. */
   index = 0
   readonly #options: BatchStreamOptions<Request, Result>
-  /** It starts with the batch in flight. */
+  /** The operations without a result, in order. The batch in flight is at the front. */
   #queue: Queued<Request, Result>[] = []
   #incarnation = 0
-  /** Of the next batch. */
+  /** The sequence number of the next batch. 0 starts a new incarnation. */
   #sequence = 0
   #renewedMono = Number.NEGATIVE_INFINITY
   /** Aborts the batch in flight, and is replaced when the incarnation is lost. */
@@ -104,7 +110,7 @@ export class BatchStream<Request, Result> {
     this.#start()
   }
 
-  /** Call it several times a second. */
+  /** Renews the lease when that is due. Call it several times a second. */
   tick(): void {
     if (this.#isRenewalDue) this.#start()
   }
@@ -114,7 +120,7 @@ export class BatchStream<Request, Result> {
     await this.#running
   }
 
-  /** Ends what is queued with `ended`. The next operation starts a new incarnation. */
+  /** Gives up the lease, and answers all queued operations with `ended`. The next operation starts a new incarnation. */
   lose(error: BrokerError): void {
     const dropped = this.#queue
     this.#aborter.abort(error)
@@ -122,7 +128,7 @@ export class BatchStream<Request, Result> {
     this.#running = undefined
     this.#sequence = 0
     this.#queue = []
-    // After a restore, the log is shorter.
+    // The log may have been restored from a backup, and a read must not wait for an index that no longer exists.
     this.index = 0
     this.#options.lost(error)
     for (const { done } of dropped) done(this.#options.protocol.ended)
@@ -142,7 +148,7 @@ export class BatchStream<Request, Result> {
     await new Promise<void>((resolve) => schedule(resolve))
     if (aborter.aborted) return
     try {
-      // The lease of an idle member has run out, or is about to.
+      // The lease of an idle member has expired or is about to, so the member starts a new incarnation.
       if (!isHolding() && clock.mono() - this.#renewedMono > 2 * RENEW_MS) this.#sequence = 0
       if (this.#sequence === 0) {
         this.#incarnation = random()
@@ -159,7 +165,7 @@ export class BatchStream<Request, Result> {
     const { protocol } = this.#options
     const queuedCount = this.#queue.length
     const sent: Sent<Request>[] = []
-    /** For each item that is taken, its result unless the log gives it. */
+    /** The result of each item of this batch; `undefined` where the log will supply it. */
     const known: (Result | undefined)[] = []
     let batchBytes = 0
     /** By owner, the position of the last operation whose refusal is fatal. */

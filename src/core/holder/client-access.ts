@@ -10,16 +10,16 @@ import { Aborter } from '../../base/signal.ts'
 import type { ClientConnection } from '../quotas/quota.ts'
 import type { WriteQuotas } from '../quotas/quotas.ts'
 
-/** A part of `Core`. */
+/** The parts of `Core` that access checks need. */
 export interface AccessContext {
   readonly access: AccessControl
   readonly quotas: Pick<WriteQuotas, 'isAnySet' | 'tryAdmit'>
 }
 
 export interface Client {
-  /** Its IP address. */
+  /** The client's IP address. */
   readonly host: string
-  /** False if its certificate identified it, so that it outlasts a change of its user's secret. */
+  /** False if a certificate identified the client. Such a connection survives a change of its user's secret. */
   readonly hasSecret: boolean
 }
 
@@ -49,7 +49,7 @@ export class ClientAccess implements ClientConnection {
   #caller: Caller
   /** The `AccessControl.generation` of `#caller`. */
   #generation: number
-  /** The caller under whom, in the mode `#reviewedMode`, the last review passed. */
+  /** The caller and the mode with which the last `review` passed. */
   #reviewedCaller: Caller
   #reviewedMode: AccessControl['mode']
   /** The last name that `#caller` was allowed to publish under. Most clients use few names. */
@@ -60,7 +60,7 @@ export class ClientAccess implements ClientConnection {
 
   constructor(context: AccessContext, client: Client, principal: Principal | undefined) {
     const { mode, generation } = context.access
-    // A session that has an owner refuses other users, and the mode `log` refuses nothing.
+    // Only `enforce` records a user: a session with an owner refuses other users, and the mode `log` must refuse nothing.
     this.user = mode === 'enforce' ? (principal?.name ?? '') : ''
     this.#context = context
     this.#client = client
@@ -89,7 +89,7 @@ export class ClientAccess implements ClientConnection {
     return this.#fault(method, this.#refusal(needs))
   }
 
-  /** As `check`, for each message. `needsOf` must depend only on the name. */
+  /** As `check`, but caches the last allowed name, because it runs for each message. `needsOf` must depend only on the name. */
   checkPublish(
     method: string,
     name: string,
@@ -111,7 +111,7 @@ export class ClientAccess implements ClientConnection {
     return exceeded && { reason: 'quotaExceeded', text: exceeded.message }
   }
 
-  /** Why the connection must end. Unless the client's own user or the mode has changed, it only compares a few fields. */
+  /** Returns why the connection must end, if it must. Permissions are checked again only after the user or the mode has changed. */
   review(method: string, needs: () => readonly Permission[]): AccessFault | undefined {
     const { access } = this.#context
     const caller = this.#current()
@@ -173,7 +173,7 @@ export class ClientAccess implements ClientConnection {
   }
 }
 
-/** Who a connecting client is. It waits for a member that is behind, and returns a refusal only in the mode `enforce`. */
+/** Authenticates a connecting client, waiting if this member's users may be outdated. Refuses only in the mode `enforce`. */
 export async function identifyClient(
   access: AccessControl,
   call: { readonly address: string; readonly method: string },

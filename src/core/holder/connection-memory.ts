@@ -6,13 +6,13 @@ import { type ByteBudget, ClientBytes, PROGRESS_BYTES } from '../../rpc/limits/b
 import { InputWait } from '../../rpc/limits/input-wait.ts'
 import type { ClientMemory, WaitingBytes } from './ports.ts'
 
-/** This much of what a connection keeps is part of its fixed cost, so that a client with a few aliases is never evicted. */
+/** `keep` charges nothing up to this size, so that a client with a few topic aliases is never evicted. */
 const KEPT_FREE_BYTES = 4 * 1024
-/** A packet of which more has arrived is charged in full, so that packets in progress never wait for each other. */
+/** Once this much of a packet has arrived, its full size is charged, so that partial packets cannot deadlock on the budget. */
 const RESERVE_FROM_BYTES = 64 * 1024
 
 export class ConnectionMemory {
-  /** What the client has not read. */
+  /** The output that the client has not read yet. */
   readonly output: WaitingBytes
   readonly #memory: ClientMemory
   readonly #exhausted: () => void
@@ -36,7 +36,7 @@ export class ConnectionMemory {
   }
 
   /**
-   * The input is the start of a packet, and waits for the client. If it does not fit, the connection pauses and asks
+   * Charges a partial packet whose rest the client has yet to send. If it does not fit, the connection pauses and asks
    * again, while the budget evicts the stalled clients that hold the memory.
    */
   awaitInput({ heldBytes, arrivedBytes, frameBytes }: FrameBuffer): 'read' | 'pause' | 'close' {
@@ -52,19 +52,19 @@ export class ConnectionMemory {
     return 'read'
   }
 
-  /** The input waits for the server, which reads no more meanwhile. The client is not evicted for it. */
+  /** Charges input that is buffered because the server has paused reading. The client is not evicted for these bytes. */
   parkInput(bytes: number): void {
     this.#partial.resize(0)
     this.#park(bytes)
   }
 
-  /** A packet is complete. */
+  /** Records a complete packet, which releases the buffered input and shows that the client has not stalled. */
   progressed(): void {
     this.parkInput(0)
     this.#kept.progressed()
   }
 
-  /** For aliases, packet ids and lists of retained messages. A negative change releases. */
+  /** Charges lasting state, such as topic aliases, packet ids, links and unsettled deliveries. A negative change releases memory. */
   keep(change: number): void {
     if (this.#isClosed) return
     this.#keptBytes += change

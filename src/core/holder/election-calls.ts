@@ -12,14 +12,14 @@ import { codecOf } from '../../routing/calls/codecs.ts'
 
 export type ElectionRequest = { readonly type: 'read' } | Extract<Step, { type: 'takeRole' | 'yieldRole' }>
 
-/** A broker group's part in the election, after the request. */
+/** The election state of a broker group, after it has applied the request. */
 export interface Standing {
   readonly epoch: number
   readonly isHome: boolean
   readonly hasState: boolean
-  /** Why it cannot be elected. */
+  /** Why the group cannot be elected. */
   readonly obstacle: string | undefined
-  /** The groups that it records. */
+  /** The broker groups in this group's directory. */
   readonly groups: readonly string[]
 }
 
@@ -42,18 +42,18 @@ export const ELECTION: Call<ElectionRequest, Standing> = {
   timeoutMs: 3_000,
 }
 
-/** Call it once per member. */
+/** Serves `ELECTION`. Call it once per member. */
 export function serveElection(calls: Calls, broker: Broker): void {
   calls.serve(ELECTION, async (request) => {
     await readBarrier(broker.log)
-    // A group below the level has nothing to yield.
+    // A group below `MQTT_LEVEL` cannot be the home group, so it has no role to yield.
     if (request.type !== 'read' && broker.machine.level >= MQTT_LEVEL)
       await proposeSteps(broker.log, [request])
     return standingOf(broker)
   })
 }
 
-/** A restored group may have been replaced since its backup. */
+/** Whether this group acts as the home group. A restored group must rejoin first, as another may have been elected since. */
 export function servesAsHome({ machine, brokerGroups }: Broker): boolean {
   return isHomeGroup(machine) && brokerGroups.rejoinReason === undefined
 }

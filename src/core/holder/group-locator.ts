@@ -6,7 +6,7 @@ import { hasHomeState } from '../../broker/machine/lease/home-group.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import { ELECTION, type ElectionRequest, servesAsHome, type Standing } from './election-calls.ts'
 
-/** A failed search answers for this long, so that the retries of callers do not flood the other groups. */
+/** The failure of a search is cached for this long, so that the retries of callers do not flood the other groups. */
 const FAILURE_MS = 250
 
 export interface GroupLocatorOptions {
@@ -26,7 +26,10 @@ export class GroupLocator {
     this.#options = options
   }
 
-  /** Runs a call that any other group refuses, with the last known home group. Throws NO_LEADER if there is none or it has changed. */
+  /**
+   * Runs a call at the last known home group. Rule: every other group refuses the call with WRONG_BROKER_GROUP. Throws
+   * NO_LEADER if there is no home group or it has changed.
+   */
   async atKnown<Reply>(call: (group: string) => Promise<Reply>): Promise<Reply> {
     try {
       return await call(this.#current() ?? (await this.find()))
@@ -38,8 +41,9 @@ export class GroupLocator {
   }
 
   /**
-   * Runs an administrative call, without an election. Any group would answer it, so the groups are asked anew. State
-   * in this member's own group comes first, so that it can be deleted when it prevents a rejoin or is stranded.
+   * Runs an administrative call at the home group, without an election. A wrong group would not refuse such a call, so the
+   * home group is looked up each time. If this member's own group has MQTT or AMQP state, the call runs there, so that an
+   * operator can delete state that is stranded or prevents a rejoin.
    */
   async at<Reply>(call: (group: string) => Promise<Reply>): Promise<Reply> {
     const { broker, links } = this.#options
@@ -49,7 +53,7 @@ export class GroupLocator {
     return call(best)
   }
 
-  /** Asks the groups, unless that has just failed. Throws NO_LEADER. */
+  /** Finds or elects the home group. Concurrent callers share one search. Throws NO_LEADER. */
   find(): Promise<string> {
     const { clock } = this.#options
     if (this.#search !== undefined && clock.mono() < this.#searchEndsMono) return this.#search
@@ -87,7 +91,7 @@ export class GroupLocator {
     )
     if (yielded.silent.length > 0) throw unavailable(yielded.silent.join('; '))
     for (const [group, standing] of [best, ...yielded.standings]) {
-      // A group that only others record could be the home group.
+      // If the directories differ, a group that this member does not know could be the home group.
       if (standing.groups.join() !== groups.join())
         throw unavailable(`${group} records other groups: finish "cluster join" or "cluster remove"`)
       if (standing.isHome || (standing.hasState && !hasState))
@@ -109,7 +113,7 @@ export class GroupLocator {
     return best
   }
 
-  /** A group whose version has no MQTT cannot be the home group, and is in neither result. */
+  /** Sends the request to each group. A group whose version lacks the call cannot be the home group, and is left out. */
   async #ask(
     groups: readonly string[],
     request: ElectionRequest,
@@ -131,7 +135,7 @@ export class GroupLocator {
   }
 }
 
-/** State counts most, so that none is stranded. */
+/** Ranks a candidate. A group with MQTT or AMQP state ranks highest, because electing another would strand that state. */
 function rankOf({ hasState, isHome, obstacle }: Standing): number {
   return 4 * Number(hasState) + 2 * Number(isHome) + Number(obstacle === undefined)
 }

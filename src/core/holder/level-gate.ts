@@ -18,7 +18,7 @@ export function levelGate(
   neededLevel: number,
   { view, clock, logger }: LevelGateOptions,
 ): () => Promise<string | undefined> {
-  // MQTT 3.1.1 and SASL have no way to give the client the reason.
+  // Refusals are logged, because MQTT 3.1.1 and SASL cannot give the client the reason.
   const refusals = new RefusalLog(clock, logger, `${protocol} client refused: the format level is too low`)
   return async () => {
     const endMono = clock.mono() + LEVEL_WAIT_MS

@@ -1,4 +1,4 @@
-/** Gathers the packets of one connection, so that a turn of the event loop makes one write. Charges what stays unread. */
+/** Gathers the packets of one connection into one write per turn of the event loop, and charges unread output to the budget. */
 import type { Transport, WaitingBytes } from './ports.ts'
 import type { Task, WorkQueue } from './work-queue.ts'
 
@@ -15,7 +15,7 @@ export class Output {
   readonly #charged: WaitingBytes
   #chunks: Uint8Array[] = []
   #bytes = 0
-  /** Both count since the transport became blocked. */
+  /** The bytes and the answers that were written since the transport became blocked. */
   #unreadBytes = 0
   #unreadAnswers = 0
   #isEnded = false
@@ -35,14 +35,14 @@ export class Output {
     return this.#unreadAnswers > UNREAD_ANSWERS_MAX
   }
 
-  /** An answer may acknowledge a write, so it needs no room. One that the client cannot take is dropped. */
+  /** Writes an answer even if memory is exhausted, because it may acknowledge a write. An answer above `packetBytesMax` is dropped. */
   answer(packet: Uint8Array): void {
     if (packet.length > this.packetBytesMax) return
     if (this.#transport.isBlocked) this.#unreadAnswers++
     this.write(packet)
   }
 
-  /** False, without writing, if the member has no memory for it. */
+  /** Writes a message. Returns false, without writing, if the message does not fit the memory budget. */
   publish(head: Uint8Array, payload: Uint8Array): boolean {
     if (!this.#charged.resize(this.#unreadBytes + this.#bytes + head.length + payload.length)) return false
     this.write(head)
@@ -77,7 +77,7 @@ export class Output {
     this.#transport.end(isEvicted && this.#transport.isBlocked)
   }
 
-  /** Needs no room. A large payload is written as it is, so that its subscribers share it. */
+  /** Writes without checking the budget. A large payload is not copied, so that all its subscribers share one buffer. */
   write(chunk: Uint8Array): void {
     if (this.#isEnded) return
     if (chunk.length >= FLUSH_BYTES) this.flush()

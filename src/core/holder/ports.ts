@@ -9,21 +9,21 @@ export type Peer = StreamPeer
 /** The member's budget for the memory of all clients. */
 export interface ClientMemory {
   readonly limitBytes: number
-  /** For bytes that the server itself will release. False if they do not fit. */
+  /** Charges bytes that the server will release without waiting for the client. Returns false if they do not fit. */
   acquire(bytes: number): boolean
   overdraw(bytes: number): void
   release(bytes: number): void
   /** Whether a client that holds this much is not the cause of a shortage. */
   isMinor(bytes: number): boolean
-  /** For bytes that wait for a client. `evict` is called if the client has stalled and the memory is needed. */
+  /** Opens an account for bytes that wait for a client. `evict` is called if the client has stalled and the memory is needed. */
   waiting(evict: () => void): WaitingBytes
 }
 
 export interface WaitingBytes {
   readonly bytes: number
-  /** False if the growth does not fit. */
+  /** Sets the charged total. Returns false, without a change, if the growth does not fit. */
   resize(bytes: number): boolean
   overdraw(bytes: number): void
-  /** The client has not stalled. */
+  /** Restarts the stall timer, because the client has made progress. */
   progressed(): void
 }

@@ -30,11 +30,11 @@ export function storeCalls<Store extends Record<keyof Store, Method<never, unkno
 }
 
 /**
- * Turns calls into the methods of one holder's store. In the own group, this member serves the reads. In another one
- * its leader does, or any connected member while there is none.
+ * Turns calls into the methods of one holder's store. A member of the home group serves its own reads. Other members
+ * read from the home group's leader, or from any connected member of that group while it has no leader.
  */
 export function homeStore(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>) {
-  // Ids and indexes have a meaning only in the group that gave them, so reads follow the last results.
+  // Reads go to the group that answered the last batch, because ids and log indexes are valid only in that group.
   let source: { readonly group?: string } = {}
   return {
     submitting:

@@ -13,7 +13,7 @@ export type ListenerParts = Pick<Core, 'config' | 'overload' | 'access' | 'clock
 
 export interface StreamProtocol<Connection extends StreamReader>
   extends Pick<StreamPortOptions<Connection>, 'webSocket' | 'dismiss'> {
-  /** Its section of the configuration, which also names its connection limit. */
+  /** The key of the protocol's configuration section, which also names its connection limit. */
   readonly name: string
   readonly section: ListenersConfig
   readonly accept: (transport: Transport) => Connection
@@ -21,7 +21,7 @@ export interface StreamProtocol<Connection extends StreamReader>
 
 export class StreamListeners<Connection extends StreamReader> {
   readonly #ports: readonly StreamPort<Connection>[]
-  /** Of the connections that have not begun to authenticate. */
+  /** The admissions of the connections that have not begun to authenticate. */
   readonly #admissions = new WeakMap<Peer, Admission>()
 
   constructor(
@@ -57,7 +57,7 @@ export class StreamListeners<Connection extends StreamReader> {
     )
   }
 
-  /** Call it once per connection. */
+  /** Returns the listener's handle for admitting or refusing this client. Call it once per connection. */
   takeAdmission(peer: Peer): Admission {
     const admission =
       this.#admissions.get(peer) ?? broken('a client comes from a listener, and authenticates once')

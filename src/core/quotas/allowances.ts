@@ -8,7 +8,7 @@ export function divideRate(limit: number, demands: readonly number[]): number[] 
 }
 
 /**
- * Every member may fill all free places, because a small quota cannot be split in advance. If several do so at once, the
+ * Each member may use all free connections, because a small quota cannot be split in advance. If several do so at once, the
  * next division takes the excess back.
  */
 export function divideConnections(limit: number, open: readonly number[]): number[] {

@@ -18,11 +18,11 @@ export const ROUND_MS = 1_000
 export const ASSIGNMENT_MS = 5_000
 
 const AMOUNT = z.number().nonnegative()
-/** A quota that the member has neither used nor refused by is left out. */
+/** A member's use of each quota. A quota without demand and without refusals is left out. */
 const REPORT = z.array(
   z.object({ id: z.string(), used: AMOUNT, demand: AMOUNT, refusals: AMOUNT, isRefusing: z.boolean() }),
 )
-/** A quota that none of the `members` demands is left out. */
+/** One member's allowance of each quota. A quota that no member demands is left out. */
 const ASSIGNMENT = z.object({
   members: z.int().positive(),
   allowances: z.array(z.tuple([z.string(), AMOUNT])),
@@ -58,7 +58,7 @@ const ASSIGN_CALL: Call<Assignment, void> = {
 /** A quota with the sums over the members that answered. */
 export interface GroupUse extends QuotaDefinition {
   readonly used: number
-  /** Since each member started. */
+  /** The requests that the members have refused since they started. */
   readonly refusals: number
   /** Whether a member refused a request in the last minute. */
   readonly isRefusing: boolean
@@ -68,7 +68,7 @@ export interface QuotaExchangeOptions {
   readonly quotas: Quotas
   readonly ownId: number
   readonly members: () => readonly number[]
-  /** 0 if none is known. */
+  /** The id of the leader; 0 if none is known. */
   readonly leaderId: () => number
   readonly calls: Pick<Calls, 'serve' | 'toMember'>
   readonly clock: Clock

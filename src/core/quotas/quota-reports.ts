@@ -32,7 +32,7 @@ export function quotaMetrics(quotas: Quotas, uses: readonly GroupUse[]): Family[
   ]
 }
 
-/** They name no user, because `status` needs less permission than the list of users. */
+/** The warnings name no user, because `status` needs less permission than the list of users. */
 export function quotaWarnings(quotas: Quotas, isAuthenticating: boolean): string[] {
   const warnings: string[] = []
   if (quotas.refusals.isRecent) {

@@ -4,7 +4,7 @@ import type { QuotaKey, SettingScope } from '../../base/attributes/settings.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { divideConnections, divideRate } from './allowances.ts'
 
-/** Each member's token bucket holds the whole quota of this long, whatever the member's allowance is. */
+/** Each member's token bucket holds this much time of the group's whole rate, whatever the member's allowance is. */
 const BURST_MS = 1_000
 /** A rate is averaged over at least this long. */
 const WINDOW_MS_MIN = 500
@@ -58,7 +58,7 @@ export abstract class Quota {
   /** The requests that this member has refused. */
   refusals = 0
   refusedMono = Number.NEGATIVE_INFINITY
-  /** Shared by all refusals, so that a flood costs no stack traces. */
+  /** One error object for all refusals, so that a flood creates no stack traces. */
   #refusal: BrokerError | undefined
 
   constructor(definition: QuotaDefinition) {
@@ -167,7 +167,7 @@ export class RateQuota extends Quota {
 /** A connection counts from its first admitted write until it closes. */
 export class ConnectionQuota extends Quota {
   readonly #watch: (connection: ClientConnection) => void
-  /** In the order of admission. */
+  /** The connections that count against the quota, in the order of admission. */
   readonly #connections = new Set<ClientConnection>()
   #allowance = 0
 

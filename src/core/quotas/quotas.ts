@@ -33,7 +33,7 @@ export interface QuotasOptions {
   readonly logger: Logger
 }
 
-/** What a front end uses. It tests `isAnySet` first, so that it examines no request while there is no quota. */
+/** The part of `Quotas` for front ends. A front end tests `isAnySet` first, so that requests cost nothing without quotas. */
 export type WriteQuotas = Pick<Quotas, 'isAnySet' | 'admit' | 'tryAdmit' | 'pacer'>
 
 export class Quotas {
@@ -41,7 +41,7 @@ export class Quotas {
   readonly pacer: RefusalPacer
   readonly #options: QuotasOptions
   #byId = new Map<string, Quota>()
-  /** By scope and name. */
+  /** The quotas by their scope and by the name of their user, namespace or topic. */
   #bySubject = subjectsOf([])
   #version: number | undefined
   /** The version of the settings, if they have no quota. */
@@ -154,7 +154,7 @@ export class Quotas {
     }
   }
 
-  /** A connection gets one listener, however many quotas count it. A request can be admitted after it has closed. */
+  /** Releases a connection from all quotas when it closes, with one listener. The connection may already be closed. */
   #watch(connection: ClientConnection): void {
     const isOpen = this.#isOpen.get(connection)
     if (isOpen === false) this.#closed(connection)

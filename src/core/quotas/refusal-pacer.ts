@@ -7,7 +7,7 @@ import type { Clock } from '../../base/ports.ts'
 export const DELAY_MS_MAX = 100
 /** A call with less time left is refused at once, so that its client sees a refusal and not a timeout. */
 export const REMAINING_MS_MIN = 1_000
-/** A quarter of the calls that one connection may have open, so that its other calls always have room. */
+/** The most delayed refusals: a quarter of the calls that one connection may have open, so that its other calls have room. */
 export const DELAYED_MAX = 512
 /** A delayed request still counts against the memory budget that all clients share. */
 export const DELAYED_BYTES_MAX = 1024 * 1024

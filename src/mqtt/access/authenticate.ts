@@ -1,4 +1,4 @@
-/** Who an MQTT client is: the user of its password, or a device that its certificate names. */
+/** Authenticates an MQTT client by its password, or as the device that its certificate names. */
 import { mqttCredentials } from '../../auth/mqtt-password.ts'
 import { Principal } from '../../auth/principal.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
@@ -9,7 +9,7 @@ import type { Peer } from '../../core/holder/ports.ts'
 import type { Authenticate } from '../session/ports.ts'
 import { ClientPermissions, type PermissionsContext } from './client-permissions.ts'
 
-/** A part of `Core`. */
+/** The parts of `Core` that authentication needs. */
 export interface AuthenticatorOptions extends PermissionsContext {
   readonly config: { readonly mqtt?: Pick<MqttConfig, 'certificateUser'> | undefined }
 }

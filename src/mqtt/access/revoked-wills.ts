@@ -1,6 +1,6 @@
 /**
- * The leader marks the wills that their users may not publish, and clears the mark when the permission returns. A will can
- * outlast its connection, which checks it too: for its delay, or because its member has died.
+ * The leader marks the wills that their users may not publish, and clears the mark when the permission returns. A
+ * connection checks its will when it ends, but that check misses a delayed will and the wills of a member that has died.
  */
 import { ITEM_UNITS, jobOwner } from '../../base/scheduler.ts'
 import { onMqtt } from '../../auth/permission.ts'
@@ -20,7 +20,7 @@ export interface RevokedWillsOptions extends Pick<Core, 'access' | 'clock' | 'lo
   readonly broker: Pick<Broker, 'log' | 'machine' | 'scheduler'>
 }
 
-/** It may run on every member. It checks each new will, and all wills after a change of the users or the leader. */
+/** The job acts only on the leader. It checks each new will, and all wills after a change of the users or the leader. */
 export function revokedWillsJob(options: RevokedWillsOptions): LeaderJob {
   const { access, broker, clock, logger } = options
   let checked: { readonly generation: number; readonly mode: string; readonly lastId: number } | undefined

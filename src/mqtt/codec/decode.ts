@@ -43,7 +43,7 @@ const OF_CONNECT: readonly PropertyName[] = [
   'authenticationData',
 ]
 const RETAIN_HANDLING = ['always', 'ifNew', 'never'] as const
-/** These have the reserved flags 0010, and all others but PUBLISH have 0000. */
+/** The packet types whose reserved flags are 0010. All other types except PUBLISH have 0000. */
 const FLAGGED: readonly number[] = [PACKET.pubrel, PACKET.subscribe, PACKET.unsubscribe]
 
 /** `first` is the packet's first byte, and `body` what follows its length. Throws only `ProtocolFault`. */
@@ -143,7 +143,7 @@ function readConnect(from: Reader): ConnectPacket {
     will: ofWill && contentOf(readText(from), qosOf((flags >> 3) & 3), has(0x20), ofWill, readBinary(from)),
     willDelaySeconds: ofWill?.values.willDelay ?? 0,
     userName: has(0x80) ? readText(from) : undefined,
-    // A copy, because it may be kept for as long as the connection.
+    // The password is copied, because a view would keep the input buffer alive for as long as the connection.
     password: has(0x40) ? new Uint8Array(readBinary(from)) : undefined,
   }
 }
@@ -178,7 +178,7 @@ function contentOf(
   }
 }
 
-/** The code and the properties may be left out. */
+/** An acknowledgement may omit its reason code and its properties. */
 function readAck(type: AckPacket['type'], from: Reader, version: Version): AckPacket {
   const packetId = readPacketId(from)
   const code = version === 5 && from.left > 0 ? from.uint8() : 0

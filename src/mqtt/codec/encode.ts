@@ -11,7 +11,7 @@ import type { Qos } from '../../broker/machine/mqtt/operations.ts'
 import { type AckPacket, type ConnectPacket, type Fault, PACKET, REASON, type Reason } from './packets.ts'
 import { PROPERTY } from './properties.ts'
 
-/** The largest payload, name and properties, and the fields around them. */
+/** The largest packet: a payload, a topic name and properties at their limits, plus the fixed fields. */
 export const PACKET_BYTES_MAX = MESSAGE_BODY_BYTES_MAX + MQTT_NAME_BYTES_MAX + MQTT_PROPERTIES_BYTES_MAX + 16
 export const PINGRESP = Uint8Array.of(PACKET.pingresp << 4, 0)
 const SUBACK_FAILURE = 0x80
@@ -48,12 +48,12 @@ export interface Accepted {
   readonly isResumed: boolean
   readonly aliasesMax: number
   readonly assignedClientId: string | undefined
-  /** Given if it differs from the client's. */
+  /** The granted session expiry, if it differs from what the client requested. */
   readonly sessionExpirySeconds: number | undefined
 }
 
 export interface OutgoingPublish {
-  /** UTF-8. */
+  /** The topic name in UTF-8. */
   readonly name: Uint8Array
   readonly qos: Qos
   readonly isRetained: boolean
@@ -79,7 +79,7 @@ export function encodeConnack({ version }: Dialect, accepted: Accepted): Uint8Ar
   return framed(PACKET.connack << 4, body.varint(properties.length).raw(properties.done()))
 }
 
-/** `undefined` if the client is told nothing. */
+/** Encodes a CONNACK that refuses the client. Returns `undefined` where MQTT 3.1.1 requires a close without a CONNACK. */
 export function encodeConnectRefusal(dialect: Dialect, { reason, text }: Fault): Uint8Array | undefined {
   const first = PACKET.connack << 4
   if (dialect.version === 5)
@@ -87,13 +87,13 @@ export function encodeConnectRefusal(dialect: Dialect, { reason, text }: Fault):
   return INVALID_CONNECT.includes(reason) ? undefined : Uint8Array.of(first, 2, 0, RETURN_CODES[reason] ?? 3)
 }
 
-/** `undefined` for MQTT 3.1.1, whose servers only close. */
+/** Returns `undefined` for MQTT 3.1.1, in which a server sends no DISCONNECT. */
 export function encodeDisconnect(dialect: Dialect, { reason, text }: Fault): Uint8Array | undefined {
   if (dialect.version === 4) return undefined
   return withText(dialect, PACKET.disconnect << 4, [REASON[IN_DISCONNECT[reason] ?? reason]], text, [])
 }
 
-/** MQTT 3.1.1 cannot express a fault. */
+/** `fault` is ignored for MQTT 3.1.1, whose acknowledgements have no reason code. */
 export function encodeAck(
   dialect: Dialect,
   type: AckPacket['type'],
@@ -124,7 +124,7 @@ export function encodeFilterAck(
   return withText(dialect, first, [packetId >> 8, packetId], text, codes)
 }
 
-/** Everything before the payload. */
+/** Encodes a PUBLISH up to its payload, which the caller writes separately. */
 export function encodePublishHead({ version }: Dialect, publish: OutgoingPublish): Uint8Array {
   const { name, qos, identifier, expirySeconds, properties } = publish
   const propertyBytes =

@@ -2,7 +2,7 @@
 import { FrameBuffer } from '../../base/memory/frame-buffer.ts'
 import { ProtocolFault } from './packets.ts'
 
-/** The first byte and a length of four. */
+/** The largest fixed header: the type byte and four bytes of Remaining Length. */
 const HEAD_BYTES_MAX = 5
 const PACKET_BYTES_MIN = 2
 

@@ -72,7 +72,7 @@ export class ProtocolFault extends Error implements Fault {
 
 /** The content of a PUBLISH or a will. Its bytes are views of the packet. */
 export interface Content {
-  /** Empty if an alias stands for it. */
+  /** The topic name; empty if a topic alias replaces it. */
   readonly name: string
   readonly qos: Qos
   readonly isRetained: boolean
@@ -128,7 +128,7 @@ export interface RequestedFilter {
 export interface SubscribePacket {
   readonly type: 'subscribe'
   readonly packetId: number
-  /** 0 for none. */
+  /** The Subscription Identifier; 0 if the packet has none. */
   readonly identifier: number
   readonly filters: readonly RequestedFilter[]
 }

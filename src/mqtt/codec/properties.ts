@@ -1,4 +1,4 @@
-/** The data types of MQTT (5.0, section 1.5) and its properties (section 2.2.2). Readers throw `BytesError` too. Pure. */
+/** The data types of MQTT (5.0, section 1.5) and its properties (section 2.2.2). Readers throw `ProtocolFault` or `BytesError`. Pure. */
 import { Reader, Writer } from '../../base/bytes.ts'
 import { MQTT_PROPERTIES_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { UserProperty } from '../../broker/message/mqtt-message.ts'
@@ -57,7 +57,7 @@ const READERS = {
 
 export type PropertyName = keyof typeof READERS
 
-/** These concern one connection, or change on the way. */
+/** The properties that subscribers do not get unchanged, because they concern one connection or change with time. */
 const NOT_PASSED_ON: readonly PropertyName[] = ['messageExpiry', 'topicAlias', 'willDelay']
 const NAMES = new Map<number, PropertyName>(
   (Object.keys(READERS) as PropertyName[]).map((name) => [PROPERTY[name], name]),
@@ -66,7 +66,7 @@ const NAMES = new Map<number, PropertyName>(
 export interface Properties {
   readonly values: { readonly [Name in PropertyName]?: ReturnType<(typeof READERS)[Name]> }
   readonly user: readonly UserProperty[]
-  /** In wire form and in their order. */
+  /** The properties that subscribers get unchanged, in wire form and in their original order. */
   readonly passedOn: Uint8Array
 }
 

@@ -24,7 +24,7 @@ export const RELAY: Call<RelayBatch, object> = {
   timeoutMs: 10_000,
 }
 
-/** Call it once per member. */
+/** Serves `RELAY`. Call it once per member. */
 export function serveRelay(calls: Calls, broker: Broker): void {
   calls.serve(RELAY, (batch) => takeRelayed(broker, batch))
 }

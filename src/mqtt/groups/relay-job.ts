@@ -1,6 +1,6 @@
 /**
  * The leader's job for MQTT between broker groups. It relays the group's relay queue to the home group, one batch at a
- * time, and has its group elected if that has MQTT or AMQP state, as after a join or a rejoin.
+ * time, and starts an election if its group has MQTT or AMQP state but is not the home group, as after a join or a rejoin.
  */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -16,7 +16,7 @@ import type { GroupLocator, GroupLocatorOptions } from '../../core/holder/group-
 
 const ROUND_EVERY_MS = 500
 const BATCH_MESSAGES_MAX = 1_024
-/** Only a batch of one message is larger. */
+/** A batch exceeds this size only if it consists of a single message. */
 const BATCH_BYTES_MAX = 1024 * 1024
 
 export class RelayJob {

@@ -36,7 +36,7 @@ export const CONNECT_BYTES_MAX = 128 * 1024
 export const CONNECT_MS_MAX = 10_000
 /** For this long, a CONNECT is served even if its client has closed its side and sent nothing else. */
 const ABANDONED_MS = 1_000
-/** The leader checks a will that is due this much later (`revoked-wills.ts`), and its permission can return meanwhile. */
+/** A will with at least this delay is left for the leader to check (`revoked-wills.ts`), as a missing permission may return. */
 const LATE_WILL_MS = 5_000
 const KEEP_ALIVE_FACTOR = 1.5
 
@@ -52,7 +52,7 @@ const SILENT: Fault = {
 const NO_MEMORY: Fault = { reason: 'busy', text: 'the memory for clients (clients.memoryBytes) is exhausted' }
 
 type Ending = Pick<Close, 'discardsWill' | 'sessionExpiryMs'>
-/** Every end but a DISCONNECT. */
+/** How a connection ends without a DISCONNECT: the will and the session expiry stay in force. */
 const ABRUPT: Ending = { discardsWill: false, sessionExpiryMs: undefined }
 
 export class Connection implements HeldConnection<Fault> {
@@ -66,15 +66,15 @@ export class Connection implements HeldConnection<Fault> {
   #state: 'new' | 'connecting' | 'open' | 'ending' | 'closed' = 'new'
   /** `undefined` until a CONNECT has arrived. */
   #dialect: Dialect | undefined
-  /** Set from the result of its `connect` until its `close` is submitted. */
+  /** Set while the connection exists in the log: from the result of `connect` until `close` is submitted. */
   #established: Established | undefined
-  /** Set from the CONNACK on. */
+  /** `undefined` until the server has accepted the client with a CONNACK. */
   #session: Session | undefined
-  /** Why it is `ending`, or why it will be as soon as it is open. */
+  /** Why the connection is `ending`, or why it must end as soon as it is open. */
   #cause: Cause | undefined
   #clientId = ''
   #isPaused = false
-  /** The client has closed its side. What it sent before is still handled. */
+  /** The client has closed its side of the transport. The input that arrived earlier is still handled. */
   #isInputEnded = false
   #silenceMsMax = CONNECT_MS_MAX
   #heardMono: number
@@ -123,7 +123,10 @@ export class Connection implements HeldConnection<Fault> {
     this.#abort(fault)
   }
 
-  /** Packets that came with the CONNECT are handled first: they may end with a DISCONNECT, which discards the will. */
+  /**
+   * Ends the connection for a takeover or an operator. Packets that came with the CONNECT are handled first, because they
+   * may end with a DISCONNECT, which discards the will.
+   */
   evict(eviction: Eviction): void {
     if (eviction === 'none') return
     const fault = eviction === 'operator' ? OPERATOR : FAULTS.ended
@@ -140,7 +143,7 @@ export class Connection implements HeldConnection<Fault> {
     const now = this.#shared.clock.mono()
     const isOpen = this.#state === 'open'
     if (this.#isAbandoned && now - this.#heardMono > ABANDONED_MS) return this.#close('lost')
-    // The client may have sent packets that the server has chosen not to read.
+    // While the server pauses reading, the client does not count as idle, unless it caused the pause by not reading.
     if (isOpen && this.#isPaused && !this.#output.isCongested) this.#heardMono = now
     if (now - this.#heardMono > this.#silenceMsMax) return this.end(isOpen ? SILENT : NOT_ESTABLISHED)
     this.#session?.review()
@@ -151,7 +154,10 @@ export class Connection implements HeldConnection<Fault> {
     return this.#state === 'ending' || this.#state === 'closed'
   }
 
-  /** Its client may be connected elsewhere by now, and would lose that connection to this CONNECT. */
+  /**
+   * Whether the client gave up while its CONNECT was pending. The client may have reconnected elsewhere, and this CONNECT
+   * would take that session over.
+   */
   get #isAbandoned(): boolean {
     const isWaiting = this.#state === 'connecting' && this.#established === undefined
     return isWaiting && this.#isInputEnded && this.#frames.heldBytes === 0
@@ -272,7 +278,7 @@ export class Connection implements HeldConnection<Fault> {
     else if (this.#isPaused) this.#shared.work.add(this.#read)
   }
 
-  /** The `close` follows the requests in the log at once. The transport stays open until they have their answers. */
+  /** Submits the `close` to the log at once, behind the pending requests. The transport stays open until they are answered. */
   #finish(cause: Cause, ending: Ending): void {
     assert(!this.#isOver, 'a connection begins to end once')
     this.#state = 'ending'
@@ -283,14 +289,14 @@ export class Connection implements HeldConnection<Fault> {
     this.#answered()
   }
 
-  /** Closes without the outstanding answers. */
+  /** Closes the connection without answering its pending requests. */
   #abort(fault: Fault): void {
     if (this.#state === 'closed') return
     this.#leave(ABRUPT)
     this.#close(this.#state === 'ending' && typeof this.#cause === 'string' ? this.#cause : fault)
   }
 
-  /** Ends the connection in the log. Without `ending`, the log is not told. */
+  /** Releases the session and submits the `close`. Without `ending` nothing is submitted, because the lease is lost. */
   #leave(ending: Ending | undefined): void {
     if (this.#established === undefined) return
     const { stream, byId } = this.#shared
@@ -324,7 +330,10 @@ export class Connection implements HeldConnection<Fault> {
   }
 }
 
-/** A denied will is kept only if it is due late and the client's credentials still hold, which the leader cannot check. */
+/**
+ * Whether to discard a will that its user may not publish. Such a will is left to the leader only if its delay is long and
+ * the client's credentials are still valid, because the leader cannot check credentials.
+ */
 function mustDiscardWill(
   { will, willDueMs, permissions }: Established,
   { sessionExpiryMs = willDueMs }: Ending,

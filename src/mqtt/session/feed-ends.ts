@@ -1,6 +1,6 @@
 /**
- * The end of each feed that a connection of this member reads, and who waits for it to grow. All ends belong to one entry
- * of the log, so a connection that merges several feeds never sees a later message before an earlier one.
+ * The end of each feed that a connection of this member reads, and the tasks to wake when it grows. All ends reflect the
+ * same log index, so a connection that merges several feeds never sees a later message before an earlier one.
  */
 import type { Task, WorkQueue } from '../../core/holder/work-queue.ts'
 
@@ -18,7 +18,7 @@ export class FeedEnds {
     this.#work = work
   }
 
-  /** Changes are noted only from now on, so the caller must then read the end that the feed already has. */
+  /** Wakes `reader` whenever the feed grows from now on. The caller must then read the feed's current end from the store. */
   watch(id: number, reader: Task): Feed {
     const feed = this.#feeds.get(id) ?? { id, end: 0, readers: new Set() }
     this.#feeds.set(id, feed)

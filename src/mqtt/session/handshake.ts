@@ -18,7 +18,7 @@ import { FAULTS } from './refusals.ts'
 import type { Requests } from './requests.ts'
 import type { Shared } from './shared.ts'
 
-/** How long a takeover waits for the other connection to close, and how often it asks. */
+/** How long a takeover waits for the other connection to close, and how often the `connect` is retried meanwhile. */
 export const TAKEOVER_MS_MAX = 1_000
 const TAKEOVER_POLL_MS = 25
 
@@ -26,11 +26,11 @@ const TAKEOVER_POLL_MS = 25
 export interface Established extends Accepted {
   readonly connection: number
   readonly clientId: string
-  /** The receiver must close them. */
+  /** The connection owns these permissions and must close them. */
   readonly permissions: Permissions
   /** The session outlives the connection. */
   readonly isPersistent: boolean
-  /** The name of the will. */
+  /** The topic name of the will. */
   readonly will: string | undefined
   /** The time from the end of the connection until the will is due. */
   readonly willDueMs: number
@@ -40,7 +40,7 @@ export interface HandshakeHost {
   readonly shared: Shared
   readonly peer: Peer
   readonly requests: Requests
-  /** Called with the result itself, so that a connection that has closed meanwhile is ended in the next batch. */
+  /** Called synchronously with the log's result, so that a connection that has closed meanwhile is ended in the next batch. */
   readonly established: (established: Established) => void
 }
 
@@ -103,7 +103,7 @@ async function takeSession(
     if (result.type !== 'refused') return
     const { reason, text } = FAULTS[result.refusal]
     if (result.refusal !== 'inUse') throw new ProtocolFault(reason, text)
-    // The first result can have waited for an election, during which the other connection could not close either.
+    // The wait starts at the first refusal, because an election before it also kept the other connection from closing.
     forceMono = Math.min(forceMono, clock.mono() + TAKEOVER_MS_MAX)
     await new Promise<void>((resolve) => clock.timer(TAKEOVER_POLL_MS, resolve))
   }

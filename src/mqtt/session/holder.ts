@@ -12,7 +12,7 @@ import type { Transport } from '../../core/holder/ports.ts'
 import type { Authenticate } from './ports.ts'
 import type { Counters, Shared } from './shared.ts'
 
-/** With more connections than this, the interval of their progress grows instead of the log's load. */
+/** The limit on progress reports per tick. With more connections, each reports less often, and the load on the log stays bounded. */
 const REPORTS_PER_TICK_MAX = 1_024
 const RETRY_MS = 100
 
@@ -93,7 +93,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
     return { index: Math.max(this.#shared.stream.index, this.#watchedIndex) }
   }
 
-  /** Follows the changes for as long as there are connections. */
+  /** Follows the store's changes for as long as this member has connections in the log. */
   async #watch(store: MqttStore): Promise<void> {
     const { aborter } = this
     if (this.#watching === aborter) return
@@ -117,7 +117,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
     if (!isComplete) for (const connection of byId.values()) connection.refresh()
   }
 
-  /** Rejects only when the incarnation is lost. */
+  /** Repeats a read until it succeeds. Rejects only when the incarnation is lost. */
   async #retried<Value>(read: (signal: Aborter) => Promise<Value>): Promise<Value> {
     const { aborter } = this
     for (;;) {

@@ -15,14 +15,14 @@ import type { SessionHost } from './session-host.ts'
 /** The estimated memory of a receipt, and of a character of an alias. */
 const RECEIPT_BYTES = 96
 const CHARACTER_BYTES = 2
-/** An expiry of 0 leaves the time to reach the connected subscribers. They get it rounded to 0 again. */
+/** A message expiry of 0 is stored as this time, so that the message reaches connected subscribers. They see it rounded to 0. */
 const EXPIRY_MS_MIN = 499
 
 /** A packet id of QoS 2, from the arrival of its PUBLISH to that of its PUBREL. */
 interface Receipt {
   /** The PUBLISH came on this connection, so it counts against the server's Receive Maximum. */
   readonly isCounted: boolean
-  /** See `StoredReceipt`. */
+  /** A hash of the message, which tells a repeat from a new message with the same packet id. See `StoredReceipt`. */
   readonly fingerprint: number | undefined
   /** Set when the PUBLISH is refused. */
   fault: Fault | undefined
@@ -94,7 +94,7 @@ export class Inbox {
     else requests.after(done)
   }
 
-  /** A repeat gets the answer of its original, whatever the permissions and quotas are by now. */
+  /** Answers a repeated PUBLISH of QoS 2 like its original, whatever the permissions and quotas are by now. */
   #repeated(packetId: number, original: Receipt, fingerprint: number): void {
     const { requests, connection } = this.#host
     const answer = (): void => this.#answer(2, packetId, original.fault)
@@ -113,7 +113,10 @@ export class Inbox {
     this.#answer(qos, packetId, fault)
   }
 
-  /** If a refusal ends the connection, no later publish is stored, so the client sends them again in order. */
+  /**
+   * Answers a PUBLISH. A refusal that no acknowledgement can carry ends the connection. No later publish is then stored,
+   * so the client's resends keep their order.
+   */
   #answer(qos: Qos, packetId: number, fault: Fault | undefined): void {
     const { output, dialect, abort } = this.#host
     if (fault !== undefined && !this.#canRefuse(qos)) abort(fault)
@@ -170,7 +173,7 @@ export class Inbox {
 }
 
 /**
- * A device that restarts forgets its open exchanges and uses their packet ids again, possibly for an equal reading. Only a
+ * A device that restarts forgets its open exchanges and uses their packet ids again, possibly for an equal payload. Only a
  * client that remembers the PUBLISH sets DUP (MQTT 5.0, 3.3.1.1), and no client restarts within a connection.
  */
 function isRepeat(receipt: Receipt, { isDuplicate }: PublishPacket, fingerprint: number): boolean {

@@ -13,10 +13,10 @@ const CACHE_BYTES_MAX = 8 * 1024 * 1024
 /** The estimated memory of a message besides its payload. */
 const MESSAGE_BYTES = 512
 const PAGE_MS = 2_000
-/** At a high rate each page has few messages, and a lookup visits the pages of its feed. */
+/** The limit on the pages of one feed, because a lookup scans them all and a busy feed yields many small pages. */
 const FEED_PAGES_MAX = 64
 const READS_MAX = 32
-/** A page ends with the message that takes it beyond 256 KiB. Its size is known only after the read. */
+/** The memory reserved for a read until its size is known. A page ends with the message that takes it beyond 256 KiB. */
 const PAGE_BYTES_MAX = PACKET_BYTES_MAX + 512 * 1024
 /** Reads and the pages that their waiters have not seen take at most this share of the memory for clients. */
 const READS_SHARE = 1 / 4
@@ -28,13 +28,13 @@ export interface CachedMessage {
   readonly expiresMono: number | undefined
 }
 
-/** The feed has no message from the requested offset up to this one. */
+/** The feed has no message from the requested offset up to `end`. */
 export interface Gap {
   readonly end: number
 }
 
 export interface MessageCacheOptions {
-  /** `undefined` if it failed. */
+  /** Reads a page from the store. Resolves to `undefined` if the read failed. */
   readonly read: (feed: number, offset: number) => Promise<FeedPage | undefined>
   readonly clientBytesMax: number
   readonly work: WorkQueue
@@ -50,7 +50,7 @@ interface Page {
   readonly messages: readonly (CachedMessage | undefined)[]
   readonly bytes: number
   readonly readMono: number
-  /** Its waiters have not run yet. */
+  /** The page cannot be dropped, because the tasks that waited for it have not run yet. */
   isPinned: boolean
 }
 
@@ -64,12 +64,12 @@ interface Read {
 export class MessageCache {
   readonly #options: MessageCacheOptions
   readonly #byFeed = new Map<number, Page[]>()
-  /** The oldest first. */
+  /** The pages of all feeds, oldest first. */
   readonly #pages = new Set<Page>()
   #bytes = 0
   readonly #reads = new Map<string, Read>()
   readonly #queued = new Set<Read>()
-  /** Both count a read until its waiters have run. */
+  /** The number and the memory of the reads in progress. A read counts until its waiters have run. */
   #reading = 0
   #readingBytes = 0
 
@@ -77,7 +77,10 @@ export class MessageCache {
     this.#options = options
   }
 
-  /** Rule: the offset is before the end of the feed. If the result is `undefined`, `waiter` runs to ask again. */
+  /**
+   * Returns the cached message, or else `undefined`, starts a read and runs `waiter` when that read has ended. Rule: the
+   * offset is before the end of the feed.
+   */
   get(feed: number, offset: number, waiter: Task): CachedMessage | Gap | undefined {
     return this.#get(feed, offset, false, waiter)
   }
@@ -107,7 +110,7 @@ export class MessageCache {
     return this.#pages.size + this.#reading === 0
   }
 
-  /** After a restore, ids and offsets can mean other messages. */
+  /** Drops all pages when the lease is lost, because after a restore the same ids and offsets can name other messages. */
   clear(): void {
     this.#byFeed.clear()
     this.#pages.clear()
@@ -145,13 +148,13 @@ export class MessageCache {
   async #read({ feed, offset, isRetained, waiters }: Read): Promise<void> {
     const { read, work, clock } = this.#options
     const found = await read(feed, offset)
-    // A queue that ends too early was read on a member that lags, or belongs to a subscription that is ending.
+    // A feed that ends at or before the offset is read again: the member that answered lags, or the subscription is ending.
     const page = found && (found.end > offset || isRetained) ? this.#add(feed, offset, found) : undefined
     const wake = (): void => {
       this.#reads.delete(`${feed}:${offset}`)
       for (const waiter of waiters) work.add(waiter)
     }
-    // Only its own waiters wait for the retry. Other feeds get its turn at once.
+    // A failed read delays only its own waiters. Its slot is free for other feeds at once.
     if (page === undefined) clock.timer(RETRY_MS, wake)
     else wake()
     const pageBytes = page?.bytes ?? 0

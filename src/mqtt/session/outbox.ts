@@ -20,7 +20,7 @@ export class Outbox {
   readonly #readers = new Map<string, SubscriptionReader>()
   readonly #progress: Progress
   readonly #window: SendWindow
-  /** It lacked a permission or memory, and tries again in the next `review`. */
+  /** Delivery stopped for lack of a permission or of memory, and is tried again in the next `review`. */
   #isDeferred = false
   #isClosed = false
 
@@ -40,7 +40,7 @@ export class Outbox {
     return this.#window.size
   }
 
-  /** The members of shares that were suspended or resumed, and whose shares have not been told. */
+  /** The shared subscriptions whose suspension or resumption has not been submitted to the log. */
   get unreportedMembers(): SubscriptionReader[] {
     return [...this.#readers.values()].filter(
       (one) => one.isShared && one.isSuspended !== one.isSuspendedInLog,
@@ -52,12 +52,12 @@ export class Outbox {
     for (const [text, reader] of this.#readers)
       reader.isSuspended = this.#host.permissions.subscribeFault(text) !== undefined
     this.#window.followSuspensions()
-    // A share passes on what was not reported as finished.
+    // Progress is reported before the suspension, because the share reassigns every message that the log has as unfinished.
     if (this.unreportedMembers.length > 0) this.#progress.report()
     this.wake()
   }
 
-  /** The unfinished deliveries of an earlier connection go first. Call it after `subscribed`. */
+  /** Queues the unfinished deliveries of an earlier connection ahead of new messages. Call it after `subscribed`. */
   resume(deliveries: readonly Delivery[], level: number): void {
     this.#window.unfinishedMax = unfinishedMaxAt(level)
     const readers = new Map(Array.from(this.#readers.values(), (reader) => [reader.id, reader]))
@@ -65,7 +65,7 @@ export class Outbox {
     if (deliveries.length > 0) this.wake()
   }
 
-  /** Pass the end of its feed to `reached` afterwards. */
+  /** Adds or replaces a subscription. The caller must then pass the current end of its feed to `reached`. */
   subscribed(subscription: StoredSubscription): void {
     if (this.#isClosed) return
     const known = this.#readers.get(subscription.text)
@@ -73,7 +73,7 @@ export class Outbox {
     else this.#readers.set(subscription.text, new SubscriptionReader(subscription, this.#host, this.#pump))
   }
 
-  /** Notes the ends of the feeds. */
+  /** Records the end of each subscription's feed, as read from the stored session. */
   reached(subscriptions: readonly StoredSubscription[]): void {
     for (const subscription of subscriptions) this.#readers.get(subscription.text)?.reached(subscription)
     this.wake()
@@ -98,7 +98,7 @@ export class Outbox {
     this.#host.shared.work.add(this.#pump)
   }
 
-  /** Call it each second. */
+  /** Retries deferred deliveries and schedules overdue progress reports. Call it each second. */
   review(): void {
     if (this.#isDeferred) this.wake()
     this.#progress.review()
@@ -132,7 +132,7 @@ export class Outbox {
     this.wake()
   }
 
-  /** False if the window has no message that can be sent now. */
+  /** Sends or skips the next message of the window. Returns false if no message can be sent now. */
   #sendNext(): boolean {
     const outgoing = this.#window.next
     if (outgoing === undefined) return false
@@ -191,7 +191,7 @@ export class Outbox {
     return true
   }
 
-  /** `undefined` if no subscription has a message, or one does not know its next yet. */
+  /** The subscription whose next message is the oldest; `undefined` if none has a message, or a next message is still being read. */
   #earliestReader(): SubscriptionReader | undefined {
     let earliest: SubscriptionReader | undefined
     let earliestOrder = 0

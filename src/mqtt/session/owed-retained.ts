@@ -7,7 +7,7 @@ import type { Task } from '../../core/holder/work-queue.ts'
 
 /** Retained messages are read one by one, so this many are requested ahead. */
 const READ_AHEAD = 8
-/** Further ids are listed again when these have been sent. */
+/** The most ids that one request lists. The next ids are requested when these messages have been sent. */
 const LISTED_MAX = 16_384
 const ID_BYTES = 8
 
@@ -32,7 +32,7 @@ export class OwedRetained {
     return this.start >= this.end
   }
 
-  /** A new SUBSCRIBE has a new end, and starts over. */
+  /** Sets the range of owed ids. A different end means a new SUBSCRIBE, which sends the retained messages from the start again. */
   owe({ retainedStart, retainedEnd }: Pick<Cursor, 'retainedStart' | 'retainedEnd'>): void {
     if (retainedEnd === this.end) return
     this.start = retainedStart
@@ -41,7 +41,7 @@ export class OwedRetained {
     this.#hold([], 0)
   }
 
-  /** The message with the id `start`. If it is `undefined`, the connection is woken to ask again. */
+  /** The message with the id `start`; `undefined` while it is being read, after which the connection is woken. */
   peek(): CachedMessage | Gap | undefined {
     if (this.#ids.length === 0) {
       this.#list()

@@ -9,15 +9,18 @@ export type Authenticate = (
   peer: Peer,
 ) => Promise<Permissions | Fault>
 
-/** What one client may do, under the users and quotas of the moment. Each check returns why it may not. */
+/** What one client may do under the current users and quotas. Each check returns a fault, or `undefined` if it passes. */
 export interface Permissions {
   /** The owner of the session; empty without access control. */
   readonly user: string
-  /** The member may have missed a revocation, or the user is being paced. Meanwhile nothing is read or delivered. */
+  /**
+   * True while the member may have missed a revocation, or the user exceeds its request rate. The connection then reads
+   * and delivers nothing.
+   */
   readonly isSuspended: boolean
   /** Charges the estimated size of a request to the rate of a user who has neither Pub nor Sub. */
   pace(bytes: number): void
-  /** Also charges the quotas. */
+  /** Checks the permission for one PUBLISH, and charges the quotas. */
   admit(name: string, content: Content): Fault | undefined
   willFault(name: string): Fault | undefined
   /** `text` may start with `$share/`. */

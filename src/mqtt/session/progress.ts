@@ -2,7 +2,7 @@
  * Reports to the log what one connection has sent and what its client has acknowledged.
  *
  * Most reports are periodic, so after a crash the latest messages of QoS 1 are sent again. A report is urgent if a packet
- * of QoS 2 waits for it, or a share, which assigns more only after a report.
+ * of QoS 2 waits for it, or if it concerns a shared subscription, which is assigned more messages only after a report.
  */
 import { assert } from '../../base/assert.ts'
 import type { Delivery, Result } from '../../broker/machine/mqtt/operations.ts'
@@ -10,7 +10,7 @@ import type { SubscriptionReader } from './reader.ts'
 import type { SessionHost } from './session-host.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
 
-/** The interval of reports that only let queues be trimmed. */
+/** The interval for reporting cursors that no redelivery depends on. Such reports only let the store trim its queues. */
 const TRIM_REPORT_MS = 10_000
 /** The estimated size of a delivery or a cursor in a batch. */
 const ITEM_BYTES = 16
@@ -40,7 +40,7 @@ export class Progress {
     this.#reportedMono = host.shared.clock.mono()
   }
 
-  /** The log already has the delivery. */
+  /** Records a delivery of an earlier connection, which the log already has. */
   resumed({ packetId }: Delivery): void {
     this.#reported.add(packetId)
   }
@@ -57,7 +57,7 @@ export class Progress {
     this.#isUrgent ||= isUrgent
   }
 
-  /** Reports now, at the holder's next tick or not at all. It waits for the result of an earlier report. */
+  /** Reports urgent progress now, and other progress at the holder's next tick. Does nothing while a report is in flight. */
   schedule(): void {
     if (this.#reporting > 0) return
     if (this.#isUrgent || this.#someMoved(({ isShared }) => isShared)) return this.report()
@@ -68,7 +68,7 @@ export class Progress {
     if (isDue) shared.unreported.add(this.report)
   }
 
-  /** Call it each second. */
+  /** Schedules a report if a cursor has moved and `TRIM_REPORT_MS` has passed. Call it each second. */
   review(): void {
     const { clock, unreported } = this.#host.shared
     if (clock.mono() - this.#reportedMono >= TRIM_REPORT_MS && this.#someMoved(() => true))

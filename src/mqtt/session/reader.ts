@@ -13,7 +13,7 @@ import type { Task } from '../../core/holder/work-queue.ts'
 /** Where a message of a subscription is stored. */
 export type Place = Pick<Delivery, 'isRetained' | 'source'>
 
-/** With `unknown`, the connection is woken to ask again. */
+/** A method returns `unknown` while the message is being read. The connection is woken when that read has ended. */
 export class SubscriptionReader {
   readonly id: number
   readonly isShared: boolean
@@ -33,7 +33,7 @@ export class SubscriptionReader {
   /** A message of QoS 0 before this offset was published before the connection began, so it is skipped. */
   readonly #freshFrom: number
   #offset: number
-  /** Of the message at `#offset`, so that merging feeds needs no message but the next. */
+  /** The log order of the message at `#offset`. Keeping it lets the outbox merge feeds without reading the message again. */
   #order: number | undefined
   #isClosed = false
 
@@ -56,7 +56,7 @@ export class SubscriptionReader {
     return { subscription: this.id, offset: this.#offset, retainedStart: start, retainedEnd: end }
   }
 
-  /** Of the message that `peek` returns. */
+  /** The place of the message that `peek` returns. */
   get place(): Place {
     const isRetained = !this.#retained.isEmpty
     return { isRetained, source: isRetained ? this.#retained.start : this.#offset }
@@ -72,12 +72,12 @@ export class SubscriptionReader {
     if (feed === this.#feed.id) this.#storedEnd = Math.max(this.#storedEnd, feedEnd)
   }
 
-  /** The share has taken back the messages before this offset. */
+  /** Moves the cursor past the messages that the share reassigned while this subscription was suspended. */
   skipTo(offset: number): void {
     if (offset > this.#offset) this.#moveTo(offset)
   }
 
-  /** The order of the next message; `first` for a retained one. */
+  /** The log order of the next message; `first` for a retained message, which precedes all others. */
   peekOrder(): number | 'first' | 'none' | 'unknown' {
     if (this.isSuspended) return 'none'
     if (!this.#retained.isEmpty) return 'first'
@@ -89,7 +89,7 @@ export class SubscriptionReader {
     return this.#order ?? 'none'
   }
 
-  /** Rule: there is a next message. With `skipped` it was not to be sent, and the cursor has passed it. */
+  /** Returns the next message, or `skipped` after moving the cursor past one that is not to be sent. Rule: a next message exists. */
   peek(): CachedMessage | 'skipped' | 'unknown' {
     const isRetained = !this.#retained.isEmpty
     const found = isRetained
@@ -104,7 +104,7 @@ export class SubscriptionReader {
     return 'skipped'
   }
 
-  /** Passes the message that `peek` returned. */
+  /** Moves the cursor past the message that `peek` returned. */
   advance(): void {
     assert(!this.isSuspended, 'a suspended subscription passes no message')
     if (this.#retained.isEmpty) return this.#moveTo(this.#offset + 1)
@@ -112,7 +112,7 @@ export class SubscriptionReader {
     this.#retained.advance()
   }
 
-  /** A message that the cursor has passed; `undefined` while it is being read. After `close`, all are gone. */
+  /** A message that the cursor has passed; `undefined` while it is being read. After `close`, the result is always a gap. */
   messageAt({ isRetained, source }: Place): CachedMessage | Gap | undefined {
     if (this.#isClosed) return { end: source + 1 }
     const { cache } = this.#shared

@@ -1,4 +1,4 @@
-/** The one table from the refusals of the log to what a client is told. */
+/** Maps each refusal of the log to the reason code and text for the client. */
 import {
   MQTT_FILTER_SHARES_MAX,
   MQTT_FILTERS_MAX,

@@ -25,7 +25,7 @@ export interface RequestsHost {
 }
 
 export class Requests {
-  /** Set it when the connection closes. What has not been sent to the log is then dropped. */
+  /** The connection sets this flag when it closes. Requests that have not been sent to the log are then dropped. */
   isCancelled = false
   readonly #shared: Shared
   readonly #host: RequestsHost
@@ -42,7 +42,7 @@ export class Requests {
     return this.#count === 0
   }
 
-  /** No further packet should be read. */
+  /** Whether the connection must stop reading packets until more results have arrived. */
   get isFull(): boolean {
     return this.#count >= PENDING_MAX || this.#bytes >= PENDING_BYTES_MAX || this.#isShortOfMemory
   }
@@ -65,7 +65,7 @@ export class Requests {
     const settle = (result: Result): void => this.#settle(bytes, result, done)
     stream.submit({ operation, bytes, owner: this, isRefusalFatal, done: settle })
     if (memory.acquire(bytes)) return
-    // The packet is in memory already, so refusing it would free nothing that pausing does not.
+    // The packet already occupies memory, so the budget is overdrawn and the connection pauses instead of refusing it.
     memory.overdraw(bytes)
     this.#isShortOfMemory = true
   }

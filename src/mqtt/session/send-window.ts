@@ -2,8 +2,8 @@
  * The messages of one connection that have left their subscriptions' cursors and are not finished: their packet ids, their
  * stages and the client's Receive Maximum.
  *
- * In a persistent session, a PUBLISH of QoS 2 and its PUBREL each wait for their report, so that a successor repeats
- * exactly the step that is open (MQTT 5.0, 4.3.3).
+ * In a persistent session, a PUBLISH of QoS 2 and its PUBREL each wait until the log has their progress report, so that
+ * the next connection repeats exactly the step that is open (MQTT 5.0, 4.3.3).
  */
 import { assert } from '../../base/assert.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
@@ -19,15 +19,15 @@ const ERROR_CODES_START = 0x80
 const AWAITED = { awaitsPuback: 'puback', awaitsPubrec: 'pubrec', awaitsPubcomp: 'pubcomp' } as const
 
 export interface Outgoing {
-  /** For QoS 0 its packet id is 0. */
+  /** A delivery of QoS 0 has the packet id 0. */
   delivery: Delivery
   /** `undefined` if the subscription ended before this connection. */
   readonly reader: SubscriptionReader | undefined
-  /** It comes from an earlier connection. */
+  /** The delivery was resumed from an earlier connection, so its PUBLISH has the DUP flag. */
   readonly isDuplicate: boolean
-  /** Its next packet waits for a report. */
+  /** The next packet of the delivery waits until the log has its progress report. */
   isHeldBack: boolean
-  /** It counts against the client's Receive Maximum. */
+  /** The delivery has left the waiting list. With QoS 1 or 2 it now counts against the client's Receive Maximum. */
   isSent: boolean
 }
 
@@ -38,7 +38,7 @@ export class SendWindow {
   readonly #host: SessionHost
   readonly #progress: Progress
   readonly #byPacketId = new Map<number, Outgoing>()
-  /** Those whose first packet on this connection is still to be sent, in order. */
+  /** The deliveries whose first packet on this connection is still to be sent, in order. */
   #waiting: Outgoing[] = []
   /** The messages of suspended subscriptions that would otherwise be waiting. They keep their packet ids. */
   #suspended: Outgoing[] = []
@@ -49,11 +49,11 @@ export class SendWindow {
     this.#host = host
     this.#progress = progress
     this.size = Math.min(host.receiveMaximum, MQTT_IN_FLIGHT_MAX)
-    // The client may still acknowledge ids of an earlier connection that were never reported.
+    // Packet ids start at random, because the client may still acknowledge unreported ids of an earlier connection.
     this.#lastPacketId = host.shared.random() % PACKET_IDS
   }
 
-  /** Only messages that wait for a report may queue up; their reports are then made together. */
+  /** Whether another message may be added. Messages queue up only behind one that awaits its report, so that they share a report. */
   get hasRoom(): boolean {
     if (this.#byPacketId.size >= this.unfinishedMax) return false
     const count = Math.max(this.#byPacketId.size - this.#suspended.length, this.#waiting.length)
@@ -71,7 +71,10 @@ export class SendWindow {
     this.#progress.resumed(delivery)
   }
 
-  /** Call it after subscriptions were suspended, resumed or ended. A PUBREL carries no message, so it is not held. */
+  /**
+   * Sets the unsent messages of suspended subscriptions aside, and requeues the others. Call it after subscriptions were
+   * suspended, resumed or ended. A PUBREL carries no message, so it is never set aside.
+   */
   followSuspensions(): void {
     const isSuspended = ({ reader, delivery }: Outgoing): boolean =>
       reader?.isSuspended === true && delivery.stage !== 'awaitsPubcomp'
@@ -91,7 +94,7 @@ export class SendWindow {
     if (qos > 0) this.#progress.changed(delivery, isHeldBack)
   }
 
-  /** Its PUBLISH was written. */
+  /** Records that the PUBLISH of the `next` message was written. */
   sent(outgoing: Outgoing): void {
     assert(this.#waiting[0] === outgoing, 'messages leave in order')
     assert(!outgoing.isHeldBack, 'a PUBLISH that needs a report follows that report')
@@ -101,12 +104,15 @@ export class SendWindow {
     if (packetId === 0) return
     this.#sentCount++
     assert(this.#sentCount <= this.size, 'the server keeps to the Receive Maximum of the client')
-    // Until now the message had to stay in its queue. From now on it must only if it can be sent again.
+    // Only a persistent session or a share can send the message again. Otherwise the log need not keep it any longer.
     if (!this.#host.isPersistent && outgoing.reader?.isShared !== true)
       this.#progress.finished(packetId, false)
   }
 
-  /** Its PUBLISH is not written. If an earlier connection may have sent it with QoS 2, the client must release the id. */
+  /**
+   * Passes over the `next` message without a PUBLISH. If an earlier connection may have sent the message with QoS 2, a
+   * PUBREL frees the packet id at the client.
+   */
   skipped(outgoing: Outgoing): void {
     this.sent(outgoing)
     const { packetId, stage } = outgoing.delivery
@@ -123,7 +129,7 @@ export class SendWindow {
     else this.#finish(outgoing)
   }
 
-  /** The log has these deliveries. */
+  /** Releases the packets that waited until the log had recorded these deliveries. */
   recorded(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       const outgoing = this.#byPacketId.get(delivery.packetId)

@@ -18,7 +18,7 @@ export interface SessionHost {
   /** The session outlives the connection. */
   readonly isPersistent: boolean
   readonly aliasesMax: number
-  /** The name of the will. */
+  /** The topic name of the will. */
   readonly will: string | undefined
   readonly permissions: Permissions
   readonly shared: Shared
@@ -26,7 +26,7 @@ export interface SessionHost {
   readonly output: Output
   readonly memory: ConnectionMemory
   readonly evict: (eviction: Eviction) => void
-  /** Both close the connection without another answer. */
+  /** `abort` and `failed` close the connection without answering its pending requests. */
   readonly abort: (fault: Fault) => void
   readonly failed: (error: unknown) => void
 }

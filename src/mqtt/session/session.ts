@@ -26,7 +26,7 @@ export class Session {
   readonly #host: SessionHost
   /** How often the user's permissions have changed during the connection. */
   #permissionChanges = 0
-  /** Reads of the stored session and suspensions in shares that are in progress. */
+  /** The number of pending reads of the stored session and pending `suspend` requests. Nothing is delivered meanwhile. */
   #refreshes = 0
 
   constructor(host: SessionHost) {
@@ -68,7 +68,7 @@ export class Session {
     }
   }
 
-  /** Call it each second. */
+  /** Checks the permissions again and retries deferred work. Call it each second. */
   review(): void {
     if (this.#isPermitted()) this.outbox.review()
   }
@@ -81,7 +81,7 @@ export class Session {
       this.#refreshes--
       evict(stored?.eviction ?? 'takeover')
       this.outbox.reached(stored?.subscriptions ?? [])
-      // Below that level, a suspended member keeps the messages of its window until it resumes or disconnects.
+      // Below `RESOURCES_LEVEL`, a suspended shared subscription keeps its assigned messages until it resumes or disconnects.
       if (stored !== undefined && stored.level >= RESOURCES_LEVEL) this.#reportSuspensions()
     }
     shared.session(connection).then(found).catch(failed)
@@ -101,7 +101,7 @@ export class Session {
     }
   }
 
-  /** Follows the user's permissions, and ends the connection if it must. Returns whether messages may be delivered. */
+  /** Applies changes of the user's permissions, which can end the connection. Returns whether messages may be delivered. */
   #isPermitted(): boolean {
     const { permissions, will, abort } = this.#host
     const changes = this.#permissionChanges
@@ -148,7 +148,7 @@ export class Session {
     for (const [at, text] of filters.entries()) {
       outcomes[at] = invalidFilter(text) ?? 0
       if (outcomes[at] !== 0) continue
-      // A share passes on what was not reported as sent, so nothing may be sent after this point.
+      // Delivery stops before the request, because the share reassigns every message that was not reported as sent.
       this.outbox.unsubscribed(text)
       requests.submit({ type: 'unsubscribe', connection, text }, (result) => {
         // An earlier SUBSCRIBE may have got its result meanwhile.

@@ -14,13 +14,13 @@ import type { Task } from '../../core/holder/work-queue.ts'
 export interface Shared extends HolderParts<MqttRequest, Result, Fault> {
   readonly feeds: FeedEnds
   readonly cache: MessageCache
-  /** Those that exist in the log, until their `close` has a result. */
+  /** The connections that exist in the log, by id. Each stays until its `close` has a result. */
   readonly byId: Map<number, EstablishedConnection>
-  /** Each reports the progress of one connection, and removes itself. */
+  /** The progress reports that are due at the next tick, one task per connection. A task removes itself when it runs. */
   readonly unreported: Set<Task>
   /** A connection was added to `byId`. */
   readonly connected: () => void
-  /** Both reject only after the connections have been abandoned. */
+  /** `session` and `retained` retry their reads, and reject only after the holder has lost its lease. */
   readonly session: (connection: number) => Promise<StoredSession | undefined>
   readonly retained: (request: RetainedRange) => Promise<readonly number[]>
   readonly authenticate: Authenticate
@@ -34,7 +34,7 @@ export type Cause = Fault | 'disconnect' | 'lost'
 
 export interface EstablishedConnection {
   evict(eviction: Eviction): void
-  /** Reads its session again, because changes were missed. */
+  /** Reads the stored session again, because the holder has missed changes. */
   refresh(): void
 }
 
@@ -46,6 +46,6 @@ export interface Counters {
   delivered: number
   /** Messages that exceeded a client's Maximum Packet Size. */
   skipped: number
-  /** Connections, by the name of the reason code, or `disconnect` or `lost` if the client ended them. */
+  /** Closed connections by the name of their reason code, or by `disconnect` or `lost` if the client ended them. */
   readonly ended: Map<string, number>
 }
