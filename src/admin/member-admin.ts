@@ -40,7 +40,7 @@ export class MemberAdmin {
   async list(): Promise<Draft<MemberList>> {
     const facts = this.#options.facts()
     const list = await this.#groupList(facts)
-    const ownTransfer = facts.broker.log.states.progress
+    const ownTransfer = facts.broker.log.snapshots.progress
     return ownTransfer === undefined ? list : { ...list, ownTransfer }
   }
 

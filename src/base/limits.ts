@@ -135,7 +135,7 @@ export const RETENTION_GRACE_HOURS_DEFAULT = 24
 export const OUTAGE_MS_MIN = 10_000
 /** Extra log that is retained for lagging members. */
 export const RETENTION_AWAY_BYTES = 1024 * MIB
-/** The rate limit of a state transfer. */
+/** The rate limit of a snapshot transfer. */
 export const CATCH_UP_BYTES_PER_SECOND = 128 * MIB
 /** Sends are refused when the disk has less than this left. */
 export const DISK_RESERVE_BYTES = 512 * MIB
@@ -146,7 +146,7 @@ export const INFLIGHT_APPENDS_MAX = 64
 export const INFLIGHT_APPEND_BYTES_MAX = 16 * MIB
 export const APPEND_BYTES_MAX = 2 * MIB
 export const APPEND_ENTRIES_MAX = 512
-/** Above this many entries a new member gets a state transfer, which is faster than replaying them. */
+/** Above this many entries a new member gets a snapshot transfer, which is faster than replaying them. */
 export const EMPTY_PEER_ENTRIES_MAX = 50_000
 
 // The machine
@@ -195,7 +195,7 @@ export const TRANSACTION_CHECK_INTERVAL_MS = 30_000
 export const TRANSACTION_CHECKS_MAX = 15
 /** The longest delay of the first check that a message can request. */
 export const TRANSACTION_CHECK_AFTER_MS_MAX = 3600_000
-/** Ended transactions are remembered, to recognize retries, for this much time with a leader and up to this count. */
+/** Ended transactions are remembered, to recognize retries, for this long, not counting time without a leader, and up to this count. */
 export const ENDED_TRANSACTIONS_MS = 600_000
 export const ENDED_TRANSACTIONS_MAX = 1 << 17
 /** A commit's pointer reaches at most this far back in the log. An older half message is moved up first. */
@@ -331,7 +331,7 @@ export const HOME_LIST_MAX = 1_000
 export const HOME_CALLS_MAX = 8
 
 /**
- * A member's MQTT or AMQP connections end when the log has had no batch from that member for this much time with a leader.
+ * A member's MQTT or AMQP connections end when the log has had no batch from that member for this long while it has a leader.
  * Rule: `apply` depends on this value, so a change needs a new format level.
  */
 export const HOLDER_LEASE_MS = 10_000

@@ -79,7 +79,7 @@ export interface Kv {
   sync(): Promise<void>
   /** All rows with `start <= key < end` in the order of their keys, in chunks. */
   scan(start: Uint8Array, end: Uint8Array): KvRows
-  /** A snapshot that contains exactly the batches written before this call. */
+  /** A LevelDB snapshot, which contains exactly the batches written before this call. */
   snapshot(): KvSnapshot
   close(): Promise<void>
 }

@@ -42,7 +42,7 @@ export interface MachineDigests {
   /** Digest of every row at `appliedIndex`: 16 hexadecimal characters. */
   readonly applied: { readonly index: LogIndex; readonly digest: string }
   /** Digests at the latest multiples of 1,024, newest last, so that members can compare equal indexes. */
-  readonly checkpoints: readonly { readonly index: LogIndex; readonly digest: string }[]
+  readonly samples: readonly { readonly index: LogIndex; readonly digest: string }[]
 }
 
 /** The reply to a command of a `MachinePart`. `part` names the part. */

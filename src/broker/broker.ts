@@ -29,7 +29,7 @@ import { RecentResets } from './classic/recent-resets.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
 import { ClockMonitor, type PeerClocks } from './clock/clock-monitor.ts'
-import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
+import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { ClientLiveness } from './consume/client-liveness.ts'
 import { DeadLetters } from './consume/dead-letter-operations.ts'
 import { DeadlineDriver } from './consume/deadline-driver.ts'
@@ -113,7 +113,7 @@ export interface BrokerOptions {
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
   readonly peerSpaces: PeerSpaces
-  readonly states: StateOptions
+  readonly snapshots: SnapshotOptions
   /** Delivers transaction checks to producers. */
   readonly relay: CheckRelay
   /** Reads the super user that the leader stores if the log has never had a user. */
@@ -140,8 +140,8 @@ export interface BrokerEvents {
   applied(): void
   /** On the leader: these clients have lost lite topics and must be notified. */
   liteTaken?(taken: readonly LiteTaken[]): void
-  /** A state transfer was received: the member must be closed and reopened. */
-  stateReceived(): void
+  /** A snapshot was received: the member must be closed and reopened. */
+  snapshotReceived(): void
   /** A fatal error: the process must exit. */
   failed(error: unknown): void
 }
@@ -270,7 +270,7 @@ export class Broker {
         membersChanged: (members) => events.membersChanged?.(members),
         gathering: () => this.receivers.claimEarly(),
         applied: () => this.#applied(),
-        stateReceived: () => events.stateReceived(),
+        snapshotReceived: () => events.snapshotReceived(),
         failed: (error) => events.failed(error),
       },
     })

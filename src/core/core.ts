@@ -25,7 +25,7 @@ import type { GroupLocator } from './holder/group-locator.ts'
 import type { QuotaExchange } from './quotas/quota-exchange.ts'
 import type { Quotas } from './quotas/quotas.ts'
 
-/** A member that reopens, for example after a state transfer, gets a new core and new front ends. */
+/** A member that reopens, for example after a snapshot transfer, gets a new core and new front ends. */
 export interface Core {
   /** The configuration with which the member was opened. */
   readonly config: BrokerConfig

@@ -10,7 +10,7 @@ import type { LogStore } from './log/log-store.ts'
 import type { MetaStore } from './log/files/meta-store.ts'
 import type { RaftLink } from './replication/peer-sender.ts'
 import type { Applied, EncodedCommand } from './replication/proposals.ts'
-import type { StateOptions } from './snapshot/state-transfer.ts'
+import type { SnapshotOptions } from './snapshot/snapshot-transfer.ts'
 
 export interface DLedgerOptions<Reply> {
   readonly id: NodeId
@@ -45,7 +45,7 @@ export interface DLedgerOptions<Reply> {
   /** The members that should not lead now. A leader among them hands over to another. Default: none. */
   readonly unfit?: () => ReadonlySet<NodeId>
   /** The dependencies of snapshot transfer. */
-  readonly states: StateOptions
+  readonly snapshots: SnapshotOptions
   readonly events: DLedgerEvents
   /** Calls back at the end of this turn of the event loop. */
   readonly schedule?: (run: () => void) => void
@@ -63,7 +63,7 @@ export interface DLedgerEvents {
   /** Entries were applied. */
   applied(): void
   /** A snapshot will replace the tables and the log. The owner must close and reopen the member. */
-  stateReceived(): void
+  snapshotReceived(): void
   /** The member cannot continue. After `TablesDamaged` the owner reopens it; otherwise the process must exit. */
   failed(error: unknown): void
 }

@@ -27,7 +27,7 @@ import { PeerSender } from './replication/peer-sender.ts'
 import { type Applied, type EncodedCommand, Proposals } from './replication/proposals.ts'
 import { RECORD_HEADER_BYTES } from './log/files/record-codec.ts'
 import type { DLedgerOptions } from './server-options.ts'
-import { StateTransfer } from './snapshot/state-transfer.ts'
+import { SnapshotTransfer } from './snapshot/snapshot-transfer.ts'
 import { type TableRows, TableStore } from './tables/table-store.ts'
 import { TablesDamaged } from './tables/tables-damaged.ts'
 import { WriteLane } from './replication/write-lane.ts'
@@ -53,7 +53,7 @@ export class DLedgerServer<Reply> {
   /** Retention of this member's log. */
   readonly retained: RetainedLog
   /** Sends and receives snapshots. */
-  readonly states: StateTransfer
+  readonly snapshots: SnapshotTransfer
   readonly #tables: TableStore
   readonly #sender: PeerSender
   readonly #pace: BatchPacer
@@ -118,17 +118,17 @@ export class DLedgerServer<Reply> {
     )
     this.retained = new RetainedLog({
       ...options,
-      disk: options.states.disk,
-      examine: options.states.examine,
+      disk: options.snapshots.disk,
+      examine: options.snapshots.examine,
       tables: this.#tables,
       peers: () => options.raft.status().peers,
       failed: (error) => this.#fail(error),
       dropped: (index) => this.#input({ type: 'forget', index }),
-      heldFrom: () => this.states.heldFrom,
+      heldFrom: () => this.snapshots.heldFrom,
     })
-    this.states = new StateTransfer({
+    this.snapshots = new SnapshotTransfer({
       ...options,
-      ...options.states,
+      ...options.snapshots,
       tables: this.#tables,
       makeRoom: (floor) => this.retained.releaseBelow(floor),
       settled: () => this.retained.drained(),
@@ -151,7 +151,7 @@ export class DLedgerServer<Reply> {
     if (this.#isStopped) return
     this.#isStopped = true
     if (!this.#stopped) this.#halt()
-    await this.states.close(new BrokerError('CLOSED', 'the member is stopping'))
+    await this.snapshots.close(new BrokerError('CLOSED', 'the member is stopping'))
     await this.#writeLane.drained()
     await this.retained.drained()
     await this.#tables.close()
@@ -303,14 +303,14 @@ export class DLedgerServer<Reply> {
     if (inputs.length === 0) return
     const ready = this.#raft.step(inputs, this.#isProposalDue)
     if (ready.write !== null && ready.write.restore !== null) {
-      void this.#takeState(ready.write)
+      void this.#takeSnapshot(ready.write)
       return
     }
     this.#logWatch.stepped(ready)
     if (ready.write !== null) this.#persist(ready.write)
     if (ready.roleChange !== null) this.#changeRole(ready.roleChange, ready)
     for (const { to, message } of ready.send) {
-      if (message.type === 'installSnapshot') this.states.offer(to, message)
+      if (message.type === 'installSnapshot') this.snapshots.offer(to, message)
       else this.#sender.send(to, message)
     }
     this.#options.link.flush()
@@ -325,15 +325,15 @@ export class DLedgerServer<Reply> {
    * Commits a snapshot that replaces the tables and the log. The core's later decisions are discarded, as after a crash
    * at this point: at its next start the member has either the whole snapshot or none of it.
    */
-  async #takeState({ hardState, restore }: Write): Promise<void> {
+  async #takeSnapshot({ hardState, restore }: Write): Promise<void> {
     this.#halt()
     try {
-      await this.states.commit(async () => {
+      await this.snapshots.commit(async () => {
         await this.#writeLane.drained()
         if (hardState !== null) await this.#options.meta.save(hardState)
       })
       this.#options.logger.info({ index: restore?.index }, 'state taken')
-      this.#options.events.stateReceived()
+      this.#options.events.snapshotReceived()
     } catch (error) {
       this.#onFatalError(error)
     }

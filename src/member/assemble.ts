@@ -50,8 +50,8 @@ import { type MemberStorage, openScrub } from './storage.ts'
 /** Callbacks to the code that started the member. */
 export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effectiveConfig'> {
   roleChanged(change: RoleChange): void
-  /** A state transfer has completed. The member must be closed and reopened to install the received state. */
-  stateReceived(): void
+  /** A snapshot transfer has completed. The member must be closed and reopened to install the snapshot. */
+  snapshotReceived(): void
   /** Another founder has a different group name. The member must be closed, and reopened under this one. */
   groupNameDisputed(group: string): void
   /** A fatal error. Unless it is `TablesDamaged`, the process must exit with a nonzero code. */
@@ -171,7 +171,7 @@ export async function assemble(
       frontEnds.tell((frontEnd) => frontEnd.applied?.())
     },
     liteTaken: (taken) => takeovers.announce(taken),
-    stateReceived: () => events.stateReceived(),
+    snapshotReceived: () => events.snapshotReceived(),
     failed: events.failed,
   }
   const broker: Broker = new Broker(

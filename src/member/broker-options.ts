@@ -57,8 +57,8 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     peerClocks: { peers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
     peerLevels: { peers, levelOf: (peer) => link.levelOf(peer) },
     peerSpaces: { peers, ask: (peer) => link.calls.toMember(SPACE_CALL, peer, undefined) },
-    states: {
-      ...link.states(),
+    snapshots: {
+      ...link.snapshots(),
       disk,
       examine: examineRows,
       bytesPerSecond: config.log.catchUpBytesPerSecond,

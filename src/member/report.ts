@@ -98,7 +98,7 @@ export function unready({ ownId, broker, cluster, access, link }: MemberParts): 
   return unreadyReason({
     place: cluster.leaderPlace(),
     refusal: broker.log.refusal,
-    isReceivingState: broker.log.states.progress !== undefined,
+    isReceivingSnapshot: broker.log.snapshots.progress !== undefined,
     hasOutdatedUsers: access.isBehind,
     isMember: members.some(({ id }) => id === ownId),
     unreachable: members.filter(({ id }) => id !== ownId && !link.transport.connected(id, 'raft')),

@@ -1,5 +1,5 @@
 /**
- * Starts a member, and reopens it within the process when needed. After a state transfer the member is closed and
+ * Starts a member, and reopens it within the process when needed. After a snapshot transfer the member is closed and
  * reopened, so the received tables and log are installed by the same steps as in crash recovery. Damaged tables are
  * rebuilt the same way.
  */
@@ -25,7 +25,7 @@ export async function startMember(
   config: BrokerConfig,
   clock: Clock,
   logger: Logger,
-  events: Omit<MemberEvents, 'stateReceived' | 'groupNameDisputed'>,
+  events: Omit<MemberEvents, 'snapshotReceived' | 'groupNameDisputed'>,
   tls: MemberTls,
   access: AccessSetup,
   frontEnds: readonly OpenFrontEnd[] = FRONT_ENDS,
@@ -58,7 +58,7 @@ export async function startMember(
       config: bound,
       clock,
       logger: recordingLogger(logger, journal, clock),
-      events: { ...events, stateReceived: () => reopen(), groupNameDisputed, failed },
+      events: { ...events, snapshotReceived: () => reopen(), groupNameDisputed, failed },
       rebuilds,
       monitoring,
       tls,

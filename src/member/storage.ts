@@ -19,8 +19,8 @@ import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
 import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
-import { openOrFetchState } from '../dledger/snapshot/state-fetcher.ts'
-import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
+import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
+import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { recoverTables } from '../dledger/tables/table-recovery.ts'
 import type { LedgerMachine } from '../broker/machine/ledger/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
@@ -56,7 +56,7 @@ export interface StorageLink {
   /** Called as soon as the identity of the directory is known, before any repair. */
   open(identity: IdentityStore): void
   repair(): LogRepair
-  states(): Pick<StateOptions, 'link' | 'source'>
+  snapshots(): Pick<SnapshotOptions, 'link' | 'source'>
 }
 
 /**
@@ -100,7 +100,7 @@ export async function openStorage(
     const plan = planMemory(config.memory?.limitBytes)
     const caches = { tailCacheBytesMax: plan.tailCacheBytes, readCacheBytesMax: plan.readCacheBytes }
     bufferPool.spareBytesMax = plan.spareBufferBytes
-    const stateLogger = logger.child({ part: 'state' })
+    const snapshotLogger = logger.child({ part: 'state' })
     const open = async (): Promise<LoadedMachine & { readonly kv: Kv; readonly log: LogStore }> => {
       const loaded = await recoverTables({
         disk,
@@ -111,7 +111,7 @@ export async function openStorage(
         hasPeers: () => !create && repair.source.peers.length > 0,
         knownDamage: rebuilds.pendingDamage,
         rebuilding: () => rebuilds.tableCount++,
-        logger: stateLogger,
+        logger: snapshotLogger,
       })
       rebuilds.opened(clock.mono())
       const committedIndex = loaded.machine.appliedIndex
@@ -127,14 +127,14 @@ export async function openStorage(
         throw error
       }
     }
-    const { kv, machine, ledgers, log } = await openOrFetchState(open, () => ({
-      ...link.states(),
+    const { kv, machine, ledgers, log } = await openOrFetchSnapshot(open, () => ({
+      ...link.snapshots(),
       disk,
       clock,
       examine: examineRows,
       bytesPerSecond: catchUpBytesPerSecond,
       log: options,
-      logger: stateLogger,
+      logger: snapshotLogger,
       signal: repair.signal,
     }))
     closers.push(

@@ -12,7 +12,7 @@ import type { InstallSnapshot } from './types.ts'
 
 /** Requests a snapshot transfer, once, if the peer needs one. Any snapshot at or after the mark is sufficient. */
 export function offerSnapshot(core: Core, progress: Progress): void {
-  const index = neededState(core, progress)
+  const index = neededSnapshot(core, progress)
   if (index === 0 || !progress.mustRestore(index)) return
   const mark = { index, term: core.log.termAt(index), configuration: core.membership.at(index) }
   core.out.send(progress.peer, { type: 'installSnapshot', term: core.term, mark })
@@ -22,7 +22,7 @@ export function offerSnapshot(core: Core, progress: Progress): void {
  * The lowest snapshot index that helps the peer, or 0 if it needs none. A peer that needs compacted entries needs the
  * base. If the log is long, any snapshot helps an empty peer, which would otherwise apply every entry.
  */
-function neededState({ log, commitIndex, options }: Core, { nextIndex }: Progress): LogIndex {
+function neededSnapshot({ log, commitIndex, options }: Core, { nextIndex }: Progress): LogIndex {
   if (nextIndex <= log.base.index) return log.base.index
   const isLong = commitIndex > (options.emptyPeerEntriesMax ?? Number.POSITIVE_INFINITY)
   return logIndex(nextIndex === 1 && isLong ? 1 : 0)

@@ -26,10 +26,10 @@ import {
 } from '../dledger/peers/index.ts'
 import type { GroupIdentity } from '../dledger/peers/api.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
-import type { StateOptions } from '../dledger/snapshot/state-transfer.ts'
+import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { type CallHost, Calls } from './calls/calls.ts'
-import { CLOCK_CALL, FETCH_LOG_CALL, MEMBERS_CALL, STATE_CALL } from './replication-calls.ts'
+import { CLOCK_CALL, FETCH_LOG_CALL, MEMBERS_CALL, SNAPSHOT_CALL } from './replication-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 
@@ -289,13 +289,13 @@ export class PeerLink {
     return this.#opened
   }
 
-  /** The transport for state transfers. */
-  states(): Pick<StateOptions, 'link' | 'source'> {
+  /** The transport for snapshot transfers. */
+  snapshots(): Pick<SnapshotOptions, 'link' | 'source'> {
     return {
       link: {
         call: async (to, request) => {
           await this.start()
-          return this.calls.toMember(STATE_CALL, to, request)
+          return this.calls.toMember(SNAPSHOT_CALL, to, request)
         },
       },
       source: this.repair().source,

@@ -7,7 +7,7 @@ export interface ReadinessFacts {
   readonly refusal: string | null
   /** Whether the newest known configuration lists this member. */
   readonly isMember: boolean
-  readonly isReceivingState: boolean
+  readonly isReceivingSnapshot: boolean
   /** Access control holds calls back until this member has caught up. */
   readonly hasOutdatedUsers: boolean
   /** The other members that this one has no connection to. */
@@ -18,7 +18,7 @@ export interface ReadinessFacts {
 export function unreadyReason(facts: ReadinessFacts): string | undefined {
   const { place, refusal, isMember, unreachable } = facts
   if (refusal !== null) return `the group rejects this member: ${refusal}`
-  if (facts.isReceivingState) return 'this member is receiving a state transfer'
+  if (facts.isReceivingSnapshot) return 'this member is receiving a state transfer'
   if (place === 'here' || place === 'elsewhere') {
     return facts.hasOutdatedUsers ? 'this member is catching up, and its users may be outdated' : undefined
   }

@@ -29,8 +29,8 @@ export const FETCH_LOG_CALL: Call<{ readonly first: LogIndex; readonly bytesMax:
   isServedInRecovery: true,
 }
 
-/** Offers a state, or asks for a part of one (dledger/snapshot/state-calls.ts). */
-export const STATE_CALL: Call<Uint8Array, Uint8Array> = {
+/** Offers a snapshot, or asks for a part of one (dledger/snapshot/snapshot-calls.ts). */
+export const SNAPSHOT_CALL: Call<Uint8Array, Uint8Array> = {
   ...TO_PEER,
   name: 'state',
   address: { envelope: 'peer', id: 5 },

@@ -5,19 +5,19 @@
 import { Readable } from 'node:stream'
 import fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
-import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
-import { saveSnapshot } from '../../src/admin/backup/snapshot-save.ts'
-import { verifySnapshot } from '../../src/admin/backup/snapshot-verify.ts'
+import { restoreBackup } from '../../src/admin/backup/backup-restore.ts'
+import { saveBackup } from '../../src/admin/backup/backup-save.ts'
+import { verifyBackup } from '../../src/admin/backup/backup-verify.ts'
 import { logPosition, nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { Disk } from '../../src/base/ports.ts'
 import {
-  readSnapshot,
-  SnapshotEncoder,
-  type SnapshotFrame,
-  type SnapshotManifest,
-  type SnapshotRow,
-} from '../../src/dledger/snapshot/snapshot-frames.ts'
+  readBackup,
+  BackupEncoder,
+  type BackupFrame,
+  type BackupManifest,
+  type BackupRow,
+} from '../../src/dledger/snapshot/backup-frames.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
 import { groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimDisk } from '../support/sim-disk.ts'
@@ -29,9 +29,9 @@ const SEGMENT_BYTES = 1 << 17
 const OWN_FILE = /^(meta|restore\.json|log\/[\w.-]+)$/
 const REFUSALS = ['DATA_DAMAGED', 'FOLDER_REFUSED', 'CONFIG_INVALID']
 
-let manifest: SnapshotManifest
+let manifest: BackupManifest
 /** The frames after the manifest. */
-let frames: readonly SnapshotFrame[]
+let frames: readonly BackupFrame[]
 let file: Buffer
 
 beforeAll(async () => {
@@ -44,19 +44,19 @@ beforeAll(async () => {
   const parts: Uint8Array[] = []
   const identity = { clusterId: 'old', group: 'g', members: [nodeId(1)] }
   const saved = { disk: sim.disk, kv: sim.kv, identity, clock: sim.clock, limits: SMALL_LOG }
-  manifest = await saveSnapshot(saved, async (chunks) => void parts.push(Buffer.concat(chunks)))
+  manifest = await saveBackup(saved, async (chunks) => void parts.push(Buffer.concat(chunks)))
   file = Buffer.concat(parts)
-  const all: SnapshotFrame[] = []
+  const all: BackupFrame[] = []
   for await (const frame of read(file)) all.push(frame)
   frames = all.slice(1)
 })
 
-function read(bytes: Buffer): AsyncIterable<SnapshotFrame> {
-  return readSnapshot(Readable.from([bytes]))
+function read(bytes: Buffer): AsyncIterable<BackupFrame> {
+  return readBackup(Readable.from([bytes]))
 }
 
-function encode(rest: readonly SnapshotFrame[], first: SnapshotManifest = manifest): Buffer {
-  const encoder = new SnapshotEncoder()
+function encode(rest: readonly BackupFrame[], first: BackupManifest = manifest): Buffer {
+  const encoder = new BackupEncoder()
   return Buffer.concat([...encoder.start(first), ...rest.flatMap((frame) => encoder.frame(frame))])
 }
 
@@ -87,8 +87,8 @@ async function attempt(bytes: Buffer): Promise<{ readonly verified: string; read
     logger: new QuietLogger(),
     shape: { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES },
   }
-  const verified = await outcomeOf(verifySnapshot(read(bytes)))
-  const restored = await outcomeOf(restoreSnapshot(read(bytes), target))
+  const verified = await outcomeOf(verifyBackup(read(bytes)))
+  const restored = await outcomeOf(restoreBackup(read(bytes), target))
   expect(paths.filter((path) => !OWN_FILE.test(path))).toEqual([])
   expect(new Set(paths.filter((path) => path.endsWith('.segment'))).size).toBeLessThanOrEqual(3)
   if (restored === 'ok') expect(verified).toBe('ok')
@@ -111,7 +111,7 @@ function edited(bytes: Uint8Array, changes: readonly (readonly [number, number])
   return result
 }
 
-function withRows(change: (rows: readonly SnapshotRow[]) => readonly SnapshotRow[]): Buffer {
+function withRows(change: (rows: readonly BackupRow[]) => readonly BackupRow[]): Buffer {
   const rows = change(frames.flatMap((frame) => (frame.type === 'rows' ? frame.rows : [])))
   const rest = frames.filter(({ type }) => type !== 'rows')
   return encode([
@@ -181,7 +181,7 @@ test('changed, shortened and foreign rows are refused by both', { timeout: 120_0
   const property = fc.asyncProperty(fc.nat(), edits, bytes, fc.nat(3), async (n, changes, other, how) => {
     const changed = withRows((rows) => {
       const [key, value] = rows[n % rows.length] ?? [other, other]
-      const made: SnapshotRow[] = [
+      const made: BackupRow[] = [
         [edited(key, changes), value],
         [key, edited(Buffer.concat([value, other]), changes)],
         [key, value.subarray(0, n % value.length)],
@@ -207,6 +207,6 @@ test('changed log records are never restored', { timeout: 120_000 }, async () =>
 
 test('a frame that announces millions of rows is refused before they are allocated', async () => {
   const empty = new Uint8Array(0)
-  const rows = Array.from({ length: 2 ** 20 }, (): SnapshotRow => [empty, empty])
-  await expect(verifySnapshot(read(encode([{ type: 'rows', rows }])))).rejects.toThrow(/1048576 rows/)
+  const rows = Array.from({ length: 2 ** 20 }, (): BackupRow => [empty, empty])
+  await expect(verifyBackup(read(encode([{ type: 'rows', rows }])))).rejects.toThrow(/1048576 rows/)
 })

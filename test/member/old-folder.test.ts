@@ -10,13 +10,13 @@ import type { BrokerConfig } from '../../src/config/config.ts'
 import { SEGMENT_BYTES } from '../../src/base/limits.ts'
 import { parseBrokerConfig } from '../../src/config/config-file.ts'
 import { encodeConfiguration } from '../../src/dledger/membership/configuration-codec.ts'
-import { readSnapshot } from '../../src/dledger/snapshot/snapshot-frames.ts'
+import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
 import { loadMachine } from '../../src/broker/load-machine.ts'
 import { isWriteWiped } from '../../src/broker/machine/cluster/route-grace.ts'
 import { keyAt } from '../../src/broker/machine/dedupe/message-key.ts'
 import { outgoingOf } from '../../src/broker/message/amqp-outgoing.ts'
 import { mqttMessageOf } from '../../src/broker/message/mqtt-message.ts'
-import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
+import { restoreBackup } from '../../src/admin/backup/backup-restore.ts'
 import { type MemberStorage, openStorage } from '../../src/member/storage.ts'
 import { storedMessage } from '../broker/machine/support/messages.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
@@ -125,8 +125,8 @@ test('a saved group of the first format is restored with the digest that it says
   const kv = new SimKv()
   const shape = { segmentBytes: SEGMENT_BYTES, recordBytesMax: 1 << 20, writeBytesMax: 1 << 21 }
   const into = { disk: new SimDisk(), kv, clock: new ManualClock(), logger: new QuietLogger(), shape }
-  const frames = readSnapshot(createReadStream(join(FORMATS, 'group-1.dls')))
-  const manifest = await restoreSnapshot(frames, into)
+  const frames = readBackup(createReadStream(join(FORMATS, 'group-1.dls')))
+  const manifest = await restoreBackup(frames, into)
   expect(manifest).toMatchObject({ formatVersion: 1, group: 'broker-test', members: [1], appliedIndex: 11 })
   const { machine } = await loadMachine(kv)
   expect(machine.digests().applied).toEqual({ index: 11, digest: 'ac6296e55946b432' })

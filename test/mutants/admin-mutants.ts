@@ -154,7 +154,7 @@ export const ADMIN_MUTANTS = [
       'a.forwards?.topics.join() === a.forwards?.topics.join()',
     ],
   ]),
-  ...mutantsOf('admin/backup/snapshot-restore.ts', null, [
+  ...mutantsOf('admin/backup/backup-restore.ts', null, [
     [
       'restores tables with another digest',
       'index === manifest.appliedIndex && digest',
@@ -171,14 +171,14 @@ export const ADMIN_MUTANTS = [
     ['prunes a log file that a kept backup needs', 'file.last >= first &&', 'file.first > last - 2 &&'],
     ['takes a truncated log file for a whole one', 'file?.bytes === size', 'file !== undefined'],
   ]),
-  ...mutantsOf('admin/backup/snapshot-online.ts', null, [
+  ...mutantsOf('admin/backup/backup-online.ts', null, [
     [
       'continues the backup of another history',
       'parsed.header.headerCrc === chain ?',
       'parsed.header.headerCrc >= 0 ?',
     ],
   ]),
-  ...mutantsOf('admin/backup/snapshot-check.ts', null, [
+  ...mutantsOf('admin/backup/backup-check.ts', null, [
     [
       'accepts a backup whose log has a gap',
       '!follows || position >= end',

@@ -23,7 +23,7 @@ const BUGS: readonly Bug[] = [
     'machine.floor',
   ],
   [
-    'dledger/snapshot/state-offers.ts',
+    'dledger/snapshot/snapshot-offers.ts',
     'on full disks, a follower that refuses a snapshot keeps the leader from deleting segments',
     "if (answer?.type === 'refused') await release(peer)",
     '',

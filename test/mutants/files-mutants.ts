@@ -203,7 +203,7 @@ export const FILES_MUTANTS = [
   ...mutantsOf('store/semaphore.ts', null, [
     ['loses a place with each call that waited', 'else next()', 'else this.#waiting.unshift(next)'],
   ]),
-  ...mutantsOf('dledger/snapshot/incoming-state.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/incoming-snapshot.ts', 'node', [
     [
       'takes a state whose rows give another digest',
       'if (index !== head.index || digest !== head.digest) {',
@@ -217,7 +217,7 @@ export const FILES_MUTANTS = [
       'await this.#writeHead(offered)',
     ],
   ]),
-  ...mutantsOf('dledger/snapshot/state-install.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/snapshot-install.ts', 'node', [
     [
       'forgets that a state is taken before it is in its place',
       'await disk.syncFolder(LOG_FOLDER)\n  await disk.rename(TAKEN_PATH, MOVING_PATH)',
@@ -226,10 +226,10 @@ export const FILES_MUTANTS = [
     ['leaves rows of the old state in the tables', '({ key, value: null })', '({ key, value: key })'],
     ['does not sync the tables of a state', '  await kv.sync()\n', ''],
   ]),
-  ...mutantsOf('dledger/snapshot/frozen-state.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/frozen-snapshot.ts', 'node', [
     ['holds nothing of what it sends', 'this.#held.add(hold)', ''],
   ]),
-  ...mutantsOf('dledger/snapshot/state-receiver.ts', 'node', [
+  ...mutantsOf('dledger/snapshot/snapshot-receiver.ts', 'node', [
     ['removes a state that the core has decided for', 'if (this.#isTaken) throw', 'if (false) throw'],
   ]),
 ]

@@ -5,7 +5,7 @@ const facts: ReadinessFacts = {
   place: 'nobody',
   refusal: null,
   isMember: true,
-  isReceivingState: false,
+  isReceivingSnapshot: false,
   hasOutdatedUsers: false,
   unreachable: [{ id: 2, peer: 'vm2:1' }],
 }
@@ -17,7 +17,9 @@ test('a member that leads or knows the leader is ready, even with a peer down', 
 
 test('any other member names the cause', () => {
   expect(unreadyReason(facts)).toBe('no leader is ready; cannot reach member 2 at vm2:1')
-  expect(unreadyReason({ ...facts, place: 'elsewhere', isReceivingState: true })).toContain('state transfer')
+  expect(unreadyReason({ ...facts, place: 'elsewhere', isReceivingSnapshot: true })).toContain(
+    'state transfer',
+  )
   expect(unreadyReason({ ...facts, isMember: false })).toContain('member add')
   expect(unreadyReason({ ...facts, place: 'never', refusal: 'it was removed' })).toContain('it was removed')
 })

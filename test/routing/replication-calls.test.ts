@@ -3,7 +3,7 @@ import { APPLIED } from '../../src/admin/broker-calls.ts'
 import { broken } from '../../src/base/assert.ts'
 import { logIndex } from '../../src/base/brand.ts'
 import type { Call } from '../../src/routing/calls/call.ts'
-import { FETCH_LOG_CALL, SPACE_CALL, STATE_CALL } from '../../src/routing/replication-calls.ts'
+import { FETCH_LOG_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../../src/routing/replication-calls.ts'
 import { testCalls } from '../support/test-calls.ts'
 
 /** Makes a call whose handler violates an invariant. */
@@ -24,7 +24,7 @@ async function violate<Request, Reply>(call: Call<Request, Reply>, request: Requ
 test('calls that storage serves are fail-stop and use the bulk channel, unlike requests', async () => {
   const storage = { channel: 'bulk', isStopped: true }
   expect(await violate(FETCH_LOG_CALL, { first: logIndex(1), bytesMax: 100 })).toEqual(storage)
-  expect(await violate(STATE_CALL, new Uint8Array(1))).toEqual(storage)
+  expect(await violate(SNAPSHOT_CALL, new Uint8Array(1))).toEqual(storage)
   expect(await violate(APPLIED, logIndex(1))).toEqual({ channel: 'call', isStopped: false })
 })
 

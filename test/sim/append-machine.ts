@@ -102,7 +102,7 @@ export class AppendMachine implements StateMachine<AppendReply> {
 
   digests(): MachineDigests {
     const digest = `${this.#stored}-${this.#sum.toString(16)}-${this.#floor}`
-    return { applied: { index: this.#appliedIndex, digest }, checkpoints: [] }
+    return { applied: { index: this.#appliedIndex, digest }, samples: [] }
   }
 
   #take({ client, number }: AppendCommand): AppendReply {

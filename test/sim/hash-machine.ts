@@ -41,6 +41,6 @@ export class HashMachine implements StateMachine<number> {
 
   digests(): MachineDigests {
     const digest = this.#sum.toString(16).padStart(16, '0')
-    return { applied: { index: this.#appliedIndex, digest }, checkpoints: [] }
+    return { applied: { index: this.#appliedIndex, digest }, samples: [] }
   }
 }

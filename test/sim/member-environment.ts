@@ -28,7 +28,7 @@ export interface MemberEnvironment {
   fetch(from: NodeId, to: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog>
   /** Offers a peer a state, or asks it for a part of one. */
   stateCall(from: NodeId, to: NodeId, request: Uint8Array): Promise<Uint8Array>
-  /** The member has received a state transfer, and its process must restart. */
+  /** The member has received a snapshot transfer, and its process must restart. */
   renewed(member: NodeMember): void
   /** The member has finished recovery. */
   started(member: NodeMember): void

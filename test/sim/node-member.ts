@@ -13,9 +13,9 @@ import { META_MAGIC, META_PATH, MetaStore } from '../../src/dledger/log/files/me
 import { DLedgerServer } from '../../src/dledger/server.ts'
 import { parseHeader, RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
 import { decodeSlot, SLOT_BYTES } from '../../src/dledger/log/files/slot-pair.ts'
-import { installState } from '../../src/dledger/snapshot/state-install.ts'
-import { openOrFetchState } from '../../src/dledger/snapshot/state-fetcher.ts'
-import type { StateOptions } from '../../src/dledger/snapshot/state-transfer.ts'
+import { installSnapshot } from '../../src/dledger/snapshot/snapshot-install.ts'
+import { openOrFetchSnapshot } from '../../src/dledger/snapshot/snapshot-fetcher.ts'
+import type { SnapshotOptions } from '../../src/dledger/snapshot/snapshot-transfer.ts'
 import {
   type EntryMark,
   Raft,
@@ -294,13 +294,13 @@ export class NodeMember implements Watched {
     const repair = this.#repair(incarnation)
     const options = { ...settings, clock, create, onFailure, term: meta.hardState.term, repair }
     const open = async (): Promise<{ readonly machine: AppendMachine; readonly log: LogStore }> => {
-      await installState(disk, kv, logger)
+      await installSnapshot(disk, kv, logger)
       const machine = await machineIn(kv)
       const committedIndex = machine.appliedIndex
       return { machine, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
     }
-    const { machine, log } = await openOrFetchState(open, () => ({
-      ...this.#states(incarnation),
+    const { machine, log } = await openOrFetchSnapshot(open, () => ({
+      ...this.#snapshots(incarnation),
       clock,
       log: options,
       logger,
@@ -333,7 +333,7 @@ export class NodeMember implements Watched {
     }
   }
 
-  #states(incarnation: Incarnation): StateOptions {
+  #snapshots(incarnation: Incarnation): SnapshotOptions {
     return {
       disk: incarnation.disk,
       link: { call: (to, request) => this.#world.stateCall(this.id, to, request) },
@@ -388,9 +388,9 @@ export class NodeMember implements Watched {
         size: commands.reduce((sum, command) => sum + command.size, 0),
         chunks: commands.flatMap((command) => command.chunks),
       }),
-      states: this.#states(incarnation),
+      snapshots: this.#snapshots(incarnation),
       events: {
-        stateReceived: () => {
+        snapshotReceived: () => {
           if (this.#incarnation === incarnation) this.#world.renewed(this)
         },
         roleChanged: () => undefined,

@@ -56,7 +56,7 @@ export interface NodeSettings
   readonly linkUs: number
   /** The maximum sync time of a healthy disk. */
   readonly syncUs: number
-  /** The rate limit of state transfer. */
+  /** The rate limit of snapshot transfer. */
   readonly stateBytesPerSecond: number
   /** Clients wake together, at multiples of this. */
   readonly roundMs: number

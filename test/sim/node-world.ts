@@ -280,7 +280,7 @@ export class NodeWorld {
     this.#member(to).server.received(from, body)
   }
 
-  /** Restarts a member that has received a state transfer. */
+  /** Restarts a member that has received a snapshot transfer. */
   #renewed(member: NodeMember): void {
     this.#note(member, [12], () => 'has taken a state')
     this.tally.add('reached: state taken')

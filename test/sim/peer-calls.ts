@@ -1,4 +1,4 @@
-/** Simulated calls between members for log repair and state transfer. Each ends with a reply or a timeout. */
+/** Simulated calls between members for log repair and snapshot transfer. Each ends with a reply or a timeout. */
 import { InvariantError } from '../../src/base/assert.ts'
 import type { LogIndex, NodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
@@ -15,7 +15,7 @@ const CALL_US = 2_000_000
 export interface Peer {
   readonly isUp: boolean
   readonly serve: Serve | null
-  readonly server: { readonly states: { answer(from: NodeId, request: Uint8Array): Promise<Uint8Array> } }
+  readonly server: { readonly snapshots: { answer(from: NodeId, request: Uint8Array): Promise<Uint8Array> } }
 }
 
 interface PeerCallsOptions<Member> {
@@ -42,7 +42,7 @@ export class PeerCalls<Member extends Peer> {
   state(from: NodeId, to: NodeId, request: Uint8Array): Promise<Uint8Array> {
     const copy = request.slice()
     return this.call(from, to, (member) =>
-      member.isUp ? member.server.states.answer(from, copy) : undefined,
+      member.isUp ? member.server.snapshots.answer(from, copy) : undefined,
     )
   }
 

@@ -1,10 +1,10 @@
 /** A simulated one-member group whose tables can be damaged, deleted and recovered as a member does at its start. */
-import { restoreSnapshot } from '../../src/admin/backup/snapshot-restore.ts'
-import { saveSnapshot } from '../../src/admin/backup/snapshot-save.ts'
+import { restoreBackup } from '../../src/admin/backup/backup-restore.ts'
+import { saveBackup } from '../../src/admin/backup/backup-save.ts'
 import { type LogIndex, logPosition, nodeId } from '../../src/base/brand.ts'
 import type { Kv } from '../../src/base/ports.ts'
 import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/snapshot/row-pages.ts'
-import { readSnapshot } from '../../src/dledger/snapshot/snapshot-frames.ts'
+import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
 import { recoverTables, type TableRecoveryOptions } from '../../src/dledger/tables/table-recovery.ts'
 import { type LoadedMachine, loadVerifiedMachine } from '../../src/broker/load-machine.ts'
 import { QuietLogger } from './manual-clock.ts'
@@ -99,7 +99,7 @@ export async function restoreBackupOf(sim: SimBroker, options: SimBrokerOptions)
   const { clock } = sim
   const parts: Uint8Array[] = []
   const identity = { clusterId: 'old', group: 'g', members: [nodeId(1)] }
-  await saveSnapshot({ disk: sim.disk, kv: sim.kv, identity, clock, limits: SMALL_LOG }, (chunks) => {
+  await saveBackup({ disk: sim.disk, kv: sim.kv, identity, clock, limits: SMALL_LOG }, (chunks) => {
     parts.push(...chunks.map((chunk) => chunk.slice()))
     return Promise.resolve()
   })
@@ -108,6 +108,6 @@ export async function restoreBackupOf(sim: SimBroker, options: SimBrokerOptions)
     yield await Promise.resolve(Buffer.concat(parts))
   }
   const shape = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }
-  await restoreSnapshot(readSnapshot(file()), { ...after, logger: new QuietLogger(), shape })
+  await restoreBackup(readBackup(file()), { ...after, logger: new QuietLogger(), shape })
   return SimBroker.start({ ...options, after })
 }

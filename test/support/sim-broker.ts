@@ -178,7 +178,7 @@ export class SimBroker {
         memory,
         relay,
         firstUser,
-        states: {
+        snapshots: {
           disk,
           source: { peers: [], fetch: () => Promise.reject(new Error('there are no others')) },
           link: { call: () => Promise.reject(new Error('there are no others')) },
@@ -190,7 +190,7 @@ export class SimBroker {
         roleChanged: nothing,
         leadingChanged: nothing,
         catalogChanged: nothing,
-        stateReceived: nothing,
+        snapshotReceived: nothing,
         applied,
         failed,
       },

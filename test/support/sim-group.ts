@@ -16,8 +16,8 @@ import { membersIn } from '../../src/dledger/replication/commit-observer.ts'
 import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
 import type { Applied, EncodedCommand } from '../../src/dledger/replication/proposals.ts'
 import { DLedgerServer } from '../../src/dledger/server.ts'
-import { installState } from '../../src/dledger/snapshot/state-install.ts'
-import type { StateOptions } from '../../src/dledger/snapshot/state-transfer.ts'
+import { installSnapshot } from '../../src/dledger/snapshot/snapshot-install.ts'
+import type { SnapshotOptions } from '../../src/dledger/snapshot/snapshot-transfer.ts'
 import { Raft } from '../../src/raft/index.ts'
 import { ManualClock, QuietLogger, settle } from './manual-clock.ts'
 import { SimDisk } from './sim-disk.ts'
@@ -85,7 +85,7 @@ export class ListMachine implements StateMachine<string> {
   }
 
   digests(): MachineDigests {
-    return { applied: { index: this.appliedIndex, digest: String(this.sum) }, checkpoints: [] }
+    return { applied: { index: this.appliedIndex, digest: String(this.sum) }, samples: [] }
   }
 }
 
@@ -159,7 +159,7 @@ export class SimGroup {
     const logger = new QuietLogger()
     const create = !member.founded
     const meta = await MetaStore.open(member.disk, { create }, logger)
-    await installState(member.disk, member.kv, logger)
+    await installSnapshot(member.disk, member.kv, logger)
     const machine = ListMachine.load(await member.kv.get(STATE_KEY))
     const log = await LogStore.open(
       member.disk,
@@ -222,9 +222,9 @@ export class SimGroup {
         size: commands.reduce((sum, command) => sum + command.size, 0),
         chunks: commands.flatMap((command) => command.chunks),
       }),
-      states: this.#states(member),
+      snapshots: this.#snapshots(member),
       events: {
-        stateReceived: () => void this.#reopen(member, server),
+        snapshotReceived: () => void this.#reopen(member, server),
         roleChanged: () => undefined,
         leadingChanged: (leading) => member.onLeading(leading),
         membersChanged: (members) => member.known.follow(members),
@@ -275,7 +275,7 @@ export class SimGroup {
     }
   }
 
-  #states(member: SimMember): StateOptions {
+  #snapshots(member: SimMember): SnapshotOptions {
     return {
       disk: member.disk,
       source: this.#repair(member).source,
@@ -286,7 +286,7 @@ export class SimGroup {
           const other = this.members.find((one) => one.id === to)
           const isCut = this.cut.has(`${member.id}>${to}`) || this.cut.has(`${to}>${member.id}`)
           if (isCut || other?.server == null) throw new BrokerError('NO_LEADER', 'not connected')
-          return other.server.states.answer(member.id, request)
+          return other.server.snapshots.answer(member.id, request)
         },
       },
     }

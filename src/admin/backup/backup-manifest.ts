@@ -12,7 +12,7 @@ import { z } from 'zod'
 import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { PEERS_SCHEMA } from '../../dledger/snapshot/snapshot-frames.ts'
+import { PEERS_SCHEMA } from '../../dledger/snapshot/backup-frames.ts'
 
 const VERSION = 1
 const ID = String.raw`\d{8}T\d{6}Z`

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
-import { readSnapshot, type SnapshotFrame, tailFields } from '../../dledger/snapshot/snapshot-frames.ts'
+import { readBackup, type BackupFrame, tailFields } from '../../dledger/snapshot/backup-frames.ts'
 import type { BackupDirectory } from './backup-directory.ts'
 import { type Backup, type LogPoint, logName, stateName } from './backup-manifest.ts'
 import { follow, pointOf, type RawRecord, splitRawRecords, stampOf } from './record-chain.ts'
@@ -63,7 +63,7 @@ export function timeRanges(directory: BackupDirectory): TimeRange[] {
 export async function* framesAt(
   directory: BackupDirectory,
   point: RestorePoint,
-): AsyncGenerator<SnapshotFrame> {
+): AsyncGenerator<BackupFrame> {
   const { backup, timeMs, last } = point
   const { clusterId, group, members, peers, segmentBytes, base, state } = backup
   yield {
@@ -83,7 +83,7 @@ export async function* framesAt(
     },
   }
   let rows = 0
-  for await (const frame of readSnapshot(chunksOf(join(directory.path, stateName(state.id))))) {
+  for await (const frame of readBackup(chunksOf(join(directory.path, stateName(state.id))))) {
     if (frame.type !== 'rows') continue
     rows += frame.rows.length
     yield frame

@@ -9,12 +9,12 @@ import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
 import { segmentStart } from '../../dledger/log/files/segment.ts'
 import {
-  readSnapshot,
-  SnapshotEncoder,
-  type SnapshotFrame,
-  type SnapshotManifest,
-  type SnapshotRow,
-} from '../../dledger/snapshot/snapshot-frames.ts'
+  readBackup,
+  BackupEncoder,
+  type BackupFrame,
+  type BackupManifest,
+  type BackupRow,
+} from '../../dledger/snapshot/backup-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { BackupDirectory, type Pruned } from './backup-directory.ts'
 import {
@@ -27,15 +27,15 @@ import {
   stateName,
 } from './backup-manifest.ts'
 import { follow, splitRawRecords } from './record-chain.ts'
-import type { Continuation } from './snapshot-online.ts'
-import { verifySnapshot } from './snapshot-verify.ts'
+import type { Continuation } from './backup-online.ts'
+import { verifyBackup } from './backup-verify.ts'
 
 /** The rows are stored again at this age even if the group writes little, because the log after them cannot be pruned. */
 const STATE_AGE_MS_MAX = 24 * 3_600_000
 const SOURCE = 'the data from the member'
 
 /** Copies the committed log of the group: all of it, or what follows `after`. Throws as `copyCommitted` does. */
-export type CopySource = (after: Continuation | undefined) => AsyncIterable<SnapshotFrame>
+export type CopySource = (after: Continuation | undefined) => AsyncIterable<BackupFrame>
 
 export interface AddedBackup {
   readonly backup: Backup
@@ -99,7 +99,7 @@ function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continua
 
 async function storeFrames(
   path: string,
-  frames: AsyncIterable<SnapshotFrame>,
+  frames: AsyncIterable<BackupFrame>,
   previous: Backup | undefined,
   newestId: string | undefined,
 ): Promise<Pick<AddedBackup, 'backup' | 'copiedBytes'>> {
@@ -130,16 +130,16 @@ class BackupWriter {
   bytes = 0
   readonly #path: string
   readonly #id: string
-  readonly #manifest: SnapshotManifest
+  readonly #manifest: BackupManifest
   readonly #previous: Backup | undefined
   readonly #base: LogPoint
-  readonly #encoder = new SnapshotEncoder()
+  readonly #encoder = new BackupEncoder()
   #state: PartFile | undefined
   #rows = 0
   #log: { readonly file: PartFile; readonly first: number; readonly segment: number } | undefined
   #last: LogPoint
 
-  constructor(path: string, id: string, manifest: SnapshotManifest, previous: Backup | undefined) {
+  constructor(path: string, id: string, manifest: BackupManifest, previous: Backup | undefined) {
     this.#path = path
     this.#id = id
     this.#manifest = manifest
@@ -154,7 +154,7 @@ class BackupWriter {
     return this.#previous?.chain ?? this.#id
   }
 
-  async addRows(rows: readonly SnapshotRow[]): Promise<void> {
+  async addRows(rows: readonly BackupRow[]): Promise<void> {
     if (this.#state === undefined) {
       this.#state = await PartFile.create(this.#path, stateName(this.#id))
       await this.#state.write(this.#encoder.start(this.#manifest))
@@ -204,7 +204,7 @@ class BackupWriter {
 
   async #finishState(file: PartFile, last: Backup['last']): Promise<Pick<Backup, 'base' | 'state'>> {
     await file.write(this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
-    await verifySnapshot(readSnapshot(createReadStream(file.path)))
+    await verifyBackup(readBackup(createReadStream(file.path)))
     await file.publish(stateName(this.#id))
     this.bytes += file.bytes
     const { savedAtMs } = this.#manifest

@@ -4,7 +4,7 @@
  */
 import type { KnownMember } from '../../dledger/membership/known-members.ts'
 import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
-import type { SavedPeer } from '../../dledger/snapshot/snapshot-frames.ts'
+import type { SavedPeer } from '../../dledger/snapshot/backup-frames.ts'
 
 /** The field of the last frame that records the voters. It is left out unless all their addresses are known. */
 export function savedPeers(members: readonly KnownMember[]): { readonly peers?: readonly SavedPeer[] } {

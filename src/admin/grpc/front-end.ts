@@ -64,7 +64,7 @@ function backupService(core: Core): AdminService<SnapshotCalls> {
       .map((group) => ({ name: group.name, endpoints: group.members.map(({ client }) => client) }))
   return snapshotService(
     {
-      freeze: () => broker.log.states.freeze(),
+      freeze: () => broker.log.snapshots.freeze(),
       log: storage.log,
       identity,
       members: () => members.members,

@@ -39,7 +39,7 @@ export class StorageGauges {
     const log = this.#log
     const { machine, diskGuard } = this.#broker
     const { durableIndex } = this.#broker.log.status
-    // After a state transfer, the machine is ahead of the log that is still open.
+    // After a snapshot transfer, the machine is ahead of the log that is still open.
     const behind = (index: number): number =>
       log.end - log.start.endOf(logIndex(Math.max(log.base.index, Math.min(index, log.lastIndex))))
     const { stampMs } = this.#oldest

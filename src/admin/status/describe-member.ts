@@ -121,7 +121,7 @@ export function describeMember(
     durableIndex: raft.durableIndex,
     commitIndex: raft.commitIndex,
     appliedIndex: broker.machine.appliedIndex,
-    digests: [...digests.checkpoints, digests.applied],
+    digests: [...digests.samples, digests.applied],
     members: facts.members.members.map(({ id, client, peer, role, goal, replaces }) => ({
       id,
       clientEndpoint: client,

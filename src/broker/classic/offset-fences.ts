@@ -17,7 +17,7 @@ export interface OffsetFence {
   readonly safeOffset: number
   /** The highest offset that the reader can validly hold. A pull raises it. */
   highestOffset: number
-  /** In time with a leader. It is extended while a restored queue has no new message. */
+  /** When the fence ends, on the `timeWithLeader` clock. The end is postponed while a restored queue has no new message. */
   endsAt: number
 }
 
@@ -30,7 +30,7 @@ interface Discontinuity {
 /** A queue of a topic that is in the backup. */
 interface RestoredQueue {
   readonly firstNew: QueueOffset
-  /** When that message entered the queue, in time with a leader; set once it exists. */
+  /** When that message entered the queue, on the `timeWithLeader` clock; set once it exists. */
   enteredAt?: number
 }
 
@@ -89,7 +89,7 @@ export class OffsetFences {
     return discontinuities.find(({ endsAt }) => endsAt >= timeWithLeader())
   }
 
-  /** When a restored queue got its first new message, in time with a leader: now if it has none, 0 if that is unknown. */
+  /** When a restored queue got its first new message, on the `timeWithLeader` clock: now if it has none, 0 if that is unknown. */
   async #reopenedAt(queue: QueueView, backupTime: Millis): Promise<number> {
     const { view, reader, now, timeWithLeader } = this.#context
     if ((view.topicById(queue.topicId)?.createdAt ?? Infinity) > backupTime) return 0

@@ -3,7 +3,7 @@ import { logIndex, type Millis } from '../../base/brand.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 
-/** The last entry of the backup, in log time and in time with a leader. */
+/** The time of the backup's last entry, as log time and on the `timeWithLeader` clock. */
 export interface RestorePoint {
   readonly time: Millis
   readonly timeWithLeader: number

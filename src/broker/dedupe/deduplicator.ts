@@ -29,7 +29,7 @@ export type Append = (command: EncodedCommand) => Promise<Applied<Reply>>
 export interface DeduplicatorOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }
   readonly log: Pick<ReplicatedLog, 'leading' | 'readRow'>
-  /** The current time with a leader. That of the view stands still while the log is idle. */
+  /** The leader's current reading of the clock. `MachineView.timeWithLeader` stands still while the log is idle. */
   readonly timeWithLeader: () => number
   readonly repeats: Pick<DroppedRepeats, 'report'>
 }
@@ -60,7 +60,7 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
-  /** The time with a leader at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
+  /** The `timeWithLeader` at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
   #formerKeysEndMs: number | undefined
   /** A send has waited for a change of the level, and has the keys of the level before. */
   #hasHeldSends = false

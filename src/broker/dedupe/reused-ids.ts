@@ -6,14 +6,14 @@ import { DEDUPE_MS } from '../../base/limits.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 
 const ENTRIES = 1 << 14
-/** Identity A, identity B with the topic id, and the lower 32 bits of time with a leader. */
+/** Identity A, identity B with the topic id, and the lower 32 bits of `timeWithLeader`. */
 const ENTRY_WORDS = 3
 
 export class ReusedIds {
   count = 0
   readonly #words = new Int32Array(ENTRIES * ENTRY_WORDS)
 
-  /** Records a message that was stored at time with a leader `now`, so it is no duplicate. */
+  /** Records a message that was stored, and so is no duplicate. `now` is on the `timeWithLeader` clock. */
   stored({ identityA, identityB, topicId }: MessageKey, now: number): void {
     const words = this.#words
     const at = ((identityA ^ identityB) & (ENTRIES - 1)) * ENTRY_WORDS

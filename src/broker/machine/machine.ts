@@ -180,7 +180,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     state.appliedIndex = meta.index
     if (meta.index % DIGEST_EVERY_ENTRIES === 0) {
       this.#settle()
-      this.#meta.addCheckpoint(state)
+      this.#meta.addDigestSample(state)
     } else state.rows.settleIfMany()
     return replies
   }
@@ -202,7 +202,7 @@ export class BrokerMachine extends StateView implements StateMachine<Reply> {
     const { appliedIndex, rows } = this.state
     return {
       applied: { index: appliedIndex, digest: rows.digest.text() },
-      checkpoints: this.#meta.checkpoints(),
+      samples: this.#meta.samples(),
     }
   }
 

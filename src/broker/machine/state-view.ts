@@ -388,7 +388,7 @@ export class StateView implements MachineView {
     if (consumer === undefined) return false
     if (consumer.cursor < consumer.queue.nextOffset) return true
     const first = consumer.waiting.peek()
-    return first !== undefined && first.visibleAt <= this.#led(now)
+    return first !== undefined && first.visibleAt <= this.#withLeader(now)
   }
 
   missed(groupId: GroupId, queue: QueueNumber): number {
@@ -444,7 +444,7 @@ export class StateView implements MachineView {
   visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[] {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return []
-    const claims = consumer.waiting.popUntil(this.#led(now), max)
+    const claims = consumer.waiting.popUntil(this.#withLeader(now), max)
     for (const claim of claims) consumer.waiting.push(claim)
     return claims.map((claim) => claim.view())
   }
@@ -457,7 +457,7 @@ export class StateView implements MachineView {
   readyLanes(groupId: GroupId, topicId: TopicId, now: Millis, max: number): readonly LaneView[] {
     const ready = this.state.groups.byId.get(groupId)?.laneSet(topicId)?.ready
     if (ready === undefined) return []
-    const lanes = ready.popUntil(this.#led(now), max)
+    const lanes = ready.popUntil(this.#withLeader(now), max)
     for (const lane of lanes) ready.push(lane)
     return lanes.map((lane) => this.#laneView(lane))
   }
@@ -516,7 +516,7 @@ export class StateView implements MachineView {
   }
 
   nextDeadline(after: Millis): Millis | undefined {
-    const next = this.state.deadlines.next(this.#led(after))
+    const next = this.state.deadlines.next(this.#withLeader(after))
     return next && this.#inLog(next)
   }
 
@@ -526,7 +526,7 @@ export class StateView implements MachineView {
     isAlive: (client: Uint8Array) => boolean = () => true,
   ): readonly ClaimView[] {
     const claims: ClaimView[] = []
-    const led = this.#led(time)
+    const led = this.#withLeader(time)
     for (const client of this.state.clients.values()) {
       if (claims.length >= max) break
       if (isAlive(client.hash)) this.#addRenewable(client, led, max, claims)
@@ -559,18 +559,18 @@ export class StateView implements MachineView {
 
   exhausted(now: Millis, max: number): readonly ClaimView[] {
     const { exhausted } = this.state
-    const claims = exhausted.popUntil(this.#led(now), max)
+    const claims = exhausted.popUntil(this.#withLeader(now), max)
     for (const claim of claims) exhausted.push(claim)
     return claims.map((claim) => claim.view())
   }
 
   hasExhausted(now: Millis): boolean {
     const first = this.state.exhausted.peek()
-    return first !== undefined && first.visibleAt <= this.#led(now)
+    return first !== undefined && first.visibleAt <= this.#withLeader(now)
   }
 
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
-    return neededMessages(this.state, this.#led(since), groupId)
+    return neededMessages(this.state, this.#withLeader(since), groupId)
   }
 
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {
@@ -685,16 +685,16 @@ export class StateView implements MachineView {
       size: lane.size,
       opened: lane.open.length,
       next: (max) => nextOf(lane, max),
-      isReady: (now) => lane.isReady(this.#led(now)),
+      isReady: (now) => lane.isReady(this.#withLeader(now)),
     }
   }
 
-  /** Converts log time to time with a leader (`MachineState.timeWithLeader`). */
-  #led(time: number): Millis {
+  /** Converts log time to the `MachineState.timeWithLeader` clock. */
+  #withLeader(time: number): Millis {
     return (time + this.state.setBackMs - this.state.pausedMs) as Millis
   }
 
-  /** Converts time with a leader to log time. */
+  /** Converts a reading of the `timeWithLeader` clock to log time. */
   #inLog(time: number): Millis {
     return (time - this.state.setBackMs + this.state.pausedMs) as Millis
   }

@@ -184,7 +184,7 @@ export class MachineState {
   }
 
   /**
-   * Time with a leader: log time minus the time without a leader. Claims and the deduplication windows use it, because no client
+   * A clock that stops during outages: log time minus the time without a leader. Claims and the deduplication windows use it, because no client
    * can acknowledge or retry without a leader. It is monotonic, even when log time is set back.
    */
   get timeWithLeader(): Millis {

@@ -254,7 +254,7 @@ export interface MachineView {
   /** How many more messages a group may park across all its topics. Planners enforce it. */
   parkedRoom(groupId: GroupId): number
   readonly counts: MachineCounts
-  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, in time with a leader. */
+  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, on the `timeWithLeader` clock. */
   abandonedGroups(usedBy: number, max: number): readonly GroupView[]
   /** The users, with their secrets. */
   readonly users: UserTable
@@ -262,7 +262,7 @@ export interface MachineView {
   readonly brokerGroups: DirectoryView
   /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined
-  /** Time with a leader: log time minus the time without a leader. It is monotonic. */
+  /** A clock that stops during outages: log time minus the time without a leader. It is monotonic. */
   readonly timeWithLeader: number
   /** The recorded leases, with their deadlines in `timeWithLeader`. */
   readonly leases: LeaseView
@@ -276,7 +276,7 @@ export interface MachineView {
   readonly nameValues: NameValueView
   /** The recorded grace period. */
   readonly grace: Grace
-  /** A snapshot of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
+  /** A copy of the counts of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
   losses(): ReadonlyMap<GroupId, Losses>
   /** The format level that the members have agreed on (`levels.ts`). */
   readonly level: number
@@ -455,7 +455,7 @@ export interface MachineView {
   sendPagesOf(key: MessageKey): readonly number[]
   /** The slots of a page of the send window; `undefined` if it must be read from the tables. */
   sendSlotsInMemory(page: number): readonly SendSlot[] | undefined
-  /** An equal message that was stored below `SPEED_LEVEL` and is in the window at time with a leader `now`. */
+  /** An equal message that was stored below `SPEED_LEVEL` and is in the window when `timeWithLeader` is `now`. */
   originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined
 }
 

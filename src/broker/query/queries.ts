@@ -220,7 +220,7 @@ export class Queries {
     for (const number of named === undefined ? allQueuesOf(view, known) : [named]) {
       const live = view.queue(number)
       if (live === undefined) continue
-      // A snapshot, so that messages that arrive meanwhile are left out.
+      // The ends are fixed now, so that messages that arrive meanwhile are left out.
       const { queue, topicId, queueId: id, minOffset, nextOffset, firstPage } = live
       const still = { queue, topicId, queueId: id, minOffset, nextOffset, firstPage }
       const offset =

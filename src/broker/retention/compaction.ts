@@ -24,7 +24,7 @@ export interface CompactionOptions extends Pick<FloorRaiserOptions, 'view' | 'lo
 }
 
 export interface CompactionRequest {
-  /** Also deletes segments that a member lacks, which then needs a state transfer. */
+  /** Also deletes segments that a member lacks, which then needs a snapshot transfer. */
   readonly ignoreLagging: boolean
 }
 

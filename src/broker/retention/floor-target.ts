@@ -14,7 +14,7 @@ export interface FloorRequest {
 
 /**
  * The start of the first retained segment. The newest segment that every member has is retained if that costs at most
- * `awayBytes` beyond the target. A member that lags further gets a state transfer (dledger/state).
+ * `awayBytes` beyond the target. A member that lags further gets a snapshot transfer (dledger/snapshot).
  */
 export function floorTarget(request: FloorRequest): number {
   const { target, least, sharedEnd, segmentBytes, awayBytes } = request

@@ -103,7 +103,7 @@ export class MessageMover {
     await trimmer.trimTo(refused.map(({ queue, end }) => ({ queue, minOffset: queueOffset(end) })))
   }
 
-  /** A snapshot, because the state changes while messages are moved. */
+  /** Returns a copy, because the state changes while messages are moved. */
   #needs(since: Millis, countMax: number): Needs[] {
     const byGroup = new Map<string, Needs>()
     for (const { id, name } of this.#view.groups()) {

@@ -219,7 +219,7 @@ export class QueueTrimmer {
     }
   }
 
-  /** A snapshot of all queues, because topics may be created or deleted during the iteration. */
+  /** A copy of the list of all queues, because topics may be created or deleted during the iteration. */
   #queues(): [Owner, QueueView][] {
     const found: [Owner, QueueView][] = []
     const add = (owner: Owner, view: QueueView | undefined): void => {

@@ -241,7 +241,7 @@ export class Retention extends LeaderJob {
     return compactedTo > 0 && compactedTo === floors.position
   }
 
-  /** Logs for each group what it has lost since the snapshot `before`. */
+  /** Logs for each group what it has lost since the counts in `before`. */
   #logLosses(before: ReadonlyMap<GroupId, Losses>): void {
     const { view, logger } = this.#options
     for (const [id, losses] of view.losses()) {
@@ -279,7 +279,7 @@ export class Retention extends LeaderJob {
 
   /**
    * The start of the first retained segment. The newest segment is always retained, as is up to `awayBytes` more for
-   * lagging members unless the disks are full. A member that lags further gets a state transfer (dledger/state).
+   * lagging members unless the disks are full. A member that lags further gets a snapshot transfer (dledger/snapshot).
    */
   async #target(floor: LogPosition): Promise<LogPosition> {
     const { config, retained: kept } = this.#options

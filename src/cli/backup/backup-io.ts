@@ -17,13 +17,9 @@ import {
   type PointChoice,
   type RestorePoint,
 } from '../../admin/backup/backup-reader.ts'
-import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
+import { verifyBackup } from '../../admin/backup/backup-verify.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import {
-  readSnapshot,
-  type SnapshotFrame,
-  type SnapshotManifest,
-} from '../../dledger/snapshot/snapshot-frames.ts'
+import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { processUser } from '../../store/file-owners.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
@@ -45,7 +41,7 @@ export interface SourceOptions extends OutputOptions, PointChoice {
 /** A backup that is ready to be read. */
 export interface BackupSource {
   /** Reports its progress under the name of the `activity`. */
-  readonly frames: (activity: string) => AsyncGenerator<SnapshotFrame>
+  readonly frames: (activity: string) => AsyncGenerator<BackupFrame>
   /** Only from a directory. */
   readonly point?: RestorePoint
 }
@@ -128,7 +124,7 @@ export function writeBackup(
   path: string,
   options: OutputOptions,
   chunks: AsyncIterable<Uint8Array>,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   return path === STANDARD_STREAM ? writeOutput(options, chunks) : writeFile(path, options, chunks)
 }
 
@@ -162,7 +158,7 @@ export async function* withProgress(
 async function writeOutput(
   options: OutputOptions,
   chunks: AsyncIterable<Uint8Array>,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   if (process.stdout.isTTY) throw new UsageError('standard output is a terminal: redirect it, or give a file')
   // A reader that closes the pipe ends the process with this code.
   process.exitCode = EXIT.failed
@@ -172,7 +168,7 @@ async function writeOutput(
       yield chunk
     }
   }
-  const manifest = await verifySnapshot(readSnapshot(written()))
+  const manifest = await verifyBackup(readBackup(written()))
   const error = await new Promise((resolve) => process.stdout.write('', resolve))
   if (error instanceof Error) failed('standard output', 'written')(error)
   process.exitCode = EXIT.ok
@@ -183,7 +179,7 @@ async function writeFile(
   path: string,
   options: OutputOptions,
   chunks: AsyncIterable<Uint8Array>,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   const part = `${path}.part`
   // `--timeout` ends the process without unwinding this function.
   const removePart = (): void => rmSync(part, { force: true })
@@ -198,7 +194,7 @@ async function writeFile(
     } finally {
       await file.close()
     }
-    const checked = await verifySnapshot(fileFrames(part, 'Verifying', options))
+    const checked = await verifyBackup(fileFrames(part, 'Verifying', options))
     await renameDurably(part, path)
     return checked
   } catch (error) {
@@ -213,11 +209,11 @@ async function* fileFrames(
   path: string,
   activity: string,
   options: OutputOptions,
-): AsyncGenerator<SnapshotFrame> {
+): AsyncGenerator<BackupFrame> {
   try {
     const size = path === STANDARD_STREAM ? undefined : (await stat(path)).size
     const chunks = size === undefined ? process.stdin : createReadStream(path, { highWaterMark: 1024 * 1024 })
-    yield* readSnapshot(withProgress(chunks, activity, options, size))
+    yield* readBackup(withProgress(chunks, activity, options, size))
   } catch (error) {
     failed(path, 'read')(error)
   }
@@ -228,7 +224,7 @@ async function* pointFrames(
   point: RestorePoint,
   activity: string,
   options: OutputOptions,
-): AsyncGenerator<SnapshotFrame> {
+): AsyncGenerator<BackupFrame> {
   using progress = progressFor(options)
   const start = point.backup.base.end
   try {

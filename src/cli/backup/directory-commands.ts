@@ -6,7 +6,7 @@ import { timeRanges } from '../../admin/backup/backup-reader.ts'
 import { type AddedBackup, addBackup, type CopySource } from '../../admin/backup/backup-writer.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { parseList } from '../../base/text/human-input.ts'
-import { readSnapshot } from '../../dledger/snapshot/snapshot-frames.ts'
+import { readBackup } from '../../dledger/snapshot/backup-frames.ts'
 import type { BackupGroup } from '../../rpc/generated/snapshot-types.ts'
 import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
 import { PROBES_MS_MAX, responsiveFirst } from '../clients/member-discovery.ts'
@@ -110,7 +110,7 @@ async function backUpGroup(
   for (const address of await responsiveFirst(endpoints, PROBES_MS_MAX)) {
     const copy: CopySource = (after) => {
       const chunks = receiveBackup(address, 'Copy', { group: name, ...(after && { after }) })
-      return readSnapshot(withProgress(chunks, `Copying ${name}`, options))
+      return readBackup(withProgress(chunks, `Copying ${name}`, options))
     }
     try {
       const added = await addBackup(path, copy, { isFull: options.full, keepMs: options.keep })

@@ -4,8 +4,8 @@ import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { type Replayed, replaySnapshot } from '../../admin/backup/snapshot-replay.ts'
-import { tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
+import { type Replayed, replayBackup } from '../../admin/backup/backup-replay.ts'
+import { tailOf } from '../../dledger/snapshot/backup-frames.ts'
 import { openLogger } from '../../observe/logger.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
@@ -66,7 +66,7 @@ async function replayIn(scratch: string, { frames, point }: BackupSource): Promi
     const kv = await LevelKv.open(join(folder, 'tables'))
     const spare = { disk: new NodeDisk(folder), kv, clock: new RealClock(), logger, limits: LOG_LIMITS }
     try {
-      return await replaySnapshot(frames('Restoring'), spare, point?.last.digest)
+      return await replayBackup(frames('Restoring'), spare, point?.last.digest)
     } finally {
       await kv.close()
     }

@@ -236,7 +236,7 @@ async function waited(
   return false
 }
 
-/** The state transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
+/** The snapshot transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
 async function transferAt(address: string): Promise<StateTransferProgress | undefined> {
   const client = openFailoverClient<MembersCalls>([address], 'dledger.v1.Members')
   try {

@@ -2,7 +2,7 @@
 import type { MemberList, StateTransferProgress } from '../../rpc/generated/members-types.ts'
 import { bytesProgressText } from '../output/progress.ts'
 
-/** `list` is absent when no member answered; `transfer` is what the new member reports while it receives a state. */
+/** `list` is absent when no member answered; `transfer` is what the new member reports while it receives a snapshot. */
 export function catchUpText(
   id: number,
   list: MemberList | undefined,

@@ -14,7 +14,7 @@ import {
 } from '../../dledger/membership/identity-store.ts'
 import { RECORD_HEADER_BYTES } from '../../dledger/log/files/record-codec.ts'
 import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
-import { installState } from '../../dledger/snapshot/state-install.ts'
+import { installSnapshot } from '../../dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
 import { openLogger } from '../../observe/logger.ts'
 import { processUser } from '../../store/file-owners.ts'
@@ -90,7 +90,7 @@ export async function withStoppedMember<T>(
 
 /**
  * Runs `use` on the tables of a stopped member, `undefined` when they are too damaged to open. First finishes the
- * installation of a state that a crash interrupted, which leaves tables and log half replaced.
+ * installation of a snapshot that a crash interrupted, which leaves tables and log half replaced.
  */
 export async function withTables<T>(
   { config, disk, logger }: StoppedMember,
@@ -103,7 +103,7 @@ export async function withTables<T>(
     return undefined
   })
   try {
-    if (kv !== undefined && isInstalling) await installState(disk, kv, logger)
+    if (kv !== undefined && isInstalling) await installSnapshot(disk, kv, logger)
     return await use(kv)
   } finally {
     await kv?.close()

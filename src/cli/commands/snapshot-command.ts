@@ -11,15 +11,15 @@ import { type IdentityExpected, IdentityStore } from '../../dledger/membership/i
 import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
 import {
   type SavedPeer,
-  SnapshotEncoder,
-  type SnapshotFrame,
-  type SnapshotManifest,
+  BackupEncoder,
+  type BackupFrame,
+  type BackupManifest,
   tailOf,
-} from '../../dledger/snapshot/snapshot-frames.ts'
+} from '../../dledger/snapshot/backup-frames.ts'
 import { configurationSteps, withSavedIds } from '../../admin/backup/restored-members.ts'
-import { restoreSnapshot } from '../../admin/backup/snapshot-restore.ts'
-import { saveSnapshot } from '../../admin/backup/snapshot-save.ts'
-import { verifySnapshot } from '../../admin/backup/snapshot-verify.ts'
+import { restoreBackup } from '../../admin/backup/backup-restore.ts'
+import { saveBackup } from '../../admin/backup/backup-save.ts'
+import { verifyBackup } from '../../admin/backup/backup-verify.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { openCliClient } from '../clients/connections.ts'
 import { LevelKv } from '../../store/level-kv.ts'
@@ -178,7 +178,7 @@ async function saveStopped(path: string, options: SaveOptions & ConfigOptions): 
   const manifest = await withStoppedMember(config, (member) =>
     withTables(member, (kv) => {
       const chunks = pulled((write) =>
-        saveSnapshot({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, (some) =>
+        saveBackup({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, (some) =>
           write(Buffer.concat(some)),
         ),
       )
@@ -192,7 +192,7 @@ async function exportPoint(directory: string, path: string, options: SourceOptio
   const { frames, point } = await openSource(directory, options)
   if (point === undefined) throw new UsageError(`${directory} is not a backup directory`)
   async function* encoded(): AsyncGenerator<Uint8Array> {
-    const encoder = new SnapshotEncoder()
+    const encoder = new BackupEncoder()
     for await (const frame of frames('Reading')) {
       yield* frame.type === 'manifest' ? encoder.start(frame.manifest) : encoder.frame(frame)
     }
@@ -205,7 +205,7 @@ async function inspect(path: string, options: SourceOptions): Promise<void> {
   say(
     describe(
       'Verified:',
-      await verifySnapshot(frames('Verifying')),
+      await verifyBackup(frames('Verifying')),
       options,
       point === undefined ? undefined : false,
     ),
@@ -221,7 +221,7 @@ async function restore(
   const clusterId = options.clusterId ?? config.bootstrap
   const source = await openSource(path, options, config.group)
   let peers: readonly SavedPeer[] = []
-  async function* frames(): AsyncGenerator<SnapshotFrame> {
+  async function* frames(): AsyncGenerator<BackupFrame> {
     for await (const frame of ofAnotherCluster(source.frames('Restoring'), clusterId)) {
       if (frame.type === 'end') peers = frame.peers ?? []
       yield frame
@@ -238,7 +238,7 @@ async function restore(
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
     const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
     try {
-      const restored = await restoreSnapshot(frames(), { ...directory, kv, shape })
+      const restored = await restoreBackup(frames(), { ...directory, kv, shape })
       const founder = { ...restoredIdentity(config, clusterId, peers), foundedAt: tailOf(restored).lastIndex }
       await IdentityStore.create(disk, founder, randomUUID())
       return { manifest: restored, identity: founder }
@@ -279,9 +279,9 @@ function addressesOf({ members }: BrokerConfig): MemberAddresses[] {
 
 /** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
 async function* ofAnotherCluster(
-  frames: AsyncIterable<SnapshotFrame>,
+  frames: AsyncIterable<BackupFrame>,
   clusterId: string | undefined,
-): AsyncGenerator<SnapshotFrame> {
+): AsyncGenerator<BackupFrame> {
   for await (const frame of frames) {
     const saved = frame.type === 'manifest' ? frame.manifest.clusterId : undefined
     if (
@@ -304,7 +304,7 @@ function report(path: string, text: string): void {
 /** A file of version 1 does not record whether a log tail was omitted; only its writer knows `isComplete`. */
 function describe(
   done: string,
-  manifest: SnapshotManifest,
+  manifest: BackupManifest,
   options: OutputOptions,
   isComplete = manifest.formatVersion > 1,
 ): string {

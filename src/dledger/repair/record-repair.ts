@@ -174,7 +174,7 @@ export class RecordRepair {
 
   /**
    * The peers have deleted the record. Dropping the index file makes the next startup scan the segment and fetch a
-   * snapshot (snapshot/state-fetcher.ts). In other cases startup could do no more than this repair, and would block on
+   * snapshot (snapshot/snapshot-fetcher.ts). In other cases startup could do no more than this repair, and would block on
    * it.
    */
   async #deferToStartup(position: number): Promise<void> {

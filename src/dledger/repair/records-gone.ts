@@ -2,7 +2,7 @@
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 
-/** Surfaces as DATA_DAMAGED unless a peer's snapshot replaces the log (snapshot/state-fetcher.ts). */
+/** Surfaces as DATA_DAMAGED unless a peer's snapshot replaces the log (snapshot/snapshot-fetcher.ts). */
 export class RecordsGone extends BrokerError {
   /** The damaged record. */
   readonly index: LogIndex

@@ -46,7 +46,7 @@ export class CatchUpThrottle {
   #checkedAt = Number.NEGATIVE_INFINITY
   #end = 0
   #limit = Number.POSITIVE_INFINITY
-  #receivesState = false
+  #receivesSnapshot = false
 
   constructor(options: CatchUpThrottleOptions) {
     this.#options = options
@@ -79,7 +79,7 @@ export class CatchUpThrottle {
   }
 
   get #allowed(): number {
-    return this.#receivesState ? Math.min(this.#limit, SNAPSHOT_LIMIT) : this.#limit
+    return this.#receivesSnapshot ? Math.min(this.#limit, SNAPSHOT_LIMIT) : this.#limit
   }
 
   /** Logs the start and end of throttling, so that an operator can see why the group is slow. */
@@ -102,7 +102,7 @@ export class CatchUpThrottle {
     this.#checkedAt = now
     this.#end = end
     this.#gaps = new Map()
-    this.#receivesState = false
+    this.#receivesSnapshot = false
     let closes = true
     for (const { peer, state, matchIndex, silentTicks } of this.#options.peers()) {
       const gap = end - this.#options.endOf(matchIndex)
@@ -110,7 +110,7 @@ export class CatchUpThrottle {
       const isBehind = gap > (last === undefined ? FAR_BYTES : NEAR_BYTES)
       if (!isBehind || silentTicks * this.#options.tickMs >= SILENT_MS) continue
       this.#gaps.set(peer, gap)
-      if (state === 'snapshot') this.#receivesState = true
+      if (state === 'snapshot') this.#receivesSnapshot = true
       else if (last !== undefined && last - gap < (gap * elapsed) / CLOSE_MS) closes = false
     }
     if (this.#gaps.size === 0) this.#limit = Number.POSITIVE_INFINITY

@@ -18,7 +18,7 @@ import {
   writeCheckpoint,
 } from './checkpoint-file.ts'
 import type { LogStore } from '../log/log-store.ts'
-import type { ExamineRows } from '../snapshot/incoming-state.ts'
+import type { ExamineRows } from '../snapshot/incoming-snapshot.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from '../snapshot/row-pages.ts'
 import type { TableStore } from './table-store.ts'
 import { isCorruption } from './tables-damaged.ts'
@@ -92,7 +92,7 @@ export class CheckpointKeeper {
     return this.#writes.run(() => this.#cover(index))
   }
 
-  /** Starts a scrub when due, and writes a missing checkpoint, as after an upgrade, a restore or a state transfer. */
+  /** Starts a scrub when due, and writes a missing checkpoint, as after an upgrade, a restore or a snapshot transfer. */
   tick(): void {
     const { clock, log } = this.#options
     if (this.#isStopped) return

@@ -12,7 +12,7 @@ import { CheckpointKeeper } from './checkpoint-keeper.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { segmentStart } from '../log/files/segment.ts'
 import { setPartial } from '../log/partial-marker.ts'
-import type { ExamineRows } from '../snapshot/incoming-state.ts'
+import type { ExamineRows } from '../snapshot/incoming-snapshot.ts'
 import type { TableStore } from './table-store.ts'
 
 /** The retry delay after a full disk, because each attempt syncs the tables and logs a warning. */

@@ -11,7 +11,7 @@ import type { Disk, Kv, Logger } from '../../base/ports.ts'
 import { CHECKPOINT_PATH, readCheckpointIndex, readCheckpointRows } from './checkpoint-file.ts'
 import { readLogBase } from '../log/log-base.ts'
 import { RecordsGone } from '../repair/records-gone.ts'
-import { installState, isStateReceived } from '../snapshot/state-install.ts'
+import { installSnapshot, isSnapshotReceived } from '../snapshot/snapshot-install.ts'
 import { isCorruption } from './tables-damaged.ts'
 
 /** A machine that was loaded from the tables, and whatever else its loader returns. */
@@ -40,22 +40,22 @@ export interface TableRecoveryOptions<Loaded> {
 
 /**
  * Installs any committed snapshot, and returns the open tables with their machine. Rejects with `RecordsGone` if only a
- * peer's snapshot can help (`openOrFetchState` fetches one), with DATA_DAMAGED if there is no peer either, and with
+ * peer's snapshot can help (`openOrFetchSnapshot` fetches one), with DATA_DAMAGED if there is no peer either, and with
  * disk errors. The tables are left as they are in the first two cases.
  */
 export async function recoverTables<Loaded extends WithMachine>(
   options: TableRecoveryOptions<Loaded>,
 ): Promise<Loaded & { readonly kv: Kv }> {
   const { disk, logger } = options
-  const isTaken = await isStateReceived(disk)
+  const isTaken = await isSnapshotReceived(disk)
   if (isTaken) await options.destroy()
   const knownDamage = isTaken ? undefined : options.knownDamage
   let reason = knownDamage
   if (reason === undefined) {
-    const found = await attempt(options, (kv) => installState(disk, kv, logger))
+    const found = await attempt(options, (kv) => installSnapshot(disk, kv, logger))
     if (typeof found !== 'string') return found
     // The snapshot's rows are corrupt, and the old log may be partly deleted.
-    if (await isStateReceived(disk)) throw new BrokerError('DATA_DAMAGED', found)
+    if (await isSnapshotReceived(disk)) throw new BrokerError('DATA_DAMAGED', found)
     reason = found
   }
   const base = await readLogBase(disk)

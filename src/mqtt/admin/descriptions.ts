@@ -28,7 +28,7 @@ export interface Audience {
 /** Why a subscription is suspended; empty if it is not. */
 export type SuspensionOf = (subscription: Subscription) => string
 
-/** `outageMs` is log time minus time with a leader. */
+/** `outageMs` is log time minus `timeWithLeader`. */
 export function describeSession(
   mqtt: MqttView,
   session: Session,

@@ -22,12 +22,12 @@ import {
   timeRanges,
 } from '../../../src/admin/backup/backup-reader.ts'
 import { type AddedBackup, addBackup, type CopySource } from '../../../src/admin/backup/backup-writer.ts'
-import { copyCommitted } from '../../../src/admin/backup/snapshot-online.ts'
-import { replaySnapshot } from '../../../src/admin/backup/snapshot-replay.ts'
-import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
+import { copyCommitted } from '../../../src/admin/backup/backup-online.ts'
+import { replayBackup } from '../../../src/admin/backup/backup-replay.ts'
+import { restoreBackup } from '../../../src/admin/backup/backup-restore.ts'
 import { changeBackups } from '../../../src/cli/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
-import { readSnapshot } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { readBackup } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -63,12 +63,12 @@ function names(count: number): string[] {
 function sourceOf(from: SimBroker, clusterId = 'old'): CopySource {
   const { broker, log, clock } = from
   const identity = { clusterId, group: 'g' }
-  const member = { freeze: () => broker.log.states.freeze(), log, identity, members: () => [], clock }
+  const member = { freeze: () => broker.log.snapshots.freeze(), log, identity, members: () => [], clock }
   return async function* (after) {
     const chunks: Uint8Array[] = []
     const write = (some: readonly Uint8Array[]): Promise<boolean> => Promise.resolve(chunks.push(...some) > 0)
     await from.finish(copyCommitted(member, after, () => broker.now(), write))
-    yield* readSnapshot(Readable.from(chunks))
+    yield* readBackup(Readable.from(chunks))
   }
 }
 
@@ -92,7 +92,7 @@ async function replayed(choice: PointChoice = {}, savedDigest?: string): Promise
   const directory = await BackupDirectory.read(path)
   const point = await choosePoint(directory, choice)
   const folder = { ...spareFolder(), limits: SMALL_LOG }
-  return (await replaySnapshot(framesAt(directory, point), folder, savedDigest ?? point.last.digest)).digest
+  return (await replayBackup(framesAt(directory, point), folder, savedDigest ?? point.last.digest)).digest
 }
 
 /** Restores a point, starts a broker on it and consumes everything. */
@@ -100,7 +100,7 @@ async function delivered(choice: PointChoice = {}, from = path): Promise<string[
   const directory = await BackupDirectory.read(from)
   const folder = spareFolder()
   const shape = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }
-  await restoreSnapshot(framesAt(directory, await choosePoint(directory, choice)), { ...folder, shape })
+  await restoreBackup(framesAt(directory, await choosePoint(directory, choice)), { ...folder, shape })
   const restored = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, after: folder })
   const bodies: string[] = []
   for (;;) {
@@ -152,7 +152,7 @@ test('a time between two backups restores the entries up to it, and a time outsi
   }
   const [directory, folder] = [await BackupDirectory.read(path), spareFolder()]
   const frames = framesAt(directory, await choosePoint(directory, { time }))
-  await replaySnapshot(frames, { ...folder, limits: SMALL_LOG }, undefined)
+  await replayBackup(frames, { ...folder, limits: SMALL_LOG }, undefined)
   expect(await readRestoredStateTime(folder.disk)).toBe(time)
 })
 

@@ -4,14 +4,14 @@ import type { Kv } from '../../../src/base/ports.ts'
 import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
 import { CHECKPOINT_PATH } from '../../../src/dledger/tables/checkpoint-file.ts'
 import {
-  readSnapshot,
-  type SnapshotFrame,
-  type SnapshotManifest,
-} from '../../../src/dledger/snapshot/snapshot-frames.ts'
-import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
-import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
-import { saveRunning } from '../../../src/admin/backup/snapshot-online.ts'
-import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
+  readBackup,
+  type BackupFrame,
+  type BackupManifest,
+} from '../../../src/dledger/snapshot/backup-frames.ts'
+import { verifyBackup } from '../../../src/admin/backup/backup-verify.ts'
+import { restoreBackup } from '../../../src/admin/backup/backup-restore.ts'
+import { saveRunning } from '../../../src/admin/backup/backup-online.ts'
+import { saveBackup } from '../../../src/admin/backup/backup-save.ts'
 import { QuietLogger, settle } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, message, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -23,7 +23,7 @@ const RETENTION = { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
 
 let saved: SimBroker
 let file: Uint8Array
-let manifest: SnapshotManifest
+let manifest: BackupManifest
 let unread: string[]
 /** What was saved while the member ran, and the digest that it had at that moment. */
 let online: { readonly bytes: Uint8Array; readonly index: number; readonly digest: string }
@@ -32,7 +32,7 @@ async function bytesOf(sim: SimBroker): Promise<Uint8Array> {
   const parts: Uint8Array[] = []
   const identity = { clusterId: 'old', group: 'g', members: [nodeId(1)] }
   const { disk, kv, clock } = sim
-  manifest = await saveSnapshot({ disk, kv, identity, clock, limits: SMALL_LOG }, async (chunks) => {
+  manifest = await saveBackup({ disk, kv, identity, clock, limits: SMALL_LOG }, async (chunks) => {
     parts.push(...chunks.map((chunk) => chunk.slice()))
     await Promise.resolve()
   })
@@ -44,7 +44,7 @@ async function saveRunningMember(sim: SimBroker): Promise<typeof online> {
   const parts: Uint8Array[] = []
   const { machine, log } = sim.broker
   const member = {
-    freeze: () => log.states.freeze(),
+    freeze: () => log.snapshots.freeze(),
     log: sim.log,
     identity: { clusterId: 'old', group: 'g' },
     members: () => [{ id: nodeId(1), peer: '', role: 'voter' }],
@@ -74,7 +74,7 @@ async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 async function restored(bytes: Uint8Array, kv: Kv = new SimKv()): Promise<{ disk: SimDisk }> {
   const disk = new SimDisk()
   const folder = { disk, kv, clock: saved.clock, logger: new QuietLogger(), shape: SHAPE }
-  await restoreSnapshot(readSnapshot(chunksOf(bytes)), folder)
+  await restoreBackup(readBackup(chunksOf(bytes)), folder)
   return { disk }
 }
 
@@ -91,7 +91,7 @@ beforeAll(async () => {
   await sim.run(1_000)
   expect(sim.broker.log.retained.span.start).toBeGreaterThan(0)
   online = await saveRunningMember(sim)
-  expect(sim.broker.log.states.heldFrom).toBeUndefined()
+  expect(sim.broker.log.snapshots.heldFrom).toBeUndefined()
   await sim.broker.close()
   saved = sim
   unread = bodies
@@ -122,8 +122,8 @@ test('a restored group has the digest that was saved and goes on with every mess
 })
 
 test('a group that was saved while it ran is that of one moment, and is restored with its digest', async () => {
-  const frames: SnapshotFrame[] = []
-  for await (const frame of readSnapshot(chunksOf(online.bytes))) frames.push(frame)
+  const frames: BackupFrame[] = []
+  for await (const frame of readBackup(chunksOf(online.bytes))) frames.push(frame)
   const [first] = frames
   if (first?.type !== 'manifest') throw new Error('it says what it is')
   expect(first.manifest).toMatchObject({
@@ -161,9 +161,9 @@ test('saving the same at the same time gives the same bytes', async () => {
 })
 
 describe('a saved group', () => {
-  async function framesOf(bytes: Uint8Array): Promise<SnapshotFrame['type'][]> {
-    const types: SnapshotFrame['type'][] = []
-    for await (const frame of readSnapshot(chunksOf(bytes))) types.push(frame.type)
+  async function framesOf(bytes: Uint8Array): Promise<BackupFrame['type'][]> {
+    const types: BackupFrame['type'][] = []
+    for await (const frame of readBackup(chunksOf(bytes))) types.push(frame.type)
     return types
   }
 
@@ -197,11 +197,11 @@ describe('a saved group', () => {
 })
 
 test('a backup whose log has a gap fails verification', async () => {
-  async function* shifted(): AsyncGenerator<SnapshotFrame> {
-    for await (const frame of readSnapshot(chunksOf(file)))
+  async function* shifted(): AsyncGenerator<BackupFrame> {
+    for await (const frame of readBackup(chunksOf(file)))
       yield frame.type === 'log' ? { ...frame, position: frame.position + SEGMENT_BYTES } : frame
   }
-  await expect(verifySnapshot(shifted())).rejects.toThrow(
+  await expect(verifyBackup(shifted())).rejects.toThrow(
     `position ${manifest.base.position + SEGMENT_BYTES} are out of place`,
   )
 })
@@ -224,8 +224,8 @@ test('rows that give another digest are not restored', async () => {
 })
 
 test('rows that load but do not give the digest of the manifest are not restored', async () => {
-  async function* relabeled(): AsyncGenerator<SnapshotFrame> {
-    for await (const frame of readSnapshot(chunksOf(file)))
+  async function* relabeled(): AsyncGenerator<BackupFrame> {
+    for await (const frame of readBackup(chunksOf(file)))
       yield frame.type === 'manifest'
         ? { ...frame, manifest: { ...frame.manifest, digest: '0'.repeat(16) } }
         : frame
@@ -237,7 +237,7 @@ test('rows that load but do not give the digest of the manifest are not restored
     logger: new QuietLogger(),
     shape: SHAPE,
   }
-  await expect(restoreSnapshot(relabeled(), folder)).rejects.toThrow('its tables give digest')
+  await expect(restoreBackup(relabeled(), folder)).rejects.toThrow('its tables give digest')
 })
 
 test('a folder whose log is damaged is not saved', async () => {

@@ -169,13 +169,13 @@ describe('entries', () => {
     expect(harness.machine.now).toBe(START_MS + 1000)
   })
 
-  test('checkpoints are taken at every 1,024th entry and survive a restart', () => {
+  test('digest samples are taken at every 1,024th entry and survive a restart', () => {
     const harness = new Harness()
     harness.one({ type: 'createTopic', name: 'a', messageType: 1, queueCount: 2 })
     while (harness.machine.appliedIndex < 3000) harness.apply([sendMany(1, harness.log.length, 1)], 1)
-    const { checkpoints } = harness.machine.digests()
-    expect(checkpoints.map(({ index }) => index)).toEqual([1024, 2048])
-    expect(harness.reload().digests().checkpoints).toEqual(checkpoints)
+    const { samples } = harness.machine.digests()
+    expect(samples.map(({ index }) => index)).toEqual([1024, 2048])
+    expect(harness.reload().digests().samples).toEqual(samples)
   })
 
   test('a new machine has nothing to write, and equals one loaded from no rows', () => {

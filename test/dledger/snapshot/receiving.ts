@@ -3,12 +3,15 @@ import { type LogIndex, logIndex, logPosition, nodeId, term } from '../../../src
 import type { KvRows, KvWrite } from '../../../src/base/ports.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
-import { type FrozenState, StateFreezer } from '../../../src/dledger/snapshot/frozen-state.ts'
+import { type FrozenSnapshot, SnapshotFreezer } from '../../../src/dledger/snapshot/frozen-snapshot.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from '../../../src/dledger/snapshot/row-pages.ts'
-import { decodeStateCall, type StateOffer } from '../../../src/dledger/snapshot/state-calls.ts'
-import { installState } from '../../../src/dledger/snapshot/state-install.ts'
-import { StateReceiver, type StateReceiverOptions } from '../../../src/dledger/snapshot/state-receiver.ts'
-import { StateSource } from '../../../src/dledger/snapshot/state-source.ts'
+import { decodeSnapshotCall, type SnapshotOffer } from '../../../src/dledger/snapshot/snapshot-calls.ts'
+import { installSnapshot } from '../../../src/dledger/snapshot/snapshot-install.ts'
+import {
+  SnapshotReceiver,
+  type SnapshotReceiverOptions,
+} from '../../../src/dledger/snapshot/snapshot-receiver.ts'
+import { SnapshotSource } from '../../../src/dledger/snapshot/snapshot-source.ts'
 import { TableStore } from '../../../src/dledger/tables/table-store.ts'
 import type { SnapshotMark } from '../../../src/raft/index.ts'
 import { append, bodyOf, openLog, SEGMENT } from '../../support/log-harness.ts'
@@ -52,9 +55,9 @@ export interface Giver {
   readonly disk: SimDisk
   readonly log: LogStore
   readonly kv: SimKv
-  readonly frozen: FrozenState
-  readonly source: StateSource
-  readonly offer: StateOffer
+  readonly frozen: FrozenSnapshot
+  readonly source: SnapshotSource
+  readonly offer: SnapshotOffer
 }
 
 /** A log of `count` records, of which the first two segments are gone, and tables that hold all of them. */
@@ -66,7 +69,7 @@ export async function giver(count = 60): Promise<Giver> {
   await kv.batch(rowsAt(count))
   const { digest } = await examineKv(kv)
   const machine = {
-    digests: () => ({ applied: { index: logIndex(count), digest }, checkpoints: [] }),
+    digests: () => ({ applied: { index: logIndex(count), digest }, samples: [] }),
   }
   const tables = new TableStore(
     kv,
@@ -74,12 +77,12 @@ export async function giver(count = 60): Promise<Giver> {
     () => [],
     () => undefined,
   )
-  const freezer = new StateFreezer({ log, tables, machine, configurationAt: () => MEMBERS })
+  const freezer = new SnapshotFreezer({ log, tables, machine, configurationAt: () => MEMBERS })
   const frozen = await freezer.freeze(() => Promise.resolve())
-  const source = new StateSource({ freeze: () => Promise.resolve(frozen), clock })
+  const source = new SnapshotSource({ freeze: () => Promise.resolve(frozen), clock })
   await source.atLeast(logIndex(1), nodeId(2))
   log.integrity.knowCommitted(() => log.lastIndex)
-  const offer: StateOffer = { type: 'offer', term: term(2), needed: log.base.index, head: frozen.head }
+  const offer: SnapshotOffer = { type: 'offer', term: term(2), needed: log.base.index, head: frozen.head }
   return { disk, log, kv, frozen, source, offer }
 }
 
@@ -96,7 +99,7 @@ export async function oldFolder(): Promise<{ readonly disk: SimDisk; readonly kv
 
 /** One life of a member that receives states. */
 export class ReceiverLife {
-  readonly receiver: StateReceiver
+  readonly receiver: SnapshotReceiver
   readonly stop = new AbortController()
   readonly clock = new ManualClock()
   readonly logger = new QuietLogger()
@@ -105,8 +108,8 @@ export class ReceiverLife {
   /** Pages of rows and runs of records that were fetched. */
   readonly fetched: string[] = []
 
-  private constructor(disk: SimDisk, from: Giver, log: LogStore, changes: Partial<StateReceiverOptions>) {
-    this.receiver = new StateReceiver({
+  private constructor(disk: SimDisk, from: Giver, log: LogStore, changes: Partial<SnapshotReceiverOptions>) {
+    this.receiver = new SnapshotReceiver({
       disk,
       shape: log.start.shape,
       clock: this.clock,
@@ -120,7 +123,7 @@ export class ReceiverLife {
       signal: this.stop.signal,
       link: {
         call: async (_to, request) => {
-          const call = decodeStateCall(request)
+          const call = decodeSnapshotCall(request)
           if (call.type !== 'rows') throw new BrokerError('BAD_REQUEST', 'only rows are asked for')
           this.fetched.push(`rows after ${Buffer.from(call.after ?? []).toString()}`)
           return from.source.rows({ ...call, bytesMax: 300 }, nodeId(2))
@@ -141,9 +144,9 @@ export class ReceiverLife {
   static async start(
     { disk, kv }: { readonly disk: SimDisk; readonly kv: SimKv },
     from: Giver,
-    changes: Partial<StateReceiverOptions> = {},
+    changes: Partial<SnapshotReceiverOptions> = {},
   ): Promise<ReceiverLife | undefined> {
-    await installState(disk, kv, new QuietLogger())
+    await installSnapshot(disk, kv, new QuietLogger())
     const { index } = await examineKv(kv)
     const log = await openLog(disk, { committedIndex: index })
     await log.close()
@@ -151,7 +154,7 @@ export class ReceiverLife {
   }
 
   /** Is offered the state until it is whole, or `over`. */
-  async untilReady(offer: StateOffer, over = (): boolean => false): Promise<void> {
+  async untilReady(offer: SnapshotOffer, over = (): boolean => false): Promise<void> {
     for (let i = 0; i < 2_000 && this.ready === null && !over(); i++) {
       await this.receiver.offered(LEADER, offer).catch(() => undefined)
       this.clock.advance(1)

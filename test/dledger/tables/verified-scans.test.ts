@@ -119,7 +119,7 @@ describe.each(FAULTS)('%s', (_, fault) => {
 
   test('in any table fails a backup or a checkpoint, which scan a frozen state', async () => {
     await sim.kv.batch(fault(await rowOf(TABLE_TOPIC)))
-    const state = await sim.finish(sim.broker.log.states.freeze())
+    const state = await sim.finish(sim.broker.log.snapshots.freeze())
     await expectStopped(collect(state.rows.scan(ALL_ROWS_START, ALL_ROWS_END)))
   })
 

@@ -6,7 +6,7 @@ import { crc32 } from '../../../src/base/crc32.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/ports.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import type { SnapshotFrame } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import type { BackupFrame } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { Links } from '../links.ts'
 import { MemberClock } from '../member-clock.ts'
 import { PeerCalls } from '../peer-calls.ts'
@@ -109,7 +109,7 @@ export class Cluster implements MemberEnvironment {
   }
 
   /** Replaces the data directories of all members, which are stopped, with a restored backup. */
-  async restore(frames: readonly SnapshotFrame[]): Promise<void> {
+  async restore(frames: readonly BackupFrame[]): Promise<void> {
     for (const member of this.members) {
       member.directory = await DataDirectory.restore(frames, this.clock, this.loggerOf(member.id))
     }

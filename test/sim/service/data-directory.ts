@@ -9,19 +9,19 @@ import { resumeMachine, withPageSummaries } from '../../../src/broker/resume-mac
 import { type LogRepair, LogStore } from '../../../src/dledger/log/log-store.ts'
 import { MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import {
-  readSnapshot,
-  type SnapshotFrame,
-  type SnapshotManifest,
-} from '../../../src/dledger/snapshot/snapshot-frames.ts'
-import { installState } from '../../../src/dledger/snapshot/state-install.ts'
-import { openOrFetchState } from '../../../src/dledger/snapshot/state-fetcher.ts'
-import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
+  readBackup,
+  type BackupFrame,
+  type BackupManifest,
+} from '../../../src/dledger/snapshot/backup-frames.ts'
+import { installSnapshot } from '../../../src/dledger/snapshot/snapshot-install.ts'
+import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
+import type { SnapshotOptions } from '../../../src/dledger/snapshot/snapshot-transfer.ts'
 import { recoverTables } from '../../../src/dledger/tables/table-recovery.ts'
 import { type LoadedMachine, loadVerifiedMachine } from '../../../src/broker/load-machine.ts'
 import type { Rebuilds } from '../../../src/dledger/tables/rebuilds.ts'
-import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
-import { saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
-import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
+import { restoreBackup } from '../../../src/admin/backup/backup-restore.ts'
+import { saveBackup } from '../../../src/admin/backup/backup-save.ts'
+import { verifyBackup } from '../../../src/admin/backup/backup-verify.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { LOG_SHAPE } from './settings.ts'
@@ -30,7 +30,7 @@ export interface OpenOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly repair: LogRepair
-  readonly states: StateOptions
+  readonly snapshots: SnapshotOptions
   readonly rebuilds: Rebuilds
   readonly tailCacheBytesMax: number
   readonly onFailure: (error: BrokerError) => void
@@ -44,8 +44,8 @@ export interface OpenedDirectory extends LoadedMachine {
 }
 
 export interface Backup {
-  readonly manifest: SnapshotManifest
-  readonly frames: readonly SnapshotFrame[]
+  readonly manifest: BackupManifest
+  readonly frames: readonly BackupFrame[]
 }
 
 /** A disk and tables. Each process gets its own objects, so that pending writes of a dead process have no effect. */
@@ -65,34 +65,30 @@ export class DataDirectory {
   }
 
   /** Restores a backup, as `dledger snapshot restore` does. */
-  static async restore(
-    frames: readonly SnapshotFrame[],
-    clock: Clock,
-    logger: Logger,
-  ): Promise<DataDirectory> {
+  static async restore(frames: readonly BackupFrame[], clock: Clock, logger: Logger): Promise<DataDirectory> {
     const directory = new DataDirectory()
     const { disk, kv } = directory
-    await restoreSnapshot(streamOf(frames), { disk, kv: withBuffers(kv), clock, logger, shape: LOG_SHAPE })
+    await restoreBackup(streamOf(frames), { disk, kv: withBuffers(kv), clock, logger, shape: LOG_SHAPE })
     return directory
   }
 
   /** Backs up a stopped member, as `dledger snapshot save` does. Rejects unless `snapshot verify` accepts the result. */
   async save(clock: Clock, logger: Logger): Promise<Backup> {
     const { disk, kv } = this
-    await installState(disk, kv, logger)
+    await installSnapshot(disk, kv, logger)
     const identity = { clusterId: 'simulated', group: 'simulated', members: [1, 2, 3].map(nodeId) }
     const chunks: Uint8Array[] = []
-    const manifest = await saveSnapshot({ disk, kv, identity, clock, limits: LOG_SHAPE }, async (some) => {
+    const manifest = await saveBackup({ disk, kv, identity, clock, limits: LOG_SHAPE }, async (some) => {
       chunks.push(Buffer.concat(some))
     })
-    const frames: SnapshotFrame[] = []
-    for await (const frame of readSnapshot(streamOf(chunks))) frames.push(frame)
-    await verifySnapshot(streamOf(frames))
+    const frames: BackupFrame[] = []
+    for await (const frame of readBackup(streamOf(chunks))) frames.push(frame)
+    await verifyBackup(streamOf(frames))
     return { manifest, frames }
   }
 
   /** Opens storage in the order of `openStorage`, which cannot run here because it creates the real disk and LevelDB. */
-  async open({ logger, states, rebuilds, ...rest }: OpenOptions): Promise<OpenedDirectory> {
+  async open({ logger, snapshots, rebuilds, ...rest }: OpenOptions): Promise<OpenedDirectory> {
     const { disk } = this
     const { clock, onFailure, repair } = rest
     const meta = await MetaStore.open(disk, { create: false, onFailure }, logger)
@@ -114,7 +110,13 @@ export class DataDirectory {
       const kv = withPageSummaries(loaded.kv, loaded.machine)
       return { ...loaded, kv, meta, log: await LogStore.open(disk, { ...options, committedIndex }, logger) }
     }
-    return openOrFetchState(open, () => ({ ...states, clock, log: options, logger, signal: repair.signal }))
+    return openOrFetchSnapshot(open, () => ({
+      ...snapshots,
+      clock,
+      log: options,
+      logger,
+      signal: repair.signal,
+    }))
   }
 
   /** The directory that the next process opens. `powerLoss`, if given, selects which unsynced writes survive. */

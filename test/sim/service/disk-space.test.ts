@@ -140,7 +140,7 @@ test.each([WAITING, IGNORING])(
       while ((await compaction.step({ ...request, target })) < target);
       await expectKept(cluster, full, target)
       await cluster.sleep(1_000)
-      await (await full.server.states.freeze()).release()
+      await (await full.server.snapshots.freeze()).release()
     }),
 )
 
@@ -159,7 +159,7 @@ test('a follower that deleted segments ahead of its state restarts, and is no so
     full.start()
     await cluster.sleep(3_000)
     expect(full.server.status).toMatchObject({ lastIndex, doubtTerm: null })
-    await expect(full.server.states.freeze()).rejects.toThrow('lacks messages')
+    await expect(full.server.snapshots.freeze()).rejects.toThrow('lacks messages')
   }))
 
 test('a follower without room for a snapshot does not keep the leader from deleting segments', () =>

@@ -2,7 +2,7 @@
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { OPERATIONS_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { tailOf } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import { tailOf } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { RECREATED_TOPIC } from './catalog.ts'
 import type { Clients } from './clients.ts'
 import type { Cluster } from './cluster.ts'

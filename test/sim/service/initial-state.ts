@@ -19,7 +19,7 @@ import { SLOTS_PER_PAGE } from '../../../src/broker/machine/dedupe/slot-ring.ts'
 import { MachineState } from '../../../src/broker/machine/state.ts'
 import { ROW_VERSION, startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/rows/tables.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
-import type { SnapshotFrame, SnapshotRow } from '../../../src/dledger/snapshot/snapshot-frames.ts'
+import type { BackupFrame, BackupRow } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { encodeLedgerCommand, LedgerMachine } from '../../../src/broker/machine/ledger/index.ts'
 import { Ledger } from '../../../src/broker/machine/ledger/ledger.ts'
 import { WALL_START_MS } from '../member-clock.ts'
@@ -35,7 +35,7 @@ export function initialPosition({ faults, boundary }: ServiceSettings): number {
   return faults.has('aged') ? boundary - 3 * segmentBytes : segmentBytes
 }
 
-export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame[] {
+export function initialFrames(settings: ServiceSettings): readonly BackupFrame[] {
   /** The initial value of a counter that crosses the boundary after `distance` steps. */
   const before = (distance: number): number =>
     settings.faults.has('aged') ? settings.boundary - distance : 0
@@ -49,7 +49,7 @@ export function initialFrames(settings: ServiceSettings): readonly SnapshotFrame
   Object.assign(state, { nextTopicId: firstId, nextGroupId: firstId, nextQueue })
   Object.assign(state, { appliedIndex: before(1000), floor: position, rising: position })
   for (const { ring } of [state.dedupe, state.requests]) ring.head = ring.tail = before(SLOTS_PER_PAGE)
-  const timerEnds: SnapshotRow = [
+  const timerEnds: BackupRow = [
     startKey(new Writer(), TABLE_TIMER_ENDS).done(),
     new Writer()
       .uint8(ROW_VERSION)

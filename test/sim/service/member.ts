@@ -12,7 +12,7 @@ import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { Broker } from '../../../src/broker/broker.ts'
 import { NEWEST_LEVEL, sentCount } from '../../../src/broker/machine/index.ts'
 import type { LogRepair } from '../../../src/dledger/log/log-store.ts'
-import type { StateOptions } from '../../../src/dledger/snapshot/state-transfer.ts'
+import type { SnapshotOptions } from '../../../src/dledger/snapshot/snapshot-transfer.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
 import { EntryMover } from '../../../src/ledger-service/entry-mover.ts'
 import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
@@ -54,7 +54,7 @@ export interface Service {
   readonly ledgers: LedgersView
   readonly ledgerLeader: LedgerLeader
   readonly clock: MemberClock
-  readonly disk: StateOptions['disk']
+  readonly disk: SnapshotOptions['disk']
   readonly log: OpenedDirectory['log']
   readonly rebuilds: Rebuilds
   readonly jobs: readonly JobHealth[]
@@ -246,7 +246,7 @@ export class ServiceMember {
         process.serve = serve
       },
     }
-    const states: StateOptions = {
+    const snapshots: SnapshotOptions = {
       disk: this.directory.disk,
       link: { call: (to, request) => calls.state(this.id, to, request) },
       source: repair.source,
@@ -257,7 +257,7 @@ export class ServiceMember {
       clock: process.clock,
       logger: this.#logger,
       repair,
-      states,
+      snapshots,
       rebuilds: process.rebuilds,
       tailCacheBytesMax: settings.tailCacheBytesMax,
       onFailure: (error) => this.#failed(process, error),
@@ -270,7 +270,7 @@ export class ServiceMember {
       machine: opened.machine,
       clock: process.clock,
       logger: this.#logger,
-      openBroker: (memory) => this.#openBroker(process, opened, states, memory),
+      openBroker: (memory) => this.#openBroker(process, opened, snapshots, memory),
     })
     const { broker } = core
     process.core = core
@@ -305,7 +305,7 @@ export class ServiceMember {
         repeats: broker.repeats,
       }),
       clock: process.clock,
-      disk: states.disk,
+      disk: snapshots.disk,
       log: opened.log,
       rebuilds: process.rebuilds,
       jobs,
@@ -316,11 +316,11 @@ export class ServiceMember {
   #openBroker(
     process: Process,
     opened: OpenedDirectory,
-    states: StateOptions,
+    snapshots: SnapshotOptions,
     memory: MemberCore['memory']['group'],
   ): Broker {
     const { settings, links, calls } = this.#world
-    const peers = (): readonly NodeId[] => states.source.peers
+    const peers = (): readonly NodeId[] => snapshots.source.peers
     const ask = <T>(peer: NodeId, read: (service: Service) => T): Promise<T> =>
       calls.call(this.id, peer, ({ service }) =>
         service === null ? undefined : Promise.resolve(read(service)),
@@ -339,7 +339,7 @@ export class ServiceMember {
           },
           flush: nothing,
         },
-        disk: states.disk,
+        disk: snapshots.disk,
         clock: process.clock,
         logger: this.#logger,
         tickMs: RAFT_TIMES.tickMs,
@@ -356,7 +356,7 @@ export class ServiceMember {
         peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
         peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : settings.releasedLevel) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskSpace) },
-        states,
+        snapshots,
         relay: {
           check: (topic, id, stored) => Promise.resolve(this.#world.checkTransaction(topic, id, stored)),
         },
@@ -377,7 +377,7 @@ export class ServiceMember {
         },
         catalogChanged: nothing,
         applied: () => void opened.ledgers.takeChanged(),
-        stateReceived: () => {
+        snapshotReceived: () => {
           this.#world.tally.add('reached: state taken')
           this.#soon(process, () => this.#reopen(process))
         },
@@ -386,7 +386,7 @@ export class ServiceMember {
     )
   }
 
-  /** Restarts the member, as `startMember` does after a state transfer or detected corruption. */
+  /** Restarts the member, as `startMember` does after a snapshot transfer or detected corruption. */
   #reopen({ rebuilds }: Process): void {
     this.stop(false)
     this.start(rebuilds)

@@ -3,7 +3,7 @@
  *
  * Such a command is stored as a row instead of being applied. The leader then proposes steps, each of which removes a
  * bounded list of items (`bulk-items.ts`). The step after which little enough remains applies the stored command. The
- * row makes the operation survive a restart, a failover and a state transfer.
+ * row makes the operation survive a restart, a failover and a snapshot transfer.
  *
  * One operation runs at a time. Meanwhile nothing is delivered within its scope, and the catalog changes that could
  * make the stored command fail wait for it, so a started operation always completes.

@@ -1,7 +1,7 @@
 /**
  * The mark of an automatic consumer group (`automatic-groups.ts`).
  *
- * Row, under u32 group id: u8 version, u64 last use in time with a leader (`MachineState.timeWithLeader`).
+ * Row, under u32 group id: u8 version, u64 `MachineState.timeWithLeader` at the last use.
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'

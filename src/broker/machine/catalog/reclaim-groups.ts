@@ -16,7 +16,7 @@ export function reclaimGroups(state: MachineState, { idleMs, groupIds }: Reclaim
   return { type: 'done' }
 }
 
-/** Whether the group can be deleted without loss and was last used at or before `usedBy`, in time with a leader. */
+/** Whether the group can be deleted without loss and was last used at or before `usedBy`, on the `timeWithLeader` clock. */
 export function isAbandoned(state: MachineState, group: Group, usedBy: number): boolean {
   const { automatic, classic } = group
   // A bulk operation that has started must find its group and its topic.

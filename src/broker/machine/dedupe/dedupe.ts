@@ -43,7 +43,7 @@ export class Dedupe extends SlotWindow<DedupeRing> {
     this.ring.slotsMax = this.#idsMax * (DEDUPE_IDS_MAX / DEDUPE_IDS_FIRST_MAX)
   }
 
-  /** The extent of the window at time with a leader `now`. */
+  /** The extent of the window when `timeWithLeader` is `now`. */
   extent(now: Millis): WindowExtent {
     const { head, tail } = this.ring
     return { ids: head - tail, oldestAgeMs: this.oldestAge(now), reachMs: this.reach(now) }

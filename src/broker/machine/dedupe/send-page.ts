@@ -1,9 +1,9 @@
 /**
  * A page of the send window: the keys and results of up to 128 messages, in about 21 bytes each.
  *
- * Page row: u8 version, u8 count of slots, u64 time with a leader of the newest, then the slots:
+ * Page row: u8 version, u8 count of slots, u64 `timeWithLeader` of the newest slot, then the slots:
  *   u32 identity A, u32 identity B, u32 body CRC; the rest are varints:
- *   body length, topic id, time with a leader minus that of the previous slot (of 0 for the first), and one of
+ *   body length, topic id, `timeWithLeader` minus that of the previous slot (of 0 for the first), and one of
  *     0, transaction                      a half message
  *     1, timer id, due time, position     a delayed message
  *     2 + queue id, offset                any other message
@@ -34,7 +34,7 @@ export interface Original {
 
 export interface SendSlot extends Original {
   readonly key: MessageKey
-  /** The time with a leader at which the message was stored. */
+  /** The `timeWithLeader` at which the message was stored. */
   readonly stampMs: number
 }
 

@@ -23,7 +23,7 @@ import {
   type SendSlot,
 } from './send-page.ts'
 
-/** How far back duplicates are detected, in time with a leader. */
+/** How far back duplicates are detected, not counting time without a leader. */
 export interface WindowExtent {
   readonly ids: number
   readonly oldestAgeMs: Millis
@@ -40,7 +40,7 @@ export class SendWindow {
   #newest: SendPage | undefined
   /** Full pages that are not in the tables yet. */
   readonly #undrained = new Map<number, SendPage>()
-  /** The time with a leader of the last message of each page before the newest. */
+  /** The `timeWithLeader` of the last message of each page before the newest. */
   readonly #closedMs = new Map<number, number>()
 
   constructor(rows: RowTracker, idsMax: number) {

@@ -1,5 +1,5 @@
 /**
- * A ring of slots, bounded in age (time with a leader) and in number, with hash lookup. The last two words of every slot are its
+ * A ring of slots, bounded in age (by `timeWithLeader`) and in number, with hash lookup. The last two words of every slot are its
  * timestamp.
  *
  * A slot counts as expired as soon as its time has passed, whether or not it has been evicted. Eviction is spread over

@@ -16,7 +16,7 @@ import { ROW_VERSION, startKey, TABLE_GRACE } from '../rows/tables.ts'
 export interface Grace {
   /** The value of `pausedMs` that the decision covers. */
   readonly reviewedPausedMs: number
-  /** When expiry resumes, in time with a leader, so a further outage does not consume the grace period. */
+  /** When expiry resumes, on the `timeWithLeader` clock, so a further outage does not consume the grace period. */
   readonly endsAt: number
 }
 
@@ -31,7 +31,7 @@ export function unreviewedOutageMs(grace: Grace, pausedMs: number): number {
   return outageMs >= OUTAGE_MS_MIN ? outageMs : 0
 }
 
-/** Whether deletion by age is suspended at time with a leader `timeWithLeader`, after `pausedMs` without a leader. */
+/** Whether deletion by age is suspended at `timeWithLeader`, after `pausedMs` without a leader. */
 export function isExpirySuspended(grace: Grace, timeWithLeader: number, pausedMs: number): boolean {
   return unreviewedOutageMs(grace, pausedMs) > 0 || timeWithLeader < grace.endsAt
 }

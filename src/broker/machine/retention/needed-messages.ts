@@ -12,7 +12,7 @@ import { DEAD_LETTER_PREFIX, isDeadLetterTopic, isRetryTopic, RETRY_PREFIX } fro
 
 /**
  * Yields in-flight messages, then parked ones, once for each group that needs them. Messages that have been deliverable
- * since before `since` (in time with a leader) are omitted and expire like any other unconsumed message; otherwise a consumer
+ * since before `since` (on the `timeWithLeader` clock) are omitted and expire like any other unconsumed message; otherwise a consumer
  * that crashed and never returned would retain them forever. `groupId` restricts the result to one group.
  */
 export function* neededMessages(

@@ -1,6 +1,6 @@
 /**
  * The single row that describes the machine as a whole. Its core counts toward the digest like any row. The digest
- * itself and the checkpoints after it do not, so the row has its own checksum.
+ * itself and the digest samples after it do not, so the row has its own checksum.
  *
  *   0  u8   version: 1; 2 once the floor has risen; 3 above the first format level; 4 once there was time without a
  *           leader; 5 once log time was set back
@@ -20,7 +20,7 @@
  *  92  u64  total log time without a leader: from version 4 on
  * 100  u64  total set-back of log time, u64 its earlier peak, u64 the next timer id at that point: in version 5
  *   .       end of the core; u32 and u32: the digest's sums
- *   .  u32  count of checkpoints; each: u64 index, u32 and u32 sums
+ *   .  u32  count of digest samples; each: u64 index, u32 and u32 sums
  *   .  u32  CRC-32 of all preceding bytes
  */
 import type { LogIndex, LogPosition, Millis } from '../../../base/brand.ts'
@@ -47,10 +47,10 @@ const LEVEL_BYTES = 4
 const PAUSES_BYTES = 8
 const SET_BACK_BYTES = 24
 const CORE_BYTES_MAX = CORE_BYTES + FLOOR_BYTES + LEVEL_BYTES + PAUSES_BYTES + SET_BACK_BYTES
-const CHECKPOINTS_MAX = 64
+const DIGEST_SAMPLES_MAX = 64
 
 /** The digest at one index. */
-export interface Checkpoint {
+export interface DigestSample {
   readonly index: LogIndex
   readonly a: number
   readonly b: number
@@ -60,7 +60,7 @@ export interface Checkpoint {
 export interface SavedMeta {
   readonly a: number
   readonly b: number
-  readonly checkpoints: readonly Checkpoint[]
+  readonly samples: readonly DigestSample[]
   readonly dedupe: RingEnds
   readonly requests: RingEnds
 }
@@ -71,11 +71,11 @@ export interface RingEnds {
   readonly tail: number
 }
 
-/** Tracks the row's contribution to the digest, and the checkpoints. */
+/** Tracks the row's contribution to the digest, and the digest samples. */
 export class Meta {
   #laneA = 0
   #laneB = 0
-  #checkpoints: Checkpoint[] = []
+  #samples: DigestSample[] = []
 
   /** Updates the digest with the core. All other rows must be settled first. */
   settle(state: MachineState): void {
@@ -95,25 +95,25 @@ export class Meta {
   }
 
   /** Records the digest at the applied index. The state must be settled. */
-  addCheckpoint(state: MachineState): void {
+  addDigestSample(state: MachineState): void {
     const { a, b } = state.rows.digest
-    this.#checkpoints.push({ index: state.appliedIndex, a, b })
-    if (this.#checkpoints.length > CHECKPOINTS_MAX) this.#checkpoints.shift()
+    this.#samples.push({ index: state.appliedIndex, a, b })
+    if (this.#samples.length > DIGEST_SAMPLES_MAX) this.#samples.shift()
   }
 
-  /** The latest checkpoints, newest last. */
-  checkpoints(): { readonly index: LogIndex; readonly digest: string }[] {
-    return this.#checkpoints.map(({ index, a, b }) => ({ index, digest: digestText(a, b) }))
+  /** The latest digest samples, newest last. */
+  samples(): { readonly index: LogIndex; readonly digest: string }[] {
+    return this.#samples.map(({ index, a, b }) => ({ index, digest: digestText(a, b) }))
   }
 
   /** Encodes the row. The state must be settled. */
   row(state: MachineState): KvWrite {
     const { a, b } = state.rows.digest
-    const writer = new Writer(CORE_BYTES_MAX + 16 + 16 * this.#checkpoints.length)
+    const writer = new Writer(CORE_BYTES_MAX + 16 + 16 * this.#samples.length)
     writeCore(writer, state)
-    writer.uint32(a).uint32(b).uint32(this.#checkpoints.length)
-    for (const checkpoint of this.#checkpoints) {
-      writer.uint64(checkpoint.index).uint32(checkpoint.a).uint32(checkpoint.b)
+    writer.uint32(a).uint32(b).uint32(this.#samples.length)
+    for (const sample of this.#samples) {
+      writer.uint64(sample.index).uint32(sample.a).uint32(sample.b)
     }
     writer.uint32(crc32(writer.done()))
     return { key: startKey(new Writer(2), TABLE_META).done(), value: writer.done() }
@@ -152,12 +152,12 @@ export class Meta {
     const count = reader.uint32()
     for (let i = 0; i < count; i++) {
       const index = reader.uint64() as LogIndex
-      this.#checkpoints.push({ index, a: reader.uint32(), b: reader.uint32() })
+      this.#samples.push({ index, a: reader.uint32(), b: reader.uint32() })
     }
     const core = value.subarray(0, coreEnd)
     const key = startKey(new Writer(2 + core.byteLength), TABLE_META)
     this.#count(state, key.raw(core).done())
-    return { a, b, checkpoints: this.#checkpoints, dedupe, requests }
+    return { a, b, samples: this.#samples, dedupe, requests }
   }
 }
 

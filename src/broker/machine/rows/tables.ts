@@ -32,7 +32,7 @@
  *    62 placement          u32 topic id                         the groups that take a topic's ordered messages
  *    63 classic group      u32 group id                         protocol, members, subscriptions and queue locks
  *    81 automatic group    u32 group id                         a group that a client created, and its last use
- *    83 lease              name                                 a deadline in time with a leader
+ *    83 lease              name                                 a deadline on the `timeWithLeader` clock
  *    85 setting            u8 scope, name, key                  a setting or quota that was set through the log
  *    86 compaction         nothing                              the latest compaction, and the copies
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones

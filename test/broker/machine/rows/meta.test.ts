@@ -12,7 +12,7 @@ function written(): { state: MachineState; meta: Meta; value: Uint8Array } {
     state.appliedIndex = index as LogIndex
     state.now = (index * 10) as Millis
     meta.settle(state)
-    meta.addCheckpoint(state)
+    meta.addDigestSample(state)
   }
   state.nextQueue = 77
   state.dedupe.conflicts = 3
@@ -21,7 +21,7 @@ function written(): { state: MachineState; meta: Meta; value: Uint8Array } {
 }
 
 describe('the meta row', () => {
-  test('comes back with its digest and the last 64 checkpoints', () => {
+  test('comes back with its digest and the last 64 digest samples', () => {
     const { state, meta, value } = written()
     const back = new MachineState(SMALL_WINDOWS)
     const again = new Meta()
@@ -30,8 +30,8 @@ describe('the meta row', () => {
     expect(back.dedupe.conflicts).toBe(3)
     expect(back.rows.digest.text()).toBe(state.rows.digest.text())
     expect([saved.a, saved.b]).toEqual([state.rows.digest.a, state.rows.digest.b])
-    expect(again.checkpoints()).toEqual(meta.checkpoints())
-    expect(meta.checkpoints().map(({ index }) => index)).toEqual(Array.from({ length: 64 }, (_, i) => i + 7))
+    expect(again.samples()).toEqual(meta.samples())
+    expect(meta.samples().map(({ index }) => index)).toEqual(Array.from({ length: 64 }, (_, i) => i + 7))
     expect(again.row(back)).toEqual(meta.row(state))
   })
 

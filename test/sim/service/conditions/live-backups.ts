@@ -14,12 +14,12 @@ import {
   timeRanges,
 } from '../../../../src/admin/backup/backup-reader.ts'
 import { addBackup } from '../../../../src/admin/backup/backup-writer.ts'
-import { type Continuation, copyCommitted } from '../../../../src/admin/backup/snapshot-online.ts'
-import { replaySnapshot } from '../../../../src/admin/backup/snapshot-replay.ts'
+import { type Continuation, copyCommitted } from '../../../../src/admin/backup/backup-online.ts'
+import { replayBackup } from '../../../../src/admin/backup/backup-replay.ts'
 import { assert } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
-import { readSnapshot, type SnapshotFrame } from '../../../../src/dledger/snapshot/snapshot-frames.ts'
+import { readBackup, type BackupFrame } from '../../../../src/dledger/snapshot/backup-frames.ts'
 import type { Cluster } from '../cluster.ts'
 import { DataDirectory, streamOf } from '../data-directory.ts'
 import { recordOf } from '../member-core.ts'
@@ -112,7 +112,7 @@ export class LiveBackups implements Condition {
   /** Resolves to `undefined` if the member stops or fails meanwhile. */
   #backUp(service: Service): Promise<Backup | undefined> {
     const { scheduler, tally } = this.#cluster
-    const copy = (after: Continuation | undefined): AsyncIterable<SnapshotFrame> => this.#copy(service, after)
+    const copy = (after: Continuation | undefined): AsyncIterable<BackupFrame> => this.#copy(service, after)
     const added = this.#idle.then(async () => {
       try {
         const { backup, fullReason } = await scheduler.paused(() =>
@@ -131,12 +131,12 @@ export class LiveBackups implements Condition {
   }
 
   /** Reads slowly, so that retention and faults overlap the copy. An interrupted copy delivers its first frames. */
-  async *#copy(service: Service, after: Continuation | undefined): AsyncGenerator<SnapshotFrame> {
+  async *#copy(service: Service, after: Continuation | undefined): AsyncGenerator<BackupFrame> {
     const cluster = this.#cluster
     const { broker, log, clock } = service
     const identity = { group: cluster.group, clusterId: `restored-${this.#restoreCount}` }
     const members = (): never => stub(recordOf(cluster).members.map((one) => ({ ...one, role: 'voter' })))
-    const member = { freeze: () => broker.log.states.freeze(), log, identity, members, clock }
+    const member = { freeze: () => broker.log.snapshots.freeze(), log, identity, members, clock }
     const now = (): number => Math.max(broker.now(), clock.wall() - broker.clocks.state.offsetMs)
     const chunks: Uint8Array[] = []
     const write = async (some: readonly Uint8Array[]): Promise<boolean> => {
@@ -160,16 +160,16 @@ export class LiveBackups implements Condition {
       if (answer === undefined) throw INTERRUPTED
       if (answer.value !== undefined) throw answer.value
     }
-    yield* readSnapshot(received())
+    yield* readBackup(received())
   }
 
   #read(
     choose: (directory: BackupDirectory) => PointChoice,
-  ): Promise<{ readonly frames: SnapshotFrame[]; readonly digest: string | undefined }> {
+  ): Promise<{ readonly frames: BackupFrame[]; readonly digest: string | undefined }> {
     return this.#cluster.scheduler.paused(async () => {
       const directory = await BackupDirectory.read(this.#path)
       const point = await choosePoint(directory, choose(directory))
-      const frames: SnapshotFrame[] = []
+      const frames: BackupFrame[] = []
       for await (const frame of framesAt(directory, point)) frames.push(frame)
       return { frames, digest: point.last.digest }
     })
@@ -181,6 +181,6 @@ export class LiveBackups implements Condition {
     const { disk, kv } = new DataDirectory()
     const folder = { disk, kv, clock: cluster.clock, logger: cluster.loggerOf(0), limits: LOG_SHAPE }
     // With `smallSteps`, the members apply commands with a step size that a restored machine does not have.
-    if (!cluster.settings.faults.has('smallSteps')) await replaySnapshot(streamOf(frames), folder, digest)
+    if (!cluster.settings.faults.has('smallSteps')) await replayBackup(streamOf(frames), folder, digest)
   }
 }

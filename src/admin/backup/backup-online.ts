@@ -11,13 +11,13 @@ import type { LogStore } from '../../dledger/log/log-store.ts'
 import { parseHeader, recordStarts } from '../../dledger/log/files/record-codec.ts'
 import type { KnownMember } from '../../dledger/membership/known-members.ts'
 import {
-  SnapshotEncoder,
-  type SnapshotManifest,
+  BackupEncoder,
+  type BackupManifest,
   tailFields,
   tailOf,
-} from '../../dledger/snapshot/snapshot-frames.ts'
-import type { FrozenState } from '../../dledger/snapshot/frozen-state.ts'
-import type { StateHead } from '../../dledger/snapshot/state-head.ts'
+} from '../../dledger/snapshot/backup-frames.ts'
+import type { FrozenSnapshot } from '../../dledger/snapshot/frozen-snapshot.ts'
+import type { SnapshotHead } from '../../dledger/snapshot/snapshot-head.ts'
 import { savedPeers } from './restored-members.ts'
 
 /** The target size of a log frame. A larger record gets a frame of its own. */
@@ -30,7 +30,7 @@ const FREEZE_ATTEMPTS_MAX = 5
 const FREEZE_PAUSE_MS = 200
 
 export interface SavedMember {
-  readonly freeze: () => Promise<FrozenState>
+  readonly freeze: () => Promise<FrozenSnapshot>
   readonly log: LogStore
   readonly identity: { readonly clusterId: string; readonly group: string }
   readonly members: () => readonly KnownMember[]
@@ -56,11 +56,11 @@ export interface Continuation {
  */
 export async function saveRunning(member: SavedMember, write: WriteChunks): Promise<void> {
   const wanted = member.log.lastIndex
-  const state = await freezeAt(member, wanted)
+  const snapshot = await freezeAt(member, wanted)
   try {
-    await writeFrames(member, state, manifestOf(member, state, wanted), undefined, write)
+    await writeFrames(member, snapshot, manifestOf(member, snapshot, wanted), undefined, write)
   } finally {
-    await state.release()
+    await snapshot.release()
   }
 }
 
@@ -74,25 +74,25 @@ export async function copyCommitted(
   now: () => number,
   write: WriteChunks,
 ): Promise<void> {
-  const state = await member.freeze()
+  const snapshot = await member.freeze()
   try {
-    const manifest = { ...manifestOf(member, state, state.head.index), savedAtMs: Math.floor(now()) }
-    const reason = after && (await discontinuity(member, state.head, after))
+    const manifest = { ...manifestOf(member, snapshot, snapshot.head.index), savedAtMs: Math.floor(now()) }
+    const reason = after && (await discontinuity(member, snapshot.head, after))
     if (reason !== undefined) throw new BrokerError('ILLEGAL_OPERATION', reason)
-    await writeFrames(member, state, manifest, after, write)
+    await writeFrames(member, snapshot, manifest, after, write)
   } finally {
-    await state.release()
+    await snapshot.release()
   }
 }
 
 async function writeFrames(
   { log, members }: SavedMember,
-  { head, rows: frozenRows }: FrozenState,
-  manifest: SnapshotManifest,
+  { head, rows: frozenRows }: FrozenSnapshot,
+  manifest: BackupManifest,
   after: Continuation | undefined,
   write: WriteChunks,
 ): Promise<void> {
-  const encoder = new SnapshotEncoder()
+  const encoder = new BackupEncoder()
   const tail = tailOf(manifest)
   const peers = savedPeers(members())
   if (!(await write(encoder.start(manifest)))) return
@@ -124,7 +124,7 @@ async function writeFrames(
 /** Why the frozen log does not continue an earlier backup; `undefined` if it does. */
 async function discontinuity(
   { identity, log }: SavedMember,
-  { base, index: appliedIndex }: StateHead,
+  { base, index: appliedIndex }: SnapshotHead,
   { clusterId, index, chain }: Continuation,
 ): Promise<string | undefined> {
   if (clusterId !== identity.clusterId) return `the cluster id has changed to ${identity.clusterId}`
@@ -138,20 +138,20 @@ async function discontinuity(
 }
 
 /** Freezes the tables once they have applied `index`, or as they are if the member does not get there soon. */
-async function freezeAt({ freeze, clock }: SavedMember, index: LogIndex): Promise<FrozenState> {
+async function freezeAt({ freeze, clock }: SavedMember, index: LogIndex): Promise<FrozenSnapshot> {
   for (let attempt = 1; ; attempt++) {
-    const state = await freeze()
-    if (state.head.index >= index || attempt === FREEZE_ATTEMPTS_MAX) return state
-    await state.release()
+    const snapshot = await freeze()
+    if (snapshot.head.index >= index || attempt === FREEZE_ATTEMPTS_MAX) return snapshot
+    await snapshot.release()
     await clock.sleep(FREEZE_PAUSE_MS, new AbortController().signal)
   }
 }
 
 function manifestOf(
   { identity, members, clock, log }: SavedMember,
-  { head }: FrozenState,
+  { head }: FrozenSnapshot,
   wanted: LogIndex,
-): SnapshotManifest {
+): BackupManifest {
   const { base } = head
   const lastIndex = head.index >= wanted ? head.index : log.lastIndex
   const tail = { lastIndex, lastTerm: log.termOf(lastIndex), inDoubt: log.integrity.doubtTerm !== null }

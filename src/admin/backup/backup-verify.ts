@@ -1,13 +1,13 @@
 /** Verifies a backup without restoring it. Frame checksums cannot show that a row was already corrupt when it was saved. */
 import { BrokerError } from '../../base/errors.ts'
 import type { KvRows } from '../../base/ports.ts'
-import type { SnapshotFrame, SnapshotManifest } from '../../dledger/snapshot/snapshot-frames.ts'
+import type { BackupFrame, BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
 import { examineRows } from '../../broker/load-machine.ts'
-import { checkedFrames, rowsError } from './snapshot-check.ts'
+import { checkedFrames, rowsError } from './backup-check.ts'
 
 /** Reads every frame and returns the manifest. Throws DATA_DAMAGED unless the rows give the digest that it names. */
-export async function verifySnapshot(frames: AsyncIterable<SnapshotFrame>): Promise<SnapshotManifest> {
-  const manifests: SnapshotManifest[] = []
+export async function verifyBackup(frames: AsyncIterable<BackupFrame>): Promise<BackupManifest> {
+  const manifests: BackupManifest[] = []
   async function* rows(): KvRows {
     for await (const frame of checkedFrames(frames)) {
       if (frame.type === 'manifest') manifests.push(frame.manifest)

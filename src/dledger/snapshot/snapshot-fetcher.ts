@@ -13,14 +13,14 @@ import { LogStore } from '../log/log-store.ts'
 import { RecordsGone } from '../repair/records-gone.ts'
 import { keepTail } from './log-tail.ts'
 import { SideFiles } from './side-files.ts'
-import { encodeStateCall } from './state-calls.ts'
-import { decodeHead, type StateHead } from './state-head.ts'
-import { StateReceiver } from './state-receiver.ts'
-import type { StateOptions } from './state-transfer.ts'
+import { encodeSnapshotCall } from './snapshot-calls.ts'
+import { decodeHead, type SnapshotHead } from './snapshot-head.ts'
+import { SnapshotReceiver } from './snapshot-receiver.ts'
+import type { SnapshotOptions } from './snapshot-transfer.ts'
 
 const ASK_EVERY_MS = 500
 
-export interface StateFetcherOptions extends StateOptions {
+export interface SnapshotFetcherOptions extends SnapshotOptions {
   /** The options with which the log is opened. */
   readonly log: LogStoreOptions & { readonly term: Term }
   readonly clock: Clock
@@ -32,25 +32,25 @@ export interface StateFetcherOptions extends StateOptions {
  * Runs `open`, which installs a committed snapshot and opens the tables and the log. On `RecordsGone` it fetches a
  * snapshot, however long that takes, and runs `open` again. Rejects on any other error, and when the signal aborts.
  */
-export async function openOrFetchState<Opened>(
+export async function openOrFetchSnapshot<Opened>(
   open: () => Promise<Opened>,
-  options: () => StateFetcherOptions,
+  options: () => SnapshotFetcherOptions,
 ): Promise<Opened> {
   for (;;) {
     try {
       return await open()
     } catch (error) {
       if (!(error instanceof RecordsGone)) throw error
-      await takeState(options(), error.index)
+      await takeSnapshot(options(), error.index)
     }
   }
 }
 
-async function takeState(options: StateFetcherOptions, needed: LogIndex): Promise<void> {
+async function takeSnapshot(options: SnapshotFetcherOptions, needed: LogIndex): Promise<void> {
   const { disk, clock, logger, log, signal } = options
   const shape = shapeOf(log)
   let isWhole = false
-  const receiver = new StateReceiver({
+  const receiver = new SnapshotReceiver({
     ...options,
     shape,
     committedIndex: () => logIndex(0),
@@ -94,12 +94,12 @@ async function takeState(options: StateFetcherOptions, needed: LogIndex): Promis
 
 /** The first peer that offers a snapshot at `needed` or later, and the snapshot's head. */
 async function firstOffer(
-  { source, link, logger }: StateFetcherOptions,
+  { source, link, logger }: SnapshotFetcherOptions,
   needed: LogIndex,
-): Promise<{ readonly peer: NodeId; readonly head: StateHead } | undefined> {
+): Promise<{ readonly peer: NodeId; readonly head: SnapshotHead } | undefined> {
   for (const peer of source.peers) {
     try {
-      return { peer, head: decodeHead(await link.call(peer, encodeStateCall({ type: 'wanted', needed }))) }
+      return { peer, head: decodeHead(await link.call(peer, encodeSnapshotCall({ type: 'wanted', needed }))) }
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
       logger.debug({ peer, error: messageOf(error) }, 'no snapshot was offered')

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { logIndex, nodeId, term } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { LogStore } from '../../../src/dledger/log/log-store.ts'
-import { decodeStateCall } from '../../../src/dledger/snapshot/state-calls.ts'
-import { encodeHead } from '../../../src/dledger/snapshot/state-head.ts'
-import { installState } from '../../../src/dledger/snapshot/state-install.ts'
-import { openOrFetchState } from '../../../src/dledger/snapshot/state-fetcher.ts'
+import { decodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls.ts'
+import { encodeHead } from '../../../src/dledger/snapshot/snapshot-head.ts'
+import { installSnapshot } from '../../../src/dledger/snapshot/snapshot-install.ts'
+import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
 import { append, bodyOf, openLog, segmentsOf, SEGMENT, WRITE_MAX } from '../../support/log-harness.ts'
 import { repairFrom } from '../../support/log-peers.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
@@ -31,21 +31,23 @@ async function started(
   const sizes = { segmentBytes: SEGMENT, recordBytesMax: 1024, writeBytesMax: WRITE_MAX }
   let asks = 0
   const call = async (_to: unknown, request: Uint8Array): Promise<Uint8Array> => {
-    const asked = decodeStateCall(request)
+    const asked = decodeSnapshotCall(request)
     if (asked.type === 'rows') return from.source.rows(asked, PEER)
     if (asked.type === 'wanted' && ++asks >= 3) return encodeHead(from.frozen.head)
     throw new BrokerError('CANCELLED', 'there is no state yet')
   }
   const open = async (): Promise<LogStore> => {
-    await installState(disk, kv, logger)
+    await installSnapshot(disk, kv, logger)
     return openLog(disk, { ...options, committedIndex: (await examineKv(kv)).index })
   }
   const log = { ...options, ...sizes }
-  const states = { disk, source, link: { call }, examine, bytesPerSecond: 1 << 30 }
+  const snapshots = { disk, source, link: { call }, examine, bytesPerSecond: 1 << 30 }
   const end = { isThere: false }
-  const opening = openOrFetchState(open, () => ({ ...states, log, clock, logger, signal })).finally(() => {
-    end.isThere = true
-  })
+  const opening = openOrFetchSnapshot(open, () => ({ ...snapshots, log, clock, logger, signal })).finally(
+    () => {
+      end.isThere = true
+    },
+  )
   for (let i = 0; i < 2000 && !end.isThere; i++) {
     await settle()
     clock.advance(100)

@@ -13,7 +13,7 @@
  * Each CRC covers its frame and continues from the previous frame's CRC, which detects a missing, duplicated or foreign
  * frame. Kinds, in this order:
  *
- *   1 manifest  once: JSON, see `SnapshotManifest`
+ *   1 manifest  once: JSON, see `BackupManifest`
  *   2 rows      table rows in the order of their keys: u32 count, then u32 key length, u32 value length, key, value
  *   3 log       u64 position, raw bytes of one segment from there on; positions increase
  *   4 end       once: u64 count of rows, u64 bytes of the log, then optionally the voters as JSON, see `SavedPeer`.
@@ -27,7 +27,7 @@ import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
 
 /** "DLSS". */
-export const SNAPSHOT_MAGIC = 0x444c5353
+export const BACKUP_MAGIC = 0x444c5353
 const VERSION = 2
 const START_BYTES = 8
 const HEAD_BYTES = 8
@@ -39,7 +39,7 @@ const FRAME_ROWS_MAX = 512 * 1024
 const KINDS = { manifest: 1, rows: 2, log: 3, end: 4 } as const
 
 /** Describes a backup. */
-export interface SnapshotManifest {
+export interface BackupManifest {
   readonly formatVersion: number
   readonly clusterId: string
   readonly group: string
@@ -61,11 +61,11 @@ export interface SnapshotManifest {
   }
   readonly end: number
   /** Present exactly in version 2. */
-  readonly tail?: SnapshotTail | undefined
+  readonly tail?: BackupTail | undefined
 }
 
 /** The log after the applied index. Any of its entries may be acknowledged, so a restored group commits them all. */
-export interface SnapshotTail {
+export interface BackupTail {
   /** Rule: lastIndex >= appliedIndex. */
   readonly lastIndex: number
   readonly lastTerm: number
@@ -76,18 +76,18 @@ export interface SnapshotTail {
 /** The fields of a manifest that describe how the log ends, in the oldest version that can express it. */
 export function tailFields(
   appliedIndex: number,
-  tail: SnapshotTail,
-): Pick<SnapshotManifest, 'formatVersion' | 'tail'> {
+  tail: BackupTail,
+): Pick<BackupManifest, 'formatVersion' | 'tail'> {
   assert(tail.lastIndex >= appliedIndex, 'the log includes the applied index', { appliedIndex })
   return tail.lastIndex > appliedIndex || tail.inDoubt ? { formatVersion: 2, tail } : { formatVersion: 1 }
 }
 
 /** How the log of a backup of any version ends. */
-export function tailOf({ tail, appliedIndex, term: lastTerm }: SnapshotManifest): SnapshotTail {
+export function tailOf({ tail, appliedIndex, term: lastTerm }: BackupManifest): BackupTail {
   return tail ?? { lastIndex: appliedIndex, lastTerm, inDoubt: false }
 }
 
-export type SnapshotRow = readonly [key: Uint8Array, value: Uint8Array]
+export type BackupRow = readonly [key: Uint8Array, value: Uint8Array]
 
 /** A voter of the saved group, and its peer address. */
 export interface SavedPeer {
@@ -95,9 +95,9 @@ export interface SavedPeer {
   readonly peer: string
 }
 
-export type SnapshotFrame =
-  | { readonly type: 'manifest'; readonly manifest: SnapshotManifest }
-  | { readonly type: 'rows'; readonly rows: readonly SnapshotRow[] }
+export type BackupFrame =
+  | { readonly type: 'manifest'; readonly manifest: BackupManifest }
+  | { readonly type: 'rows'; readonly rows: readonly BackupRow[] }
   | { readonly type: 'log'; readonly position: LogPosition; readonly bytes: Uint8Array }
   | {
       readonly type: 'end'
@@ -124,16 +124,16 @@ const MANIFEST_SCHEMA = z.strictObject({
 })
 
 /** Encodes one backup file, frame by frame. */
-export class SnapshotEncoder {
+export class BackupEncoder {
   #crc = 0
 
   /** The file header and the manifest. */
-  start(manifest: SnapshotManifest): readonly Uint8Array[] {
-    const start = new Writer(START_BYTES).uint32(SNAPSHOT_MAGIC).uint32(manifest.formatVersion).done()
+  start(manifest: BackupManifest): readonly Uint8Array[] {
+    const start = new Writer(START_BYTES).uint32(BACKUP_MAGIC).uint32(manifest.formatVersion).done()
     return [start, ...this.frame({ type: 'manifest', manifest })]
   }
 
-  frame(frame: SnapshotFrame): readonly Uint8Array[] {
+  frame(frame: BackupFrame): readonly Uint8Array[] {
     const body = bodyOf(frame)
     const size = body.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     assert(size <= BODY_BYTES_MAX, 'the frame size is within the limit', { size })
@@ -147,17 +147,17 @@ export class SnapshotEncoder {
  * Reads the frames of a backup; each yielded frame is verified. Throws DATA_DAMAGED for a truncated or corrupt file,
  * and FOLDER_REFUSED for a newer version.
  */
-export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<SnapshotFrame> {
+export async function* readBackup(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<BackupFrame> {
   await using bytes = new ByteQueue(chunks)
   const start = new Reader(await bytes.take(START_BYTES))
-  if (start.uint32() !== SNAPSHOT_MAGIC) throw damaged('its magic number is wrong')
+  if (start.uint32() !== BACKUP_MAGIC) throw damaged('its magic number is wrong')
   const version = start.uint32()
   if (version < 1 || version > VERSION) {
     const message = `The backup has format ${version}, but this version supports formats up to ${VERSION}.`
     throw new BrokerError('FOLDER_REFUSED', message)
   }
   let crc = 0
-  for (let frame: SnapshotFrame | undefined; frame?.type !== 'end'; ) {
+  for (let frame: BackupFrame | undefined; frame?.type !== 'end'; ) {
     const head = await bytes.take(HEAD_BYTES)
     const reader = new Reader(head)
     const kind = reader.uint32()
@@ -175,7 +175,7 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
   if (!(await bytes.isAtEnd())) throw damaged('it has trailing data')
 }
 
-function bodyOf(frame: SnapshotFrame): Uint8Array[] {
+function bodyOf(frame: BackupFrame): Uint8Array[] {
   switch (frame.type) {
     case 'manifest':
       return [utf8(JSON.stringify(frame.manifest))]
@@ -192,7 +192,7 @@ function bodyOf(frame: SnapshotFrame): Uint8Array[] {
   }
 }
 
-function rowsBody(rows: readonly SnapshotRow[]): Uint8Array[] {
+function rowsBody(rows: readonly BackupRow[]): Uint8Array[] {
   const writer = new Writer()
   writer.uint32(rows.length)
   for (const [key, value] of rows) {
@@ -201,7 +201,7 @@ function rowsBody(rows: readonly SnapshotRow[]): Uint8Array[] {
   return [writer.done()]
 }
 
-function parse(kind: number, body: Uint8Array): SnapshotFrame {
+function parse(kind: number, body: Uint8Array): BackupFrame {
   try {
     const reader = new Reader(body)
     switch (kind) {
@@ -227,8 +227,8 @@ function parse(kind: number, body: Uint8Array): SnapshotFrame {
   }
 }
 
-function readRows(reader: Reader): SnapshotRow[] {
-  const rows: SnapshotRow[] = []
+function readRows(reader: Reader): BackupRow[] {
+  const rows: BackupRow[] = []
   const count = reader.uint32()
   if (count > FRAME_ROWS_MAX) throw damaged(`a frame has ${count} rows, more than ${FRAME_ROWS_MAX}`)
   for (let left = count; left > 0; left--) {

@@ -10,12 +10,12 @@ import type { Configuration } from '../../raft/index.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { parseHeader } from '../log/files/record-codec.ts'
 import type { TableStore } from '../tables/table-store.ts'
-import type { StateHead } from './state-head.ts'
+import type { SnapshotHead } from './snapshot-head.ts'
 
-export interface FrozenState {
-  readonly head: StateHead
+export interface FrozenSnapshot {
+  readonly head: SnapshotHead
   readonly rows: KvSnapshot
-  /** Unpins the state, after reads in progress have finished. */
+  /** Unpins the snapshot, after reads in progress have finished. */
   release(): Promise<void>
 }
 
@@ -26,17 +26,17 @@ export interface FreezerOptions {
   readonly configurationAt: (index: LogIndex) => Configuration
 }
 
-/** Creates frozen states and tracks the log that they pin. */
-export class StateFreezer {
+/** Creates frozen snapshots and tracks the log that they pin. */
+export class SnapshotFreezer {
   readonly #options: FreezerOptions
-  /** The start of the log of each frozen state. */
+  /** The start of the log of each frozen snapshot. */
   readonly #held = new Set<{ readonly from: LogPosition }>()
 
   constructor(options: FreezerOptions) {
     this.#options = options
   }
 
-  /** Retention must keep the log from this position; `undefined` if no state is frozen. */
+  /** Retention must keep the log from this position; `undefined` if no snapshot is frozen. */
   get heldFrom(): LogPosition | undefined {
     let least: LogPosition | undefined
     for (const { from } of this.#held) if (least === undefined || from < least) least = from
@@ -47,7 +47,7 @@ export class StateFreezer {
    * Freezes the current state. `settled` must resolve once earlier segment deletions have finished. Rejects with
    * STORAGE_FAILED, or BAD_REQUEST if nothing has been applied yet.
    */
-  async freeze(settled: () => Promise<void>): Promise<FrozenState> {
+  async freeze(settled: () => Promise<void>): Promise<FrozenSnapshot> {
     const { log, tables, machine, configurationAt } = this.#options
     const early = { from: log.start.span.start }
     this.#held.add(early)
@@ -74,7 +74,7 @@ export class StateFreezer {
     }
   }
 
-  async #headOf(captured: Pick<StateHead, 'index' | 'digest' | 'configuration'>): Promise<StateHead> {
+  async #headOf(captured: Pick<SnapshotHead, 'index' | 'digest' | 'configuration'>): Promise<SnapshotHead> {
     const { log } = this.#options
     const { index } = captured
     const base = log.start.base

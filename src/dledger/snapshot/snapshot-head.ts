@@ -6,7 +6,7 @@
  * ```
  *  0  u32  magic "DLST"
  *  4  u32  format version, 1
- *  8       JSON, see `StateHead`; in base64: `configuration` as in the log (configuration-codec.ts), `base` as in the
+ *  8       JSON, see `SnapshotHead`; in base64: `configuration` as in the log (configuration-codec.ts), `base` as in the
  *          file `log/base` (log-base.ts)
  *  .  u32  CRC-32 of all preceding bytes
  * ```
@@ -21,13 +21,13 @@ import { decodeConfiguration, encodeConfiguration } from '../membership/configur
 import { decodeLogBase, encodeLogBase, type LogBase } from '../log/log-base.ts'
 
 /** "DLST". */
-export const STATE_MAGIC = 0x444c5354
+export const SNAPSHOT_MAGIC = 0x444c5354
 
 const VERSION = 1
 const START_BYTES = 8
 const CRC_BYTES = 4
 
-export interface StateHead {
+export interface SnapshotHead {
   /** The tables hold everything up to this entry. */
   readonly index: LogIndex
   readonly term: Term
@@ -57,11 +57,11 @@ const SCHEMA = z.object({
 })
 
 /** Whether both describe the same snapshot, so that their parts are interchangeable. */
-export function isSameState(a: StateHead, b: StateHead): boolean {
+export function isSameSnapshot(a: SnapshotHead, b: SnapshotHead): boolean {
   return a.index === b.index && a.term === b.term && a.chain === b.chain && a.digest === b.digest
 }
 
-export function encodeHead(head: StateHead): Uint8Array {
+export function encodeHead(head: SnapshotHead): Uint8Array {
   const json = {
     ...head,
     configuration: Buffer.from(encodeConfiguration(head.configuration)).toString('base64'),
@@ -69,20 +69,20 @@ export function encodeHead(head: StateHead): Uint8Array {
   }
   const writer = new Writer()
   writer
-    .uint32(STATE_MAGIC)
+    .uint32(SNAPSHOT_MAGIC)
     .uint32(VERSION)
     .raw(utf8(JSON.stringify(json)))
   return writer.uint32(crc32(writer.done())).done()
 }
 
 /** Throws DATA_DAMAGED for a malformed head, and FOLDER_REFUSED for a newer version. */
-export function decodeHead(bytes: Uint8Array): StateHead {
+export function decodeHead(bytes: Uint8Array): SnapshotHead {
   const end = bytes.byteLength - CRC_BYTES
   if (end < START_BYTES) throw damaged('it is too short')
   if (new Reader(bytes, end).uint32() !== crc32(bytes.subarray(0, end)))
     throw damaged('its checksum is wrong')
   const reader = new Reader(bytes.subarray(0, end))
-  if (reader.uint32() !== STATE_MAGIC) throw damaged('its magic number is wrong')
+  if (reader.uint32() !== SNAPSHOT_MAGIC) throw damaged('its magic number is wrong')
   const version = reader.uint32()
   if (version !== VERSION) {
     const message = `The offered snapshot has format ${version}, but this version supports formats up to ${VERSION}.`

@@ -19,12 +19,12 @@ import {
   segmentPath,
   segmentStart,
 } from '../../dledger/log/files/segment.ts'
-import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
+import { type BackupFrame, type BackupManifest, tailOf } from '../../dledger/snapshot/backup-frames.ts'
 import { SyncedMark } from '../../dledger/log/files/synced-mark.ts'
 import { writeRestoreRecord } from '../../dledger/membership/restore-record.ts'
 import { loadMachine } from '../../broker/load-machine.ts'
 import { lastStampIn } from './record-chain.ts'
-import { checkedFrames, rowsError } from './snapshot-check.ts'
+import { checkedFrames, rowsError } from './backup-check.ts'
 
 export interface NewFolder {
   readonly disk: Disk
@@ -39,14 +39,14 @@ export interface NewFolder {
  * Durably writes everything but the identity. Throws DATA_DAMAGED for a damaged backup, CONFIG_INVALID if the segment size
  * differs, and FOLDER_REFUSED if the directory is not empty.
  */
-export async function restoreSnapshot(
-  frames: AsyncIterable<SnapshotFrame>,
+export async function restoreBackup(
+  frames: AsyncIterable<BackupFrame>,
   folder: NewFolder,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   const { disk, kv, shape } = folder
   await refuseExisting(disk)
   const writer = new LogWriter(disk, shape)
-  let manifest: SnapshotManifest | undefined
+  let manifest: BackupManifest | undefined
   let tailTimeMs = 0
   try {
     for await (const frame of checkedFrames(frames)) {
@@ -103,7 +103,7 @@ class LogWriter {
 }
 
 /** Verifies the restored tables against the manifest, and returns their log time. */
-async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<number> {
+async function checkTables(kv: Kv, manifest: BackupManifest): Promise<number> {
   const { machine, problems } = await loadMachine(kv).catch((error: unknown) =>
     Promise.reject(rowsError(error)),
   )
@@ -115,7 +115,7 @@ async function checkTables(kv: Kv, manifest: SnapshotManifest): Promise<number> 
   )
 }
 
-async function finishLog(folder: NewFolder, manifest: SnapshotManifest): Promise<void> {
+async function finishLog(folder: NewFolder, manifest: BackupManifest): Promise<void> {
   const { disk, clock, logger, shape } = folder
   const base: LogBase = {
     position: logPosition(manifest.base.position),
@@ -136,12 +136,7 @@ async function finishLog(folder: NewFolder, manifest: SnapshotManifest): Promise
   await meta.close()
 }
 
-async function checkLog(
-  disk: Disk,
-  shape: LogShape,
-  base: LogBase,
-  manifest: SnapshotManifest,
-): Promise<void> {
+async function checkLog(disk: Disk, shape: LogShape, base: LogBase, manifest: BackupManifest): Promise<void> {
   const files = await SegmentFiles.open(disk, shape, base.position)
   try {
     const index = new RecordIndex(shape.segmentBytes, base)

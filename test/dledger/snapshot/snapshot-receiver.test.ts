@@ -5,11 +5,11 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { decodePage, encodePage } from '../../../src/dledger/snapshot/row-pages.ts'
 import {
   decodeOfferAnswer,
-  decodeStateCall,
+  decodeSnapshotCall,
   encodeOfferAnswer,
-  encodeStateCall,
-} from '../../../src/dledger/snapshot/state-calls.ts'
-import { decodeHead, encodeHead } from '../../../src/dledger/snapshot/state-head.ts'
+  encodeSnapshotCall,
+} from '../../../src/dledger/snapshot/snapshot-calls.ts'
+import { decodeHead, encodeHead } from '../../../src/dledger/snapshot/snapshot-head.ts'
 import { settle } from '../../support/manual-clock.ts'
 import { SimDiskError } from '../../support/sim-disk.ts'
 import { type Giver, giver, LEADER, oldFolder, ReceiverLife } from './receiving.ts'
@@ -131,7 +131,7 @@ describe('a receiver', () => {
     const life = await start({
       link: {
         call: async (_to, request) => {
-          const call = decodeStateCall(request)
+          const call = decodeSnapshotCall(request)
           if (call.type !== 'rows') throw new BrokerError('BAD_REQUEST', 'only rows')
           const page = (await from.source.rows({ ...call, bytesMax: 300 }, nodeId(2))).slice()
           if (++pages === 3) page[40] = (page[40] ?? 0) ^ 1
@@ -249,7 +249,7 @@ describe('what members say about states', () => {
       { type: 'rows', index: logIndex(7), bytesMax: 100, after: null },
       { type: 'rows', index: logIndex(7), bytesMax: 100, after },
     ] as const) {
-      expect(decodeStateCall(encodeStateCall(call))).toEqual(call)
+      expect(decodeSnapshotCall(encodeSnapshotCall(call))).toEqual(call)
     }
     for (const answer of [
       { type: 'has', index: logIndex(9) },
@@ -258,7 +258,7 @@ describe('what members say about states', () => {
     ] as const) {
       expect(decodeOfferAnswer(encodeOfferAnswer(answer))).toEqual(answer)
     }
-    expect(() => decodeStateCall(Uint8Array.of(9))).toThrow(BytesError)
+    expect(() => decodeSnapshotCall(Uint8Array.of(9))).toThrow(BytesError)
     expect(() => decodeOfferAnswer(Uint8Array.of(9))).toThrow(BytesError)
   })
 

@@ -12,7 +12,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Disk, Kv, KvWrite, Logger } from '../../base/ports.ts'
 import { removeCheckpoint } from '../tables/checkpoint-file.ts'
 import { LOG_FOLDER, segmentStartOf } from '../log/files/segment.ts'
-import { IncomingState, TAKEN_PATH } from './incoming-state.ts'
+import { IncomingSnapshot, TAKEN_PATH } from './incoming-snapshot.ts'
 import { ALL_ROWS_END, ALL_ROWS_START } from './row-pages.ts'
 import { RowsFile } from './rows-file.ts'
 import { SIDE_ENDING, SideFiles } from './side-files.ts'
@@ -20,23 +20,23 @@ import { SIDE_ENDING, SideFiles } from './side-files.ts'
 const MOVING_PATH = `${LOG_FOLDER}/state.moving`
 
 /**
- * Completes an `IncomingState.commit`, or only deletes leftovers if there was none. Rejects with disk or table errors,
+ * Completes an `IncomingSnapshot.commit`, or only deletes leftovers if there was none. Rejects with disk or table errors,
  * and with DATA_DAMAGED if the committed snapshot is corrupt.
  */
-export async function installState(disk: Disk, kv: Kv, logger: Logger): Promise<void> {
+export async function installSnapshot(disk: Disk, kv: Kv, logger: Logger): Promise<void> {
   const names = await disk.list(LOG_FOLDER)
   if (names.includes('state.taken')) await makeRoom(disk, kv)
   else if (!names.includes('state.moving')) {
     // Side files without a head cannot be resumed: they are left over from a crash at the end of an installation.
-    if (!names.includes(`state${SIDE_ENDING}`)) await IncomingState.discard(disk)
+    if (!names.includes(`state${SIDE_ENDING}`)) await IncomingSnapshot.discard(disk)
     return
   }
   await moveIn(disk)
   logger.info({}, 'state of the group installed')
 }
 
-/** Whether `installState` will replace the tables. */
-export async function isStateReceived(disk: Disk): Promise<boolean> {
+/** Whether `installSnapshot` will replace the tables. */
+export async function isSnapshotReceived(disk: Disk): Promise<boolean> {
   return (await disk.list(LOG_FOLDER)).includes('state.taken')
 }
 
@@ -58,7 +58,7 @@ async function moveIn(disk: Disk): Promise<void> {
   await disk.syncFolder(LOG_FOLDER)
   await disk.remove(MOVING_PATH)
   await disk.syncFolder(LOG_FOLDER)
-  await IncomingState.discard(disk)
+  await IncomingSnapshot.discard(disk)
 }
 
 function isOfLog(name: string): boolean {

@@ -4,7 +4,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { UnknownVersionError } from '../../base/state-machine.ts'
 import { MACHINE_ROWS_START } from '../../broker/machine/index.ts'
 import { segmentStart } from '../../dledger/log/files/segment.ts'
-import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
+import { type BackupFrame, type BackupManifest, tailOf } from '../../dledger/snapshot/backup-frames.ts'
 
 const CHAIN_MAX = 0xffff_ffff
 
@@ -12,7 +12,7 @@ const CHAIN_MAX = 0xffff_ffff
  * Passes on each frame once it is known to fit: one consistent manifest, rows of the machine, and then a log without
  * gaps between the positions that the manifest names. Throws DATA_DAMAGED.
  */
-export async function* checkedFrames(frames: AsyncIterable<SnapshotFrame>): AsyncGenerator<SnapshotFrame> {
+export async function* checkedFrames(frames: AsyncIterable<BackupFrame>): AsyncGenerator<BackupFrame> {
   let contents: Contents | undefined
   for await (const frame of frames) {
     if (contents !== undefined) contents.add(frame)
@@ -34,12 +34,12 @@ export function rowsError(cause: unknown): BrokerError {
 
 /** Checks the frames after the manifest against the manifest and against each other. */
 class Contents {
-  readonly #manifest: SnapshotManifest
+  readonly #manifest: BackupManifest
   #rows = 0
   #logBytes = 0
   #logEnd: number
 
-  constructor(manifest: SnapshotManifest) {
+  constructor(manifest: BackupManifest) {
     const { base, appliedIndex, term } = manifest
     const { lastIndex, lastTerm } = tailOf(manifest)
     if (base.index > appliedIndex || appliedIndex > lastIndex) throw damaged('its indexes are out of order')
@@ -49,7 +49,7 @@ class Contents {
     this.#logEnd = base.position
   }
 
-  add(frame: SnapshotFrame): void {
+  add(frame: BackupFrame): void {
     switch (frame.type) {
       case 'manifest':
         throw damaged('it has a second manifest')

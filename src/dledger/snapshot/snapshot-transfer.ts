@@ -1,6 +1,6 @@
 /**
  * Snapshot transfer, both sending and receiving, for members that cannot catch up from the log (thesis 5.3;
- * docs/decisions/replication.md). Identifiers call a snapshot a "state": the tables at one entry and the retained log up to it.
+ * docs/decisions/replication.md). A snapshot is the tables at one entry and the retained log up to it.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'
@@ -10,18 +10,18 @@ import type { LogSource } from '../repair/repair-codec.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { refusePartial } from '../log/partial-marker.ts'
 import type { TableStore } from '../tables/table-store.ts'
-import { type FrozenState, StateFreezer } from './frozen-state.ts'
-import type { ExamineRows } from './incoming-state.ts'
-import { decodeStateCall, encodeOfferAnswer, type StateLink } from './state-calls.ts'
-import { encodeHead } from './state-head.ts'
-import { StateOffers } from './state-offers.ts'
-import { type StateProgress, StateReceiver } from './state-receiver.ts'
-import { StateSource } from './state-source.ts'
+import { type FrozenSnapshot, SnapshotFreezer } from './frozen-snapshot.ts'
+import type { ExamineRows } from './incoming-snapshot.ts'
+import { decodeSnapshotCall, encodeOfferAnswer, type SnapshotLink } from './snapshot-calls.ts'
+import { encodeHead } from './snapshot-head.ts'
+import { SnapshotOffers } from './snapshot-offers.ts'
+import { type SnapshotProgress, SnapshotReceiver } from './snapshot-receiver.ts'
+import { SnapshotSource } from './snapshot-source.ts'
 
 /** The dependencies that the member's owner supplies. */
-export interface StateOptions {
+export interface SnapshotOptions {
   readonly disk: Disk
-  readonly link: StateLink
+  readonly link: SnapshotLink
   /** The peers' logs. */
   readonly source: LogSource
   readonly examine: ExamineRows
@@ -29,7 +29,7 @@ export interface StateOptions {
   readonly bytesPerSecond: number
 }
 
-export interface StateTransferOptions extends StateOptions {
+export interface SnapshotTransferOptions extends SnapshotOptions {
   readonly raft: Raft
   readonly log: LogStore
   readonly kv: Kv
@@ -39,22 +39,22 @@ export interface StateTransferOptions extends StateOptions {
   readonly logger: Logger
   /** Resolves when no segment deletion is in progress. */
   readonly settled: () => Promise<void>
-  /** As in `StateReceiverOptions`. */
+  /** As in `SnapshotReceiverOptions`. */
   readonly makeRoom: (floor: LogPosition) => void
   /** Delivers a message to the core. */
   readonly message: (from: NodeId, message: InMessage) => void
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
 }
 
-export class StateTransfer {
+export class SnapshotTransfer {
   readonly #stop = new AbortController()
-  readonly #freezer: StateFreezer
+  readonly #freezer: SnapshotFreezer
   readonly #settled: () => Promise<void>
-  readonly #source: StateSource
-  readonly #offers: StateOffers
-  readonly #receiver: StateReceiver
+  readonly #source: SnapshotSource
+  readonly #offers: SnapshotOffers
+  readonly #receiver: SnapshotReceiver
 
-  constructor(options: StateTransferOptions) {
+  constructor(options: SnapshotTransferOptions) {
     const { raft, clock, message, report, link } = options
     const { signal } = this.#stop
     const logger = options.logger.child({ part: 'state' })
@@ -63,9 +63,12 @@ export class StateTransfer {
       // The disk is asked only in doubt, so that a member with a hung disk can still be backed up.
       if (options.machine.floor < options.log.start.span.start) await refusePartial(options.disk)
     }
-    this.#freezer = new StateFreezer({ ...options, configurationAt: (index) => raft.configurationAt(index) })
-    this.#source = new StateSource({ freeze: () => this.freeze(), clock })
-    this.#offers = new StateOffers({
+    this.#freezer = new SnapshotFreezer({
+      ...options,
+      configurationAt: (index) => raft.configurationAt(index),
+    })
+    this.#source = new SnapshotSource({ freeze: () => this.freeze(), clock })
+    this.#offers = new SnapshotOffers({
       link,
       clock,
       logger,
@@ -80,7 +83,7 @@ export class StateTransfer {
         return status.peers.some((one) => one.peer === peer && one.state === 'snapshot')
       },
     })
-    this.#receiver = new StateReceiver({
+    this.#receiver = new SnapshotReceiver({
       ...options,
       logger,
       signal,
@@ -96,7 +99,7 @@ export class StateTransfer {
   }
 
   /** `undefined` unless this member is receiving a snapshot. */
-  get progress(): StateProgress | undefined {
+  get progress(): SnapshotProgress | undefined {
     return this.#receiver.progress
   }
 
@@ -108,14 +111,14 @@ export class StateTransfer {
   /** Answers another member. Rejects with CANCELLED, DATA_DAMAGED or BytesError. */
   async answer(from: NodeId, request: Uint8Array): Promise<Uint8Array> {
     this.#stop.signal.throwIfAborted()
-    const call = decodeStateCall(request)
+    const call = decodeSnapshotCall(request)
     if (call.type === 'rows') return this.#source.rows(call, from)
     if (call.type === 'wanted') return encodeHead(await this.#source.atLeast(call.needed, from))
     return encodeOfferAnswer(await this.#receiver.offered(from, call))
   }
 
   /** Freezes this member's current state. The caller must release it. */
-  freeze(): Promise<FrozenState> {
+  freeze(): Promise<FrozenSnapshot> {
     return this.#freezer.freeze(this.#settled)
   }
 

@@ -9,14 +9,14 @@ import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../../../src/broker/machin
 import { bindHandlers } from '../../../src/core/admin-binding.ts'
 import { FailStopBoundary } from '../../../src/dledger/fail-stop-boundary.ts'
 import {
-  readSnapshot,
-  type SnapshotFrame,
-  type SnapshotManifest,
-} from '../../../src/dledger/snapshot/snapshot-frames.ts'
-import { type SavedMember, saveRunning } from '../../../src/admin/backup/snapshot-online.ts'
-import { restoreSnapshot } from '../../../src/admin/backup/snapshot-restore.ts'
-import { type SavedFolder, saveSnapshot } from '../../../src/admin/backup/snapshot-save.ts'
-import { verifySnapshot } from '../../../src/admin/backup/snapshot-verify.ts'
+  readBackup,
+  type BackupFrame,
+  type BackupManifest,
+} from '../../../src/dledger/snapshot/backup-frames.ts'
+import { type SavedMember, saveRunning } from '../../../src/admin/backup/backup-online.ts'
+import { restoreBackup } from '../../../src/admin/backup/backup-restore.ts'
+import { type SavedFolder, saveBackup } from '../../../src/admin/backup/backup-save.ts'
+import { verifyBackup } from '../../../src/admin/backup/backup-verify.ts'
 import { snapshotService } from '../../../src/admin/grpc/snapshot-service.ts'
 import { callContext } from '../../proxy/support/facade-world.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
@@ -39,8 +39,8 @@ class BackupFile {
     return Promise.resolve(true)
   }
 
-  frames(): AsyncGenerator<SnapshotFrame> {
-    return readSnapshot(Readable.from(this.#chunks))
+  frames(): AsyncGenerator<BackupFrame> {
+    return readBackup(Readable.from(this.#chunks))
   }
 }
 
@@ -65,15 +65,15 @@ async function crashedFolder(): Promise<SavedFolder & { readonly disk: SimDisk; 
 
 async function saved(folder: SavedFolder): Promise<BackupFile> {
   const file = new BackupFile()
-  await saveSnapshot(folder, async (chunks) => void (await file.write(chunks)))
+  await saveBackup(folder, async (chunks) => void (await file.write(chunks)))
   return file
 }
 
 /** Restores the backup, starts a broker on it and consumes everything. */
-async function delivered(frames: AsyncIterable<SnapshotFrame>): Promise<string[]> {
+async function delivered(frames: AsyncIterable<BackupFrame>): Promise<string[]> {
   const folder = { disk: new SimDisk(), kv: new SimKv(), clock: new ManualClock() }
   const shape = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }
-  await restoreSnapshot(frames, { ...folder, logger: new QuietLogger(), shape })
+  await restoreBackup(frames, { ...folder, logger: new QuietLogger(), shape })
   const sim = await SimBroker.start({ segmentBytes: SEGMENT_BYTES, after: folder as SimBroker })
   const bodies: string[] = []
   for (;;) {
@@ -94,7 +94,7 @@ function flipBit(disk: SimDisk, fromEnd: number): void {
 describe('the backup of a crashed member', () => {
   test('restores every acknowledged message, though its tables are behind', async () => {
     const file = await saved(await crashedFolder())
-    const { formatVersion, appliedIndex, tail } = await verifySnapshot(file.frames())
+    const { formatVersion, appliedIndex, tail } = await verifyBackup(file.frames())
     expect(formatVersion).toBe(2)
     expect(tail?.lastIndex).toBeGreaterThanOrEqual(appliedIndex + 20)
     expect(tail?.inDoubt).toBe(false)
@@ -118,7 +118,7 @@ describe('the backup of a crashed member', () => {
         { key, value: value.map((byte, at) => (at === value.length - 1 ? byte ^ 1 : byte)) },
       ])
       const file = await saved(folder)
-      expect(await verifySnapshot(file.frames())).toMatchObject({ appliedIndex: 0 })
+      expect(await verifyBackup(file.frames())).toMatchObject({ appliedIndex: 0 })
       await folder.kv.batch([{ key, value }])
     }
   })
@@ -127,7 +127,7 @@ describe('the backup of a crashed member', () => {
     const folder = await crashedFolder()
     folder.disk.edit(SEGMENT, (bytes) => Buffer.concat([bytes, bytes.subarray(0, 10)]))
     const file = await saved(folder)
-    expect((await verifySnapshot(file.frames())).tail?.inDoubt).toBe(false)
+    expect((await verifyBackup(file.frames())).tail?.inDoubt).toBe(false)
     expect(await delivered(file.frames())).toEqual(BODIES)
   })
 
@@ -135,7 +135,7 @@ describe('the backup of a crashed member', () => {
     const folder = await crashedFolder()
     flipBit(folder.disk, 1)
     const file = await saved(folder)
-    expect((await verifySnapshot(file.frames())).tail?.inDoubt).toBe(true)
+    expect((await verifyBackup(file.frames())).tail?.inDoubt).toBe(true)
   })
 
   test('is refused when the tail is corrupt below the synced mark, unless an incomplete one is allowed', async () => {
@@ -145,7 +145,7 @@ describe('the backup of a crashed member', () => {
     flipBit(sim.disk, 1_000)
     await expect(saved(folder)).rejects.toThrow(/damaged after entry \d+.*--allow-incomplete/)
     const file = await saved({ ...folder, allowIncomplete: true })
-    expect((await verifySnapshot(file.frames())).tail?.inDoubt).toBe(true)
+    expect((await verifyBackup(file.frames())).tail?.inDoubt).toBe(true)
     const bodies = await delivered(file.frames())
     expect(bodies.length).toBeGreaterThan(30)
     expect(bodies).toEqual(BODIES.slice(0, bodies.length))
@@ -154,7 +154,7 @@ describe('the backup of a crashed member', () => {
 
 describe('the backup of a running member', () => {
   function savedMember({ broker, log, clock }: SimBroker): SavedMember {
-    return { freeze: () => broker.log.states.freeze(), log, identity: IDENTITY, members: () => [], clock }
+    return { freeze: () => broker.log.snapshots.freeze(), log, identity: IDENTITY, members: () => [], clock }
   }
 
   test('restores entries that it cannot commit', async () => {
@@ -171,7 +171,7 @@ describe('the backup of a running member', () => {
     const { sim } = await loadedBroker()
     const file = new BackupFile()
     await sim.finish(saveRunning(savedMember(sim), file.write))
-    expect(await verifySnapshot(file.frames())).toMatchObject({ formatVersion: 1 })
+    expect(await verifyBackup(file.frames())).toMatchObject({ formatVersion: 1 })
     expect(await delivered(file.frames())).toEqual(BODIES)
   })
 
@@ -197,7 +197,7 @@ describe('the backup of a running member', () => {
     group.propose(deposed, 'never committed').catch(() => undefined)
     await group.run(2_000)
     const member = {
-      freeze: () => server.states.freeze(),
+      freeze: () => server.snapshots.freeze(),
       log,
       identity: IDENTITY,
       members: () => [],
@@ -217,18 +217,18 @@ describe('the backup of a running member', () => {
 
 test('a backup whose rows do not give its digest fails verification', async () => {
   const file = await saved(await crashedFolder())
-  async function* withOtherDigest(): AsyncGenerator<SnapshotFrame> {
+  async function* withOtherDigest(): AsyncGenerator<BackupFrame> {
     for await (const frame of file.frames()) {
       yield frame.type === 'manifest' ? { ...frame, manifest: { ...frame.manifest, digest: '0' } } : frame
     }
   }
-  await expect(verifySnapshot(withOtherDigest())).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
+  await expect(verifyBackup(withOtherDigest())).rejects.toMatchObject({ code: 'DATA_DAMAGED' })
 })
 
 test('the backup fixture of version 2 restores its tail', async () => {
-  const frames = (): AsyncGenerator<SnapshotFrame> =>
-    readSnapshot(createReadStream(new URL('../../formats/group-2.dls', import.meta.url)))
-  const manifest: SnapshotManifest = await verifySnapshot(frames())
+  const frames = (): AsyncGenerator<BackupFrame> =>
+    readBackup(createReadStream(new URL('../../formats/group-2.dls', import.meta.url)))
+  const manifest: BackupManifest = await verifyBackup(frames())
   expect(manifest.formatVersion).toBe(2)
   expect(await delivered(frames())).toEqual(BODIES)
 })

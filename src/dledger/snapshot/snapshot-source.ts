@@ -3,29 +3,29 @@ import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
-import type { FrozenState } from './frozen-state.ts'
+import type { FrozenSnapshot } from './frozen-snapshot.ts'
 import { readPage } from './row-pages.ts'
-import type { RowsRequest } from './state-calls.ts'
-import type { StateHead } from './state-head.ts'
+import type { RowsRequest } from './snapshot-calls.ts'
+import type { SnapshotHead } from './snapshot-head.ts'
 
 /** A snapshot is released after this long without a request. */
 const IDLE_MS = 60_000
 
-export interface StateSourceOptions {
-  readonly freeze: () => Promise<FrozenState>
+export interface SnapshotSourceOptions {
+  readonly freeze: () => Promise<FrozenSnapshot>
   readonly clock: Clock
 }
 
-export class StateSource {
-  readonly #options: StateSourceOptions
-  #held: FrozenState | null = null
-  #freezing: Promise<FrozenState> | null = null
+export class SnapshotSource {
+  readonly #options: SnapshotSourceOptions
+  #held: FrozenSnapshot | null = null
+  #freezing: Promise<FrozenSnapshot> | null = null
   /** The time of each receiver's latest request. */
   readonly #askedAt = new Map<NodeId, number>()
   readonly #idleChecks: Repeater
   #closed = false
 
-  constructor(options: StateSourceOptions) {
+  constructor(options: SnapshotSourceOptions) {
     this.#options = options
     this.#idleChecks = repeat(options.clock, IDLE_MS / 4, () => {
       if (!this.#isIdle) return
@@ -35,7 +35,7 @@ export class StateSource {
   }
 
   /** The head of a snapshot at `needed` or later. */
-  async atLeast(needed: LogIndex, peer: NodeId): Promise<StateHead> {
+  async atLeast(needed: LogIndex, peer: NodeId): Promise<SnapshotHead> {
     this.#asked(peer)
     if (this.#held !== null && this.#held.head.index < needed) await this.#releaseHeld()
     if (this.#held !== null) return this.#held.head
@@ -72,14 +72,14 @@ export class StateSource {
     await this.#releaseHeld()
   }
 
-  async #freeze(): Promise<FrozenState> {
-    const state = await this.#options.freeze()
+  async #freeze(): Promise<FrozenSnapshot> {
+    const snapshot = await this.#options.freeze()
     if (this.#closed) {
-      await state.release()
+      await snapshot.release()
       throw new BrokerError('CLOSED', 'the member is stopping')
     }
-    this.#held = state
-    return state
+    this.#held = snapshot
+    return snapshot
   }
 
   async #releaseHeld(): Promise<void> {

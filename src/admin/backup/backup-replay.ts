@@ -5,8 +5,8 @@ import { loadVerifiedMachine } from '../../broker/load-machine.ts'
 import { EntryBodies } from '../../dledger/log/entry-bodies.ts'
 import { LogStore } from '../../dledger/log/log-store.ts'
 import type { LogShape } from '../../dledger/log/files/segment.ts'
-import { type SnapshotFrame, type SnapshotManifest, tailOf } from '../../dledger/snapshot/snapshot-frames.ts'
-import { type NewFolder, restoreSnapshot } from './snapshot-restore.ts'
+import { type BackupFrame, type BackupManifest, tailOf } from '../../dledger/snapshot/backup-frames.ts'
+import { type NewFolder, restoreBackup } from './backup-restore.ts'
 
 /** The machine keeps changed rows in memory until they are drained. */
 const ENTRIES_PER_DRAIN = 256
@@ -17,14 +17,14 @@ export interface SpareFolder extends Omit<NewFolder, 'shape'> {
 }
 
 export interface Replayed {
-  readonly manifest: SnapshotManifest
+  readonly manifest: BackupManifest
   /** The digest after the last entry. */
   readonly digest: string
 }
 
 /** `savedDigest` is what the saved member had after the last entry, if that is known. Throws DATA_DAMAGED. */
-export async function replaySnapshot(
-  frames: AsyncGenerator<SnapshotFrame>,
+export async function replayBackup(
+  frames: AsyncGenerator<BackupFrame>,
   folder: SpareFolder,
   savedDigest: string | undefined,
 ): Promise<Replayed> {
@@ -34,7 +34,7 @@ export async function replaySnapshot(
     throw new BrokerError('DATA_DAMAGED', 'The backup does not begin with its manifest.')
   }
   const shape = { ...limits, segmentBytes: first.value.manifest.segmentBytes }
-  const manifest = await restoreSnapshot(prepended(first.value, frames), { ...folder, shape })
+  const manifest = await restoreBackup(prepended(first.value, frames), { ...folder, shape })
   const { machine } = await loadVerifiedMachine(kv)
   const options = { ...shape, clock, create: false, committedIndex: machine.appliedIndex }
   const log = await LogStore.open(disk, { ...options, term: term(tailOf(manifest).lastTerm) }, logger)

@@ -2,25 +2,25 @@
  * The calls of snapshot transfer. A snapshot's log is identical on all members, so it is fetched with the repair call
  * (repair-codec.ts).
  *
- *   offer   u8 1, u64 term of the leader, u64 index that the receiver must have, head (state-head.ts)
+ *   offer   u8 1, u64 term of the leader, u64 index that the receiver must have, head (snapshot-head.ts)
  *           reply: u8 1 has, u64 index / u8 2 working / u8 3 refused, reason
  *   rows    u8 2, u64 index of the snapshot, u32 maximum bytes; to continue after a key: u8 1, the key
  *           reply: a page of rows (row-pages.ts)
  *   wanted  u8 3, u64 index that the snapshot must include
- *           reply: head (state-head.ts)
+ *           reply: head (snapshot-head.ts)
  */
 import { unreachable } from '../../base/assert.ts'
 import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../base/brand.ts'
 import { BytesError, Reader, utf8Text, Writer } from '../../base/bytes.ts'
-import { decodeHead, encodeHead, type StateHead } from './state-head.ts'
+import { decodeHead, encodeHead, type SnapshotHead } from './snapshot-head.ts'
 
 /** The leader offers a snapshot to a peer that needs one. */
-export interface StateOffer {
+export interface SnapshotOffer {
   readonly type: 'offer'
   readonly term: Term
   /** The receiver needs a snapshot at this index or later. */
   readonly needed: LogIndex
-  readonly head: StateHead
+  readonly head: SnapshotHead
 }
 
 /** Requests the rows of a snapshot after a key. */
@@ -32,12 +32,12 @@ export interface RowsRequest {
 }
 
 /** A member that cannot read its log requests a snapshot at this index or later. */
-export interface StateRequest {
+export interface SnapshotRequest {
   readonly type: 'wanted'
   readonly needed: LogIndex
 }
 
-export type StateCall = StateOffer | RowsRequest | StateRequest
+export type SnapshotCall = SnapshotOffer | RowsRequest | SnapshotRequest
 
 export type OfferAnswer =
   /** The receiver has everything up to this entry. */
@@ -46,12 +46,12 @@ export type OfferAnswer =
   | { readonly type: 'refused'; readonly reason: string }
 
 /** The transport for these calls. */
-export interface StateLink {
+export interface SnapshotLink {
   /** Rejects when the peer is not reached in time or refuses. The answer is a view. */
   call(to: NodeId, request: Uint8Array): Promise<Uint8Array>
 }
 
-export function encodeStateCall(call: StateCall): Uint8Array {
+export function encodeSnapshotCall(call: SnapshotCall): Uint8Array {
   const writer = new Writer()
   switch (call.type) {
     case 'offer':
@@ -67,7 +67,7 @@ export function encodeStateCall(call: StateCall): Uint8Array {
 }
 
 /** Throws `BytesError`, and what `decodeHead` throws. */
-export function decodeStateCall(bytes: Uint8Array): StateCall {
+export function decodeSnapshotCall(bytes: Uint8Array): SnapshotCall {
   const reader = new Reader(bytes)
   const kind = reader.uint8()
   if (kind === 1) {

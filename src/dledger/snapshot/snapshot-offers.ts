@@ -6,8 +6,13 @@ import type { LogIndex, NodeId, Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import { decodeOfferAnswer, encodeStateCall, type OfferAnswer, type StateLink } from './state-calls.ts'
-import type { StateHead } from './state-head.ts'
+import {
+  decodeOfferAnswer,
+  encodeSnapshotCall,
+  type OfferAnswer,
+  type SnapshotLink,
+} from './snapshot-calls.ts'
+import type { SnapshotHead } from './snapshot-head.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
 /** The interval at which an offer is repeated to poll the peer. */
@@ -15,12 +20,12 @@ const ASK_EVERY_MS = 500
 /** The same after a refusal. Each such offer freezes a new snapshot, and segments are deleted in between. */
 const ASK_REFUSER_EVERY_MS = 2_000
 
-export interface StateOffersOptions {
-  readonly link: StateLink
+export interface SnapshotOffersOptions {
+  readonly link: SnapshotLink
   readonly clock: Clock
   readonly logger: Logger
   /** The head of a snapshot at this index or later. */
-  readonly stateAt: (needed: LogIndex, peer: NodeId) => Promise<StateHead>
+  readonly stateAt: (needed: LogIndex, peer: NodeId) => Promise<SnapshotHead>
   /** The peer does not read that snapshot. */
   readonly release: (peer: NodeId) => Promise<void>
   /** Whether retention keeps the entries after this one. */
@@ -32,12 +37,12 @@ export interface StateOffersOptions {
   readonly signal: AbortSignal
 }
 
-export class StateOffers {
-  readonly #options: StateOffersOptions
+export class SnapshotOffers {
+  readonly #options: SnapshotOffersOptions
   /** By peer and term, because an earlier term's offer may still be finishing. */
   readonly #running = new Map<string, Promise<void>>()
 
-  constructor(options: StateOffersOptions) {
+  constructor(options: SnapshotOffersOptions) {
     this.#options = options
   }
 
@@ -86,7 +91,7 @@ export class StateOffers {
     const { link, stateAt, logger, signal } = this.#options
     try {
       const head = await stateAt(needed, peer)
-      const call = link.call(peer, encodeStateCall({ type: 'offer', term, needed, head }))
+      const call = link.call(peer, encodeSnapshotCall({ type: 'offer', term, needed, head }))
       return decodeOfferAnswer(await unlessAborted(call, signal))
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof BytesError)) throw error

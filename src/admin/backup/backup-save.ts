@@ -13,7 +13,7 @@ import type { Identity } from '../../dledger/membership/identity-store.ts'
 import { readLogBase } from '../../dledger/log/log-base.ts'
 import { openOfflineLog } from '../../dledger/log/offline-log.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from '../../dledger/log/files/segment.ts'
-import { SnapshotEncoder, type SnapshotManifest, tailFields } from '../../dledger/snapshot/snapshot-frames.ts'
+import { BackupEncoder, type BackupManifest, tailFields } from '../../dledger/snapshot/backup-frames.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { examineRows } from '../../broker/load-machine.ts'
 import { savedPeers } from './restored-members.ts'
@@ -37,10 +37,10 @@ export interface SavedFolder {
  * Passes the bytes of a backup file to `write`. Throws DATA_DAMAGED if the durable part of the log is damaged, or if no
  * verified tables reach the start of the log; the operator must then save another member.
  */
-export async function saveSnapshot(
+export async function saveBackup(
   folder: SavedFolder,
   write: (chunks: readonly Uint8Array[]) => Promise<void>,
-): Promise<SnapshotManifest> {
+): Promise<BackupManifest> {
   const { disk, kv, identity, clock, limits } = folder
   const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, limits)
   try {
@@ -57,7 +57,7 @@ export async function saveSnapshot(
       )
     }
     const { members } = membersOf(identity, index.configurations, [])
-    const manifest: SnapshotManifest = {
+    const manifest: BackupManifest = {
       ...tailFields(applied.index, { lastIndex, lastTerm: index.termOf(lastIndex), inDoubt }),
       clusterId: identity.clusterId,
       group: identity.group,
@@ -70,7 +70,7 @@ export async function saveSnapshot(
       base: { position: base.position, index: base.index, term: base.term, chain: base.chain },
       end,
     }
-    const encoder = new SnapshotEncoder()
+    const encoder = new BackupEncoder()
     await write(encoder.start(manifest))
     let rowCount = 0
     for await (const rows of tableRows()) {

@@ -11,37 +11,42 @@ import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { SnapshotMark } from '../../raft/index.ts'
 import type { FetchedLog, LogSource } from '../repair/repair-codec.ts'
-import { IncomingState, type IncomingStateOptions } from './incoming-state.ts'
-import { encodeStateCall, type OfferAnswer, type StateLink, type StateOffer } from './state-calls.ts'
-import type { StateHead } from './state-head.ts'
+import { IncomingSnapshot, type IncomingSnapshotOptions } from './incoming-snapshot.ts'
+import {
+  encodeSnapshotCall,
+  type OfferAnswer,
+  type SnapshotLink,
+  type SnapshotOffer,
+} from './snapshot-calls.ts'
+import type { SnapshotHead } from './snapshot-head.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
 /** The requested size of a page of rows. */
 const PAGE_BYTES = 512 * 1024
 
-export interface StateReceiverOptions extends IncomingStateOptions {
-  readonly link: StateLink
+export interface SnapshotReceiverOptions extends IncomingSnapshotOptions {
+  readonly link: SnapshotLink
   readonly source: LogSource
   readonly bytesPerSecond: number
   /** The local commit index. */
   readonly committedIndex: () => LogIndex
   /** Passes a complete snapshot, offered by the leader `from`, to the core. */
-  readonly ready: (from: NodeId, offer: StateOffer, mark: SnapshotMark) => void
+  readonly ready: (from: NodeId, offer: SnapshotOffer, mark: SnapshotMark) => void
   /** Called if a snapshot may not fit the disk, with a committed floor below which the local log may be deleted. */
   readonly makeRoom?: (floor: LogPosition) => void
   readonly signal: AbortSignal
 }
 
 /** How much of a snapshot's log has been received. */
-export interface StateProgress {
+export interface SnapshotProgress {
   readonly doneBytes: number
   readonly totalBytes: number
 }
 
-export class StateReceiver {
-  readonly #options: StateReceiverOptions
+export class SnapshotReceiver {
+  readonly #options: SnapshotReceiverOptions
   readonly #pace: Pace
-  #incoming: IncomingState | null = null
+  #incoming: IncomingSnapshot | null = null
   #running: Promise<void> | null = null
   /** The peer to fetch from. */
   #from: NodeId | null = null
@@ -49,20 +54,20 @@ export class StateReceiver {
   #isTaken = false
   /** Files of an earlier transfer may remain. */
   #mayHoldOld = true
-  #progress: StateProgress | undefined
+  #progress: SnapshotProgress | undefined
 
-  constructor(options: StateReceiverOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#options = options
     this.#pace = new Pace(options.bytesPerSecond, options.clock)
   }
 
   /** `undefined` unless a snapshot is being received. */
-  get progress(): StateProgress | undefined {
+  get progress(): SnapshotProgress | undefined {
     return this.#progress
   }
 
   /** Handles a snapshot offer. */
-  async offered(from: NodeId, offer: StateOffer): Promise<OfferAnswer> {
+  async offered(from: NodeId, offer: SnapshotOffer): Promise<OfferAnswer> {
     const { committedIndex, signal } = this.#options
     const index = committedIndex()
     const refusal = index >= offer.needed ? null : await this.#refusal(offer.head)
@@ -88,7 +93,7 @@ export class StateReceiver {
   }
 
   /** Why this member cannot receive the snapshot; `null` if it can. */
-  async #refusal({ segmentBytes, base, end }: StateHead): Promise<string | null> {
+  async #refusal({ segmentBytes, base, end }: SnapshotHead): Promise<string | null> {
     const { shape, disk } = this.#options
     if (segmentBytes !== shape.segmentBytes) {
       return `the log of the group has segments of ${segmentBytes} bytes, not of ${shape.segmentBytes}`
@@ -131,11 +136,11 @@ export class StateReceiver {
       })
   }
 
-  async #receive(offer: StateOffer): Promise<void> {
+  async #receive(offer: SnapshotOffer): Promise<void> {
     const { logger } = this.#options
     this.#mayHoldOld = true
     const isNew = this.#incoming === null
-    this.#incoming ??= await IncomingState.open(this.#options)
+    this.#incoming ??= await IncomingSnapshot.open(this.#options)
     const incoming = this.#incoming
     const head = await incoming.begin(offer.head, offer.needed)
     const { index, end } = head
@@ -151,10 +156,10 @@ export class StateReceiver {
     logger.info({ index, end }, 'snapshot received completely')
   }
 
-  async #fetchRows({ rows }: IncomingState, { index }: StateHead): Promise<void> {
+  async #fetchRows({ rows }: IncomingSnapshot, { index }: SnapshotHead): Promise<void> {
     const { link, signal } = this.#options
     while (!rows.isComplete) {
-      const request = encodeStateCall({ type: 'rows', index, after: rows.lastKey, bytesMax: PAGE_BYTES })
+      const request = encodeSnapshotCall({ type: 'rows', index, after: rows.lastKey, bytesMax: PAGE_BYTES })
       const page = await unlessAborted(link.call(this.#peer, request), signal)
       await this.#paced(page.byteLength)
       await rows.append(page)
@@ -162,7 +167,7 @@ export class StateReceiver {
   }
 
   /** Fetches the next batch while the previous one is written. */
-  async #fetchLog(incoming: IncomingState, head: StateHead): Promise<void> {
+  async #fetchLog(incoming: IncomingSnapshot, head: SnapshotHead): Promise<void> {
     if (incoming.isSealed) return
     const { log } = incoming
     let prefetch = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
@@ -240,7 +245,7 @@ export class StateReceiver {
   async #discard(): Promise<void> {
     await this.#incoming?.close()
     this.#incoming = null
-    await IncomingState.discard(this.#options.disk)
+    await IncomingSnapshot.discard(this.#options.disk)
     this.#mayHoldOld = false
   }
 }
@@ -255,11 +260,11 @@ const LINK_CODES: ReadonlySet<string> = new Set([
   'NOT_IMPLEMENTED',
 ])
 
-function progressOf({ base, end }: StateHead, position: number): StateProgress {
+function progressOf({ base, end }: SnapshotHead, position: number): SnapshotProgress {
   return { doneBytes: Math.max(0, position - base.position), totalBytes: end - base.position }
 }
 
-function markOf({ index, term, configuration }: StateHead): SnapshotMark {
+function markOf({ index, term, configuration }: SnapshotHead): SnapshotMark {
   return { index, term, configuration }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The files of an incoming snapshot (head, rows and log), stored beside the live ones (side-files.ts). They have no
- * effect until `commit`, an atomic rename, after which the next startup completes the installation (state-install.ts).
+ * effect until `commit`, an atomic rename, after which the next startup completes the installation (snapshot-install.ts).
  * After a crash or a broken connection, the transfer resumes from the intact part.
  */
 import { assert, rethrowInvariant } from '../../base/assert.ts'
@@ -15,7 +15,7 @@ import { LOG_FOLDER, type LogShape } from '../log/files/segment.ts'
 import type { Row } from './row-pages.ts'
 import { RowsFile } from './rows-file.ts'
 import { SIDE_ENDING, SideFiles } from './side-files.ts'
-import { decodeHead, encodeHead, isSameState, type StateHead } from './state-head.ts'
+import { decodeHead, encodeHead, isSameSnapshot, type SnapshotHead } from './snapshot-head.ts'
 
 /** The head, among the side files. */
 const HEAD_PATH = `${LOG_FOLDER}/state`
@@ -34,7 +34,7 @@ export type ExamineRows = (
   pause?: () => Promise<void>,
 ) => Promise<{ readonly index: LogIndex; readonly digest: string }>
 
-export interface IncomingStateOptions {
+export interface IncomingSnapshotOptions {
   readonly disk: Disk
   readonly shape: LogShape
   readonly clock: Clock
@@ -42,19 +42,19 @@ export interface IncomingStateOptions {
   readonly examine: ExamineRows
 }
 
-export class IncomingState {
-  readonly #options: IncomingStateOptions
+export class IncomingSnapshot {
+  readonly #options: IncomingSnapshotOptions
   readonly #side: SideFiles
   readonly #rows: RowsFile
-  #head: StateHead | null
+  #head: SnapshotHead | null
   #log: LogStore | null = null
   #isSealed = false
 
   private constructor(
-    options: IncomingStateOptions,
+    options: IncomingSnapshotOptions,
     side: SideFiles,
     rows: RowsFile,
-    head: StateHead | null,
+    head: SnapshotHead | null,
   ) {
     this.#options = options
     this.#side = side
@@ -63,12 +63,12 @@ export class IncomingState {
   }
 
   /** Opens whatever an earlier attempt received. */
-  static async open(options: IncomingStateOptions): Promise<IncomingState> {
+  static async open(options: IncomingSnapshotOptions): Promise<IncomingSnapshot> {
     const side = new SideFiles(options.disk)
     const head = await readHead(side)
-    const state = new IncomingState(options, side, await RowsFile.open(side), head)
-    if (head === null) await state.#rows.clear()
-    return state
+    const snapshot = new IncomingSnapshot(options, side, await RowsFile.open(side), head)
+    if (head === null) await snapshot.#rows.clear()
+    return snapshot
   }
 
   /** Deletes all received files. */
@@ -79,7 +79,7 @@ export class IncomingState {
   }
 
   /** The head of the incoming snapshot; `null` before the first `begin`. */
-  get head(): StateHead | null {
+  get head(): SnapshotHead | null {
     return this.#head
   }
 
@@ -101,7 +101,7 @@ export class IncomingState {
    * Starts or resumes receiving the offered snapshot. An earlier one is continued instead if it is at `needed` or later
    * and has all its rows: it lacks only log records, which any peer that still retains them can supply.
    */
-  async begin(offered: StateHead, needed: LogIndex): Promise<StateHead> {
+  async begin(offered: SnapshotHead, needed: LogIndex): Promise<SnapshotHead> {
     if (this.#head === null || !this.#serves(this.#head, offered, needed)) {
       this.#isSealed = false
       await this.#rows.clear()
@@ -117,8 +117,8 @@ export class IncomingState {
     return this.#head
   }
 
-  #serves(head: StateHead, offered: StateHead, needed: LogIndex): boolean {
-    if (isSameState(head, offered)) return true
+  #serves(head: SnapshotHead, offered: SnapshotHead, needed: LogIndex): boolean {
+    if (isSameSnapshot(head, offered)) return true
     return this.#rows.isComplete && head.index >= needed && head.index > offered.base.index
   }
 
@@ -169,7 +169,7 @@ export class IncomingState {
     this.#log = null
   }
 
-  async #writeHead(head: StateHead): Promise<void> {
+  async #writeHead(head: SnapshotHead): Promise<void> {
     const path = `${HEAD_PATH}.new`
     const file = await this.#side.open(path, { create: true })
     try {
@@ -201,7 +201,7 @@ export class IncomingState {
   }
 }
 
-async function readHead(side: Disk): Promise<StateHead | null> {
+async function readHead(side: Disk): Promise<SnapshotHead | null> {
   if (!(await side.list(LOG_FOLDER)).includes('state')) return null
   const file = await side.open(HEAD_PATH, { create: false })
   try {
