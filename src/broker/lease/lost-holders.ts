@@ -1,6 +1,6 @@
 /** Ends the MQTT or AMQP connections of members whose lease has expired. */
 import type { Logger } from '../../base/ports.ts'
-import type { HolderFields } from '../machine/lease/holders.ts'
+import { type HolderFields, isHolderLost } from '../machine/lease/holders.ts'
 import type { NumberedRow } from '../machine/rows/numbered-row.ts'
 
 export interface LostHoldersOptions<Holder> {
@@ -28,7 +28,7 @@ export async function endLostHolders<Holder extends NumberedRow<HolderFields<unk
     while (!holder.gone && fields.leaseDue <= timeWithLeader()) {
       await endSome(holder)
       // If the entry's timestamp was just before the expiry, `apply` kept the lease. The next round tries again.
-      if (fields.leaseDue !== 0) break
+      if (!isHolderLost(holder)) break
     }
   }
 }

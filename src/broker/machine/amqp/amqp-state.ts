@@ -2,6 +2,7 @@
  * The rows of AMQP and their indexes. The `add` methods serve both `apply` and the loader, so the caller marks a new row as
  * changed. Rule: every map and set of rows is in the order of their ids, so `apply` may depend on that order.
  */
+import { assert } from '../../../base/assert.ts'
 import { Holdings } from '../../../base/access/fair-share.ts'
 import { isJmsGroup } from '../../../base/amqp/names.ts'
 import type { HolderFields } from '../lease/holders.ts'
@@ -157,6 +158,9 @@ export class AmqpState {
   }
 
   removeConnection(connection: Connection): void {
+    assert(!connection.gone, 'a connection ends once')
+    assert(connection.links.size === 0, 'links end before their connection')
+    assert(connection.temporaries.size === 0, 'temporaries end before their connection')
     this.connections.delete(connection.id)
     connection.holder.connections.delete(connection)
     removeFrom(this.byContainerId, connection.fields.containerId, connection)
@@ -175,6 +179,7 @@ export class AmqpState {
   }
 
   removeLink(link: Link): void {
+    assert(!link.gone, 'a link ends once')
     this.links.delete(link.id)
     link.connection.links.delete(link)
     removeFrom(this.byFeed, link.feed, link)
@@ -195,9 +200,11 @@ export class AmqpState {
     )
   }
 
-  /** Also removes its links. */
+  /** Removes a subscription and its links. */
   removeSubscription(subscription: Subscription): void {
     for (const link of subscription.links) this.removeLink(link)
+    assert(!subscription.gone, 'a subscription is deleted once')
+    assert(subscription.links.size === 0, 'links end before their subscription')
     this.subscriptions.delete(subscription.id)
     this.byGroup.delete(subscription.fields.groupId)
     this.#count(
@@ -224,9 +231,11 @@ export class AmqpState {
     this.#count('temporaries', temporary.connection, 1, TEMPORARY_BYTES)
   }
 
-  /** Also removes its links. */
+  /** Removes a temporary and its links. */
   removeTemporary(temporary: Temporary): void {
     for (const link of temporary.links) this.removeLink(link)
+    assert(!temporary.gone, 'a temporary is deleted once')
+    assert(temporary.links.size === 0, 'links end before their temporary')
     this.temporaries.delete(temporary.id)
     this.byAddress.delete(temporary.fields.address)
     this.byQueue.delete(temporary.fields.queue)
@@ -256,6 +265,7 @@ export class AmqpState {
   #count(table: AmqpTable, { fields }: Connection | Subscription, sign: number, bytes: number): void {
     const owner = ownerOf(fields)
     this.memoryBytes += sign * bytes
+    assert(this.memoryBytes >= 0, 'a row frees no more memory than it was charged')
     this.holdings[table].add(owner, sign)
     this.holdings.memoryBytes.add(owner, sign * bytes)
   }

@@ -1,4 +1,5 @@
 /** Opens and ends connections. */
+import { assert } from '../../../base/assert.ts'
 import { NAME_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { utf8 } from '../../../base/bytes.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
@@ -27,6 +28,7 @@ export function open(state: MachineState, holder: Holder, operation: Open): Resu
   const refusal = tableRefusal(state, 'connections', operation, rivals.length)
   if (refusal !== undefined) return refusal
   for (const rival of rivals) endConnection(state, rival, true)
+  assert(!isSole || !amqp.byContainerId.has(containerId), 'a JMS client id has one connection')
   const fields = { holder: holder.id, containerId, isSole, user, peerAddress, openedAt: state.now }
   const connection = new Connection(amqp.takeId(), fields, holder)
   amqp.addConnection(connection)

@@ -1,4 +1,5 @@
 /** Applies the leader's choice of messages for a link. */
+import { assert } from '../../../base/assert.ts'
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { type QueueOffset, queueOffset } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../base/limits.ts'
@@ -26,6 +27,7 @@ export function grant(state: MachineState, connection: Connection, operation: Gr
         : temporary === undefined
           ? grantOfGroup(state, link, part)
           : grantOfTemporary(state, temporary, part)
+    assert(granted === undefined || granted.length === deliveryCount(part), 'a part is granted whole')
     if (granted === undefined) isExhausted = false
     else receipts.push(...granted)
   }
@@ -59,6 +61,8 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
 /** Moves the cursor, and returns the claims to deliver. */
 function claimNew(state: MachineState, consumer: Consumer, part: GrantPart): Claim[] {
   if (part.end === part.start) return []
+  assert(part.start === consumer.cursor, 'a grant continues at the cursor')
+  assert(part.end <= consumer.queue.nextOffset, 'a cursor stays in its queue')
   consumer.cursor = queueOffset(part.end)
   state.rows.touch(consumer)
   const delivered: Claim[] = []
@@ -86,6 +90,8 @@ function grantOfTemporary(state: MachineState, temporary: Temporary, part: Grant
   if (part.expired.length > 0) state.amqp.markLinksReady(connection)
   const delivered = [...returned.again, ...part.offsets.flatMap((offset) => fields.claims.get(offset) ?? [])]
   const receipts = delivered.map((claim) => {
+    assert(!claim.isHeld, 'a message of a temporary has one delivery at a time')
+    assert(claim.offset < fields.cursor, 'a claim is below the cursor')
     claim.isHeld = true
     return { group: id, queue: part.queue, offset: claim.offset, attempt: ++claim.attempt }
   })

@@ -1,4 +1,5 @@
 /** Attaches and detaches the links on which clients receive. */
+import { assert } from '../../../base/assert.ts'
 import {
   LINKS_PER_CONNECTION_MAX,
   NAME_BYTES_MAX,
@@ -113,6 +114,11 @@ function addLink(state: MachineState, connection: Connection, source: Source, ta
   const { amqp, topics } = state
   const { topicId = 0, groupId = 0, temporary = 0, subscription = 0, isLookup = false } = target
   const fields = { connection: connection.id, source, topicId, groupId, temporary, subscription, isLookup }
+  assert(!connection.gone, 'only an open connection attaches a link')
+  assert(
+    isLookup || source.isShared || amqp.subscriptions.get(subscription)?.isActive !== true,
+    'an unshared subscription has one consumer',
+  )
   const link = new Link(amqp.takeId(), fields, connection)
   amqp.addLink(link)
   state.rows.touch(link)

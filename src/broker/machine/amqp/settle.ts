@@ -1,9 +1,11 @@
 /** Ends or returns the deliveries that a connection holds. */
+import { assert } from '../../../base/assert.ts'
 import { CLAIMS_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
 import { endClaim, releaseClaim } from '../consume/claim-ownership.ts'
 import { type Claim, UNCOUNTED_MAX } from '../consume/consumer.ts'
+import { isHolderLost } from '../lease/holders.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Temporary, TemporaryClaim } from './amqp-rows.ts'
@@ -52,7 +54,7 @@ export function holdsAll(state: MachineState, connection: Connection, receipts: 
  */
 export function releaseAll(state: MachineState, connection: Connection, isLost: boolean): void {
   const charged = new Set<number>()
-  const isExcused = state.level >= RESOURCES_LEVEL && connection.holder.fields.leaseDue === 0
+  const isExcused = state.level >= RESOURCES_LEVEL && isHolderLost(connection.holder)
   for (const claim of [...claimsOf(state, connection)].sort(byDelivery)) {
     const { groupId } = claim.consumer
     if (!isLost) claim.attempt--
@@ -60,6 +62,7 @@ export function releaseAll(state: MachineState, connection: Connection, isLost: 
     else if (claim.uncounted < UNCOUNTED_MAX) claim.uncounted++
     releaseClaim(state, claim)
   }
+  assert(claimsOf(state, connection).size === 0, 'no claim outlives its connection')
 }
 
 function settleOfGroup(state: MachineState, connection: Connection, settlement: Settlement): void {
@@ -86,6 +89,7 @@ function settleOfTemporary(connection: Connection, temporary: Temporary, settlem
   const claim = heldOfTemporary(connection, temporary, settlement)
   if (claim === undefined) return false
   const { outcome } = settlement
+  assert(claim.attempt > 0, 'a held message has been delivered')
   claim.isHeld = false
   if (outcome === 'release') claim.attempt--
   // A temporary has one counter for deliveries and attempts. The counter stays at least 1 to mark the message as redelivered.

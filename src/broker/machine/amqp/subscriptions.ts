@@ -1,4 +1,5 @@
 /** Durable and shared subscriptions (Jakarta Messaging 3.1, section 8.3). */
+import { assert } from '../../../base/assert.ts'
 import { subscriptionGroupName } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { deleteGroup } from '../catalog/catalog-commands.ts'
@@ -72,6 +73,7 @@ export function isDeletable({ bulk, groups }: MachineState, { fields }: Subscrip
 
 /** Deletes a subscription with its links and its consumer group. The dead letters stay. */
 export function endSubscription(state: MachineState, subscription: Subscription): void {
+  assert(isDeletable(state, subscription), 'no bulk operation needs the group of a deleted subscription')
   state.amqp.removeSubscription(subscription)
   keepOrigin(state, subscription)
   const group = state.groups.byId.get(subscription.fields.groupId)
@@ -103,6 +105,7 @@ function create(
   const { containerId, user } = connection.fields
   const groupId = readingGroup(state, subscriptionGroupName(key, containerId), 'latest', topic)
   if (typeof groupId !== 'number') return groupId
+  assert(!state.amqp.byGroup.has(groupId), 'a consumer group backs one subscription')
   const subscription = new Subscription(SUBSCRIPTIONS, state.amqp.takeId(), {
     containerId: key.isGlobal ? '' : containerId,
     source,

@@ -1,4 +1,5 @@
 /** Creates, trims and deletes temporary queues and topics. */
+import { assert } from '../../../base/assert.ts'
 import { TEMPORARIES_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { temporaryAddress } from '../../../base/amqp/names.ts'
 import { queueOffset } from '../../../base/brand.ts'
@@ -66,6 +67,7 @@ export function trimTemporary(state: MachineState, { fields, queue, links }: Tem
   const [firstOpen = fields.cursor] = fields.claims.keys()
   const end = fields.kind === 'topic' && links.size === 0 ? queue.nextOffset : firstOpen
   if (end <= queue.minOffset) return
+  assert(end <= queue.nextOffset, 'a temporary is trimmed within its queue')
   trimQueue(state, queue, queueOffset(end), true)
   queue.dropPages(state.rows, pageOf(end))
 }

@@ -1,4 +1,5 @@
 /** Stores the messages that clients send, alone or in a transaction with its settlements. */
+import { assert } from '../../../base/assert.ts'
 import { TRANSACTION_RECEIPTS_MAX, TRANSACTION_SENDS_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { viewOf } from '../../../base/bytes.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE, MESSAGE_TYPE_TRANSACTION } from '../catalog/topics.ts'
@@ -84,6 +85,7 @@ function store(
   if (topic !== undefined)
     storeMessages(state, topic, topic.chosenQueue(queueId), bytes, 0, 1, position, false)
   const temporary = state.amqp.temporaries.get(id)
+  assert(topic !== undefined || temporary !== undefined, 'an accepted message has a destination')
   if (temporary === undefined || (temporary.fields.kind === 'topic' && temporary.links.size === 0)) return
   temporary.queue.append(state.rows, position, stored.byteLength, readStoredHeader(stored)?.tagHash ?? 0)
   state.amqp.markReady(id)

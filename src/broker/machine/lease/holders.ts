@@ -4,6 +4,7 @@
  * holder's row keeps the last results, so a repeat is not applied again (thesis 6.3). And a member can die without closing its
  * connections, so each batch renews a lease, and the leader ends the connections when the lease expires.
  */
+import { assert } from '../../../base/assert.ts'
 import { type Layout, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { HOLDER_LEASE_MS } from '../../../base/limits.ts'
 import type { NumberedRow } from '../rows/numbered-row.ts'
@@ -17,6 +18,13 @@ export interface HolderFields<Result> {
   results: readonly Result[]
   /** When the lease expires, on the `timeWithLeader` clock; `LEASE_REVOKED` once the holder is lost. */
   leaseDue: number
+}
+
+const LEASE_REVOKED = 0
+
+/** Whether the holder's lease was revoked, after it expired or its member started a new incarnation. A revocation is final. */
+export function isHolderLost({ fields }: { readonly fields: HolderFields<unknown> }): boolean {
+  return fields.leaseDue === LEASE_REVOKED
 }
 
 export function holderLayout<Result>(results: Layout<readonly Result[]>): Layout<HolderFields<Result>> {
@@ -60,12 +68,14 @@ export function applyNumbered<Result, Holder extends NumberedRow<HolderFields<Re
   apply: (holder: Holder) => readonly Result[],
 ): readonly Result[] | undefined {
   const holder = holderOf(state, protocol, batch)
-  if (holder === undefined || holder.fields.leaseDue === 0) return undefined
+  if (holder === undefined || isHolderLost(holder)) return undefined
   const { fields } = holder
   if (batch.sequence === fields.sequence + 1) {
     fields.sequence++
     fields.results = apply(holder)
   } else if (batch.sequence !== fields.sequence) return undefined
+  assert(fields.sequence === batch.sequence, 'the stored results are those of this batch')
+  assert(!isHolderLost(holder), 'a revoked lease is never renewed')
   fields.leaseDue = state.timeWithLeader + HOLDER_LEASE_MS
   state.rows.touch(holder)
   return fields.results
@@ -81,14 +91,16 @@ function holderOf<Result, Holder extends NumberedRow<HolderFields<Result>>>(
   { member, incarnation, sequence }: BatchNumber,
 ): Holder | undefined {
   const ofMember = [...protocol.holders.values()].filter(({ fields }) => fields.member === member)
+  assert(ofMember.filter((one) => !isHolderLost(one)).length <= 1, 'a member has at most one lease')
   const known = ofMember.find(({ fields }) => fields.incarnation === incarnation)
   if (known !== undefined || sequence > 0) return known
   for (const earlier of ofMember) {
-    earlier.fields.leaseDue = 0
+    earlier.fields.leaseDue = LEASE_REVOKED
     rows.touch(earlier)
   }
   const leaseDue = timeWithLeader + HOLDER_LEASE_MS
   const holder = protocol.newHolder({ member, incarnation, sequence, results: [], leaseDue })
+  assert(!protocol.holders.has(holder.id), 'a holder id is used once')
   protocol.holders.set(holder.id, holder)
   return holder
 }
@@ -105,7 +117,7 @@ export function endHolder<Holder extends NumberedRow<HolderFields<unknown>>>(
 ): void {
   const holder = holders.get(id)
   if (holder === undefined || holder.fields.leaseDue > timeWithLeader) return
-  holder.fields.leaseDue = 0
+  holder.fields.leaseDue = LEASE_REVOKED
   rows.touch(holder)
   if (endConnections(holder) > 0) return
   holders.delete(id)

@@ -4,6 +4,7 @@
  *
  * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
  */
+import { assert } from '../../../base/assert.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LEASE } from '../rows/tables.ts'
@@ -54,6 +55,7 @@ export class LeaseTable {
 
   #extend(name: string, expiresAt: number): void {
     const row = this.byName.get(name) ?? new LeaseRow(name, expiresAt)
+    assert(!row.gone, 'a deleted lease row is not reused')
     row.expiresAt = Math.max(row.expiresAt, expiresAt)
     this.byName.set(name, row)
     this.#rows.touch(row)

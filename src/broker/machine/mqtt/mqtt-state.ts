@@ -2,6 +2,7 @@
  * The rows of MQTT and their indexes. The `add` methods serve both `apply` and the loader, so the caller marks a new row as
  * changed.
  */
+import { assert } from '../../../base/assert.ts'
 import { Holdings } from '../../../base/access/fair-share.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { QueueNumber } from '../primitives.ts'
@@ -136,6 +137,10 @@ export class MqttState {
   }
 
   removeSession(session: Session): void {
+    assert(!session.gone, 'a session is deleted once')
+    assert(session.fields.connection === 0, 'a connection ends before its session')
+    assert(session.subscriptions.size === 0, 'subscriptions end before their session')
+    assert(session.fields.will === 0, 'no will outlives its session')
     this.sessions.delete(session.id)
     this.byClientId.delete(session.fields.clientId)
     this.#countSession(session, -1)
@@ -149,6 +154,7 @@ export class MqttState {
 
   removeConnection(session: Session): void {
     const { fields } = session
+    assert(this.byConnection.get(fields.connection) === session, 'only an open connection ends')
     this.markChanged(fields.connection)
     this.byConnection.delete(fields.connection)
     this.holders.get(fields.holder)?.sessions.delete(session)
@@ -174,6 +180,7 @@ export class MqttState {
 
   countReceipts({ fields }: Session, change: number): void {
     this.receipts += change
+    assert(this.receipts >= 0, 'only a counted receipt is released')
     this.holdings.receipts.add(fields, change)
     this.holdings.memoryBytes.add(fields, change * RECEIPT_BYTES)
   }
@@ -186,6 +193,7 @@ export class MqttState {
   }
 
   removeFilter(filter: Filter): void {
+    assert(filter.charged === undefined, 'no session is charged for a deleted filter')
     this.filters.delete(filter.id)
     this.filterTree.delete(filter.fields.text)
     this.byQueue.delete(filter.fields.queue)
@@ -209,6 +217,7 @@ export class MqttState {
 
   removeSubscription(subscription: Subscription): void {
     const { session, filter, share } = subscription
+    assert(session.subscriptions.get(subscription.text) === subscription, 'a subscription ends once')
     this.subscriptions.delete(subscription.id)
     session.subscriptions.delete(subscription.text)
     if (share === undefined) filter.subscriptions.delete(subscription)
@@ -223,6 +232,8 @@ export class MqttState {
 
   removeShare(share: Share): void {
     const { shares } = share.filter
+    assert(share.members.length === 0, 'only an empty share is deleted')
+    assert(shares.includes(share), 'a filter lists its shares')
     shares.splice(shares.indexOf(share), 1)
     this.#rows.remove(share)
   }
@@ -236,9 +247,11 @@ export class MqttState {
 
   removeHeld(message: HeldMessage): void {
     const { isWill, name } = message.fields
+    assert(!message.gone, 'a held message is deleted once')
     this.held.delete(message.id)
     if (!isWill) this.retained.delete(name)
     this.#countHeld(message, -1)
+    assert(this.heldBytes >= 0, 'a held message frees no more bytes than it was charged')
     this.#rows.remove(message)
   }
 

@@ -1,4 +1,5 @@
 /** Publishing: a message is stored once, and its topic, the matching filters and the retained messages point to it. */
+import { assert } from '../../../base/assert.ts'
 import { overShare, type Owner } from '../../../base/access/fair-share.ts'
 import { MQTT_RECEIPTS_MAX, MQTT_RETAINED_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../../base/mqtt/names.ts'
@@ -132,6 +133,7 @@ export function fanOut(
 
 /** Returns the id of the held message. */
 export function hold(state: MachineState, fields: HeldFields): number {
+  assert(fields.isWill || !state.mqtt.retained.get(fields.name), 'a name has one retained message')
   const message = new NumberedRow(HELD, state.mqtt.takeId(), fields)
   state.mqtt.addHeld(message)
   state.rows.touch(message)

@@ -1,4 +1,5 @@
 /** The life of sessions and their connections (MQTT 5.0, sections 3.1.2.4, 3.1.2.5 and 3.1.4). */
+import { assert } from '../../../base/assert.ts'
 import { overShare } from '../../../base/access/fair-share.ts'
 import { MQTT_SESSIONS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { chargedOwner } from '../lease/owners.ts'
@@ -50,6 +51,7 @@ export function connect(
   const isResumed = known?.gone === false
   const session = isResumed ? known : createSession(state, clientId)
   const { fields } = session
+  assert(fields.connection === 0, 'a session has one connection at a time')
   discardWill(state, session)
   if (user !== '' && user !== fields.user) mqtt.setUser(session, user)
   fields.address = operation.address
@@ -126,6 +128,7 @@ export function endSession(state: MachineState, session: Session): void {
 function publishWill(state: MachineState, session: Session): void {
   const will = state.mqtt.held.get(session.fields.will)
   if (will === undefined) return
+  assert(session.fields.connection === 0, 'a will is published only after its connection has ended')
   const { isWillDenied } = session.fields
   discardWill(state, session)
   if (!isWillDenied) distribute(state, { ...will.fields, publishedAt: state.now })
@@ -140,6 +143,7 @@ export function discardWill(state: MachineState, session: Session): void {
 }
 
 function createSession(state: MachineState, clientId: string): Session {
+  assert(!state.mqtt.byClientId.has(clientId), 'a client id has one session')
   const session = new Session(SESSIONS, state.mqtt.takeId(), {
     clientId,
     user: '',

@@ -4,6 +4,7 @@
  *
  * Rule: a share has waiting messages only while none of its members has room.
  */
+import { assert } from '../../../base/assert.ts'
 import type { MachineState } from '../state.ts'
 import { unacknowledgedOf, unfinishedOfMember } from './backlog.ts'
 import type { Share, Subscription } from './mqtt-rows.ts'
@@ -14,6 +15,7 @@ export function assignWaiting(state: MachineState, share: Share): void {
     const member = nextMember(share)
     if (member === undefined) return
     const returned = fields.returned.shift()
+    assert(returned === undefined || returned < fields.cursor, 'a returned message was assigned before')
     if (returned !== undefined) member.fields.reassigned.push(returned)
     member.fields.assigned.push(returned ?? fields.cursor++)
     fields.lastServed = member.id
@@ -31,6 +33,7 @@ export function settleAssigned(state: MachineState, member: Subscription): void 
   const finished = fields.assigned.splice(0, unfinishedFrom - fields.assignedStart).length
   if (finished === 0) return
   fields.assignedStart += finished
+  assert(fields.assignedStart <= fields.offset, 'only sent messages leave the window of a member')
   fields.reassigned = fields.reassigned.filter((offset) => fields.assigned.includes(offset))
   state.rows.touch(member)
   assignWaiting(state, share)
@@ -53,6 +56,7 @@ export function returnAssigned(state: MachineState, member: Subscription): void 
   fields.offset = fields.assignedStart
   for (const row of [member, share, session]) state.rows.touch(row)
   assignWaiting(state, share)
+  assert(fields.assigned.length === 0, 'returned messages go to other members')
 }
 
 function nextMember({ members, fields }: Share): Subscription | undefined {

@@ -1,4 +1,5 @@
 /** Subscriptions, the filters and shares that exist for them, and their progress. */
+import { assert } from '../../../base/assert.ts'
 import {
   holdingsAmong,
   type HoldingsView,
@@ -99,15 +100,18 @@ export function progress(state: MachineState, session: Session, operation: Progr
   const { deliveries } = session.fields
   if (exceedsInFlight(session, operation, unfinishedMaxAt(state.level))) return refusedAs('malformed')
   state.mqtt.deliveries -= deliveries.size
+  assert(state.mqtt.deliveries >= 0, 'the total includes the deliveries of every session')
   for (const packetId of operation.finished) deliveries.delete(packetId)
   for (const delivery of operation.deliveries) deliveries.set(delivery.packetId, delivery)
   state.mqtt.deliveries += deliveries.size
+  assert(deliveries.size <= unfinishedMaxAt(state.level), 'the deliveries of a session are limited')
   if (operation.finished.length + operation.deliveries.length > 0) state.rows.touch(session)
   for (const cursor of operation.cursors) {
     const subscription = state.mqtt.subscriptions.get(cursor.subscription)
     if (subscription?.session !== session) continue
     const { fields } = subscription
     fields.offset = Math.max(fields.offset, Math.min(cursor.offset, subscription.feedEnd))
+    assert(fields.offset <= subscription.feedEnd, 'a cursor stays in its feed')
     // A cursor with a different `retainedEnd` reports on an earlier SUBSCRIBE, so its retained range is ignored.
     if (cursor.retainedEnd === fields.retainedEnd) fields.retainedStart = cursor.retainedStart
     state.rows.touch(subscription)
@@ -219,6 +223,7 @@ function createSubscription(
     isSuspended: false,
   }
   const subscription = new Subscription(state.mqtt.takeId(), fields, session, filter, share)
+  assert(!session.subscriptions.has(subscription.text), 'a session subscribes to a filter once')
   state.mqtt.addSubscription(subscription)
   return subscription
 }
