@@ -47,7 +47,7 @@ const FUZZ = [
 ].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
-const SMOKE = [testFile('integration/{command-line,metrics,topics}')]
+const SMOKE = [testFile('integration/{all-clients,command-line,metrics,topics}')]
 
 const REAL_PROCESSES = ['test/integration/**/*.test.ts']
 

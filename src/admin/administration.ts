@@ -8,7 +8,7 @@ import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { AccessAdmin } from './access/access-admin.ts'
 import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'
-import { ClientAdmin, type LocalClients } from './client-admin.ts'
+import { ClientAdmin, type ClientSource } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
 import { SettingsAdmin } from './settings/settings-admin.ts'
@@ -23,7 +23,7 @@ export interface AdministrationOptions {
   readonly catalog: CatalogAdmin
   readonly changes: MemberChanges
   readonly calls: Calls
-  readonly localClients: () => readonly LocalClients[]
+  readonly clientSources: () => readonly ClientSource[]
   readonly facts: () => MemberFacts
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>
@@ -59,7 +59,7 @@ export class Administration {
       ownId,
       members,
       broker,
-      local: options.localClients,
+      sources: options.clientSources,
       calls,
       clock,
       logger,

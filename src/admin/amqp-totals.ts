@@ -10,15 +10,22 @@ import { visitRows } from './visit-rows.ts'
 export type AmqpTotals = Omit<AmqpSummary, 'brokerGroup' | 'members'>
 type Backlog = Pick<AmqpQueue, 'backlog' | 'inFlight'>
 
-/** Sums up the AMQP state. The function yields between queues, so entries may be applied while it counts. */
-export async function amqpTotals(view: MachineView, scheduler: Scheduler): Promise<AmqpTotals> {
+/**
+ * Sums up the AMQP state. The function yields between queues, so entries may be applied while it counts.
+ * `unread` adds the queues that have no consumer group yet.
+ */
+export async function amqpTotals(
+  view: MachineView,
+  scheduler: Scheduler,
+  unread: readonly AmqpQueue[] = [],
+): Promise<AmqpTotals> {
   const { connections, links, subscriptions, temporaries } = view.amqp
   const sums = { backlog: 0, inFlight: 0 }
   const add = ({ backlog, inFlight }: Backlog): void => {
     sums.backlog += backlog
     sums.inFlight += inFlight
   }
-  const queues = await describeQueues(view, scheduler)
+  const queues = [...(await describeQueues(view, scheduler)), ...unread]
   queues.forEach(add)
   await visitRows(scheduler, [...subscriptions.values()], ({ fields }) =>
     add(groupBacklog(view, view.groupById(fields.groupId))),

@@ -3,6 +3,7 @@
  * minute whether the members of a group subscribe to the same, and says so when they do not.
  */
 import { z } from 'zod'
+import { clientPage, type ReplicatedClients } from './replicated-clients.ts'
 import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -20,6 +21,7 @@ import type {
 import {
   distinctClients,
   isListed,
+  omittedCount,
   subscriptionWarnings,
   withLiteTopics,
   deletionWarnings,
@@ -73,6 +75,7 @@ interface MessageToVerify {
 
 /** The clients that are connected to this member. A front end implements it. */
 export interface LocalClients {
+  readonly type: 'local'
   list(): readonly ConnectedClient[]
   ids(): readonly string[]
   /** The thread dump of a client. Throws CLIENT_NOT_FOUND when it is not connected here, and TIMEOUT. */
@@ -85,12 +88,14 @@ export interface LocalClients {
   unsubscribeLite?(clientId: string, liteTopic: string): void
 }
 
+export type ClientSource = LocalClients | ReplicatedClients
+
 export interface ClientAdminOptions {
   readonly ownId: NodeId
   readonly members: () => readonly NodeId[]
   readonly broker: Broker
   /** One for each front end that has clients. */
-  readonly local: () => readonly LocalClients[]
+  readonly sources: () => readonly ClientSource[]
   readonly calls: Calls
   readonly clock: Clock
   readonly logger: Logger
@@ -134,13 +139,21 @@ export class ClientAdmin {
     this.#checks.stop()
   }
 
-  /** The clients of all protocols that are connected to this member. */
+  /** The clients that only this member knows. */
   connectedHere(): ConnectedClient[] {
-    return this.#options.local().flatMap((source) => source.list())
+    return this.#local().flatMap((source) => source.list())
+  }
+
+  #local(): LocalClients[] {
+    return this.#options.sources().filter((source) => source.type === 'local')
+  }
+
+  #replicated(): ReplicatedClients[] {
+    return this.#options.sources().filter((source) => source.type === 'replicated')
   }
 
   #sourceOf(clientId: string): LocalClients {
-    const source = this.#options.local().find((one) => one.ids().includes(clientId))
+    const source = this.#local().find((one) => one.ids().includes(clientId))
     if (source !== undefined) return source
     throw new BrokerError('CLIENT_NOT_FOUND', `client ${clientId} is not connected to this member`)
   }
@@ -148,6 +161,8 @@ export class ClientAdmin {
   /** The clients of all members that can be reached. */
   async list(request: ListClientsRequest): Promise<ClientList> {
     const { members, broker, calls } = this.#options
+    if (request.role !== undefined && !['producer', 'consumer', 'grouped'].includes(request.role))
+      throw new BrokerError('BAD_REQUEST', 'the role must be producer, consumer or grouped')
     const reported: ConnectedClient[] = []
     const unreachable: number[] = []
     await Promise.all(
@@ -168,10 +183,15 @@ export class ClientAdmin {
         const isAsked = request.liteTopic === '' || names.includes(request.liteTopic)
         return isAsked ? [withLiteTopics(client, names)] : []
       })
+    const pages = await Promise.all(
+      this.#replicated().map((source) => clientPage(source, request, broker.scheduler)),
+    )
+    listed.push(...pages.flatMap((page) => page.clients))
+    const omitted = pages.flatMap((page) => page.omitted)
     listed.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
     const warned = clients.filter(({ group }) => request.group === '' || group === request.group)
     const warnings = subscriptionWarnings(warned)
-    return { clients: listed, warnings, unreachable: unreachable.sort((a, b) => a - b) }
+    return { clients: listed, omitted, warnings, unreachable: unreachable.sort((a, b) => a - b) }
   }
 
   /** Deletes a consumer group with `remove`, then logs and returns the warnings if the group was in use. */
@@ -180,13 +200,17 @@ export class ClientAdmin {
     autoCreate: boolean,
     remove: () => Promise<unknown>,
   ): Promise<readonly string[]> {
-    const [{ clients, unreachable }, receivers] = await Promise.all([
+    const [{ clients, unreachable, omitted }, receivers] = await Promise.all([
       this.list({ ...EVERYBODY, group }),
       this.#receivers(group),
     ])
     await remove()
     const clientIds = [...clients.map(({ clientId }) => clientId), ...receivers]
-    const warnings = deletionWarnings(group, { clientIds, unreachable }, autoCreate)
+    const warnings = deletionWarnings(
+      group,
+      { clientIds, unreachable, omitted: omittedCount({ omitted }) },
+      autoCreate,
+    )
     for (const warning of warnings) {
       this.#options.logger.warn({ consumerGroup: group, warning }, 'consumer group deleted while in use')
     }
@@ -220,7 +244,7 @@ export class ClientAdmin {
   }
 
   #tellTaken({ taken }: z.infer<typeof takeovers>): void {
-    for (const local of this.#options.local()) {
+    for (const local of this.#local()) {
       if (local.unsubscribeLite === undefined) continue
       for (const clientId of local.ids()) {
         const client = Buffer.from(clientHash(clientId)).toString('hex')
@@ -271,6 +295,12 @@ export class ClientAdmin {
         if (!(error instanceof BrokerError) || !isElsewhere(error, member === ownId)) throw error
       }
     }
+    const protocol = this.#replicated().find((source) => source.has(request.clientId))?.protocol
+    if (protocol !== undefined)
+      throw new BrokerError(
+        'NOT_IMPLEMENTED',
+        `client ${request.clientId} uses ${protocol.toUpperCase()}, which has no such request; "dledger-cli ${protocol}" can disconnect it`,
+      )
     throw new BrokerError(
       'CLIENT_NOT_FOUND',
       `no reachable member has a stream of client ${request.clientId}`,
@@ -280,7 +310,7 @@ export class ClientAdmin {
   async #look(): Promise<void> {
     const { broker, logger } = this.#options
     if (!broker.log.leading) return
-    const { warnings } = await this.list(EVERYBODY)
+    const { warnings } = await this.list({ ...EVERYBODY, role: 'grouped' })
     for (const warning of warnings) {
       if (!this.#warnings.includes(warning)) logger.warn({ warning }, 'subscriptions of a group differ')
     }

@@ -1,5 +1,5 @@
 /** The clients of a group of members as a person sees them, and what is odd about them. Pure. */
-import type { ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
+import type { ClientList, ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
 const LITE_TOPICS_TOLD_MAX = 100
 
@@ -29,11 +29,32 @@ export function distinctClients(reported: readonly ConnectedClient[]): Connected
   return [...others, ...classic.values()]
 }
 
-/** Whether a list that is asked for has the client. */
+export function isRocketMqClient({ protocol = 'grpc' }: ConnectedClient): boolean {
+  return protocol === 'grpc' || protocol === 'remoting'
+}
+
+export function omittedCount({ omitted }: Pick<ClientList, 'omitted'>): number {
+  return omitted.reduce((sum, { count }) => sum + count, 0)
+}
+
+/** Whether the client matches the filters of a request. */
 export function isListed(
   client: ConnectedClient,
-  { group, topic }: Pick<ListClientsRequest, 'group' | 'topic'>,
+  {
+    group,
+    topic,
+    protocol,
+    clientId,
+    contains,
+    role,
+  }: Omit<ListClientsRequest, 'liteTopic' | 'brokerGroups'>,
 ): boolean {
+  if (protocol !== undefined && (client.protocol ?? 'grpc') !== protocol) return false
+  if (clientId !== undefined && client.clientId !== clientId) return false
+  if (contains && !`${client.clientId}\n${client.address}`.toLowerCase().includes(contains.toLowerCase()))
+    return false
+  if (role !== undefined && (client.kind === 'producer') !== (role === 'producer')) return false
+  if (role === 'grouped' && client.group === '') return false
   if (group !== '' && client.group !== group) return false
   if (topic === '') return true
   return client.topics.includes(topic) || client.subscriptions.some((one) => one.topic === topic)
@@ -46,7 +67,8 @@ export function isListed(
 export function subscriptionWarnings(clients: readonly ConnectedClient[]): string[] {
   const groups = new Map<string, Map<string, string[]>>()
   for (const client of clients) {
-    if (client.group === '') continue
+    // A JMS selector leaves the other messages to the other consumers.
+    if (client.group === '' || !isRocketMqClient(client)) continue
     const clientsByText = groups.get(client.group) ?? new Map<string, string[]>()
     groups.set(client.group, clientsByText)
     const text = subscriptionsText(client)
@@ -85,7 +107,12 @@ export function deletionWarnings(
   {
     clientIds,
     unreachable,
-  }: { readonly clientIds: readonly string[]; readonly unreachable: readonly number[] },
+    omitted = 0,
+  }: {
+    readonly omitted?: number
+    readonly clientIds: readonly string[]
+    readonly unreachable: readonly number[]
+  },
   autoCreate: boolean,
 ): string[] {
   const effect = autoCreate
@@ -95,7 +122,7 @@ export function deletionWarnings(
   const warnings: string[] = []
   const ids = [...new Set(clientIds)]
   if (ids.length > 0) {
-    const count = ids.length === 1 ? '1 connected client' : `${ids.length} connected clients`
+    const count = ids.length === 1 ? '1 connected client' : `${ids.length + omitted} connected clients`
     const named = ids.slice(0, CLIENTS_NAMED_MAX).join(', ') + (ids.length > CLIENTS_NAMED_MAX ? ', ...' : '')
     warnings.push(`Consumer group ${group} has ${count} (${named}). ${effect} ${remedy}`)
   }

@@ -1,4 +1,5 @@
 /** The entry point of the front end for AMQP 1.0. Every member serves the store; one with an `amqp` section also serves clients. */
+import { amqpClients } from './admin/clients.ts'
 import type { Core } from '../core/core.ts'
 import type { FrontEnd } from '../core/front-end.ts'
 import { holderMetrics } from './admin/holder-metrics.ts'
@@ -11,6 +12,7 @@ export function amqpFrontEnd(core: Core): FrontEnd {
   serveStore(links.calls, broker.amqp)
   let service: ClientService | undefined
   return {
+    clients: amqpClients(core.broker.machine, config.group),
     grpc: amqpService(core, homeGroup, async () => {
       const { AmqpAdmin } = await import('./admin/amqp-admin.ts')
       return new AmqpAdmin(broker, config.group)

@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { resolveNames } from './options/name-arguments.ts'
 import { BrokerError } from '../base/errors.ts'
 import { networkFailureOf } from '../client/error-description.ts'
 import { parseDurationMs } from '../base/text/human-input.ts'
@@ -72,6 +73,7 @@ export async function runCli(program: Command): Promise<never> {
   let mayHaveChanged = false
   let remedy: Remedy | undefined
   program.hook('preAction', async (_program, command) => {
+    resolveNames(command)
     // The program consumes `--timeout` wherever it stands; the commands declare it for their help.
     const { timeout } = program.opts<Options>()
     if (timeout !== undefined) command.setOptionValue('timeout', timeout)

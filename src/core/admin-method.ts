@@ -31,7 +31,7 @@ export interface Declaration<Request, Response> {
   /** Names what a change acts on, without any secret, for the audit log. `null` declares the method read-only. */
   readonly audit: ((request: Request) => string) | null
   /** Removes from the response what a normal user may not see. */
-  readonly filter: ((response: Response, caller: Principal) => Draft<Response>) | null
+  readonly filter: ((response: Response, caller: Principal, request: Request) => Draft<Response>) | null
   /** Overrides the limits in `field-limits.ts`. An `undecoded` request is not scanned, and `requires` gets its bytes. */
   readonly limits: Partial<Record<keyof Request, Partial<FieldLimit>>> | 'undecoded'
   /**

@@ -1,5 +1,5 @@
 /** The contract between a member and a front end. `member/member.ts` has the list of front ends and calls them in order. */
-import type { LocalClients } from '../admin/client-admin.ts'
+import type { ClientSource } from '../admin/client-admin.ts'
 import type { MemberFacts } from '../admin/status/describe-member.ts'
 import type { AccessRules } from '../auth/rule.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
@@ -21,8 +21,8 @@ export interface FrontEnd {
   readonly grpc?: GrpcServices
   /** Serves the connections to the client port that are not HTTP. At most one front end has it. */
   readonly clientPortProtocol?: OtherProtocol | undefined
-  /** Its clients on this member, for client lists and commands. */
-  readonly clients?: LocalClients
+  /** The source for client lists, consumer counts and deletion warnings. `null` if the protocol has no sessions. */
+  readonly clients: ClientSource | null
   /** Checks the transactions of its producers, and passes the others to the front ends listed before it. */
   checkRelay?(others: CheckRelay): CheckRelay
   /** Its share of the member's status and registration. */

@@ -50,6 +50,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
   const logger = core.logger.child({ part: 'ledger' })
   const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
   return {
+    clients: null,
     grpc: grpcService(LEDGER_SERVICE, quotas.before(allGroups.methods()), core),
     facts: () => ({ jobs: [sweeper.health] }),
     applied: () => service.changed(view.takeChanged()),

@@ -212,7 +212,7 @@ export async function assemble(
     catalog: new CatalogAdmin(machine, broker.log, broker.settings.retention, broker.creationTimes),
     changes,
     calls,
-    localClients: () => frontEnds.clients(),
+    clientSources: () => frontEnds.clients(),
     facts,
     routesPublished: () => registrar.flush(),
     clock,

@@ -1,5 +1,5 @@
 /** The open front ends of a member. Passes each event to all of them in list order, and merges what they report. */
-import type { LocalClients } from '../admin/client-admin.ts'
+import type { ClientSource } from '../admin/client-admin.ts'
 import { assert } from '../base/assert.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import type { FrontEnd, FrontEndFacts, GrpcServices } from '../core/front-end.ts'
@@ -42,7 +42,7 @@ export class FrontEnds {
     return protocols[0]
   }
 
-  clients(): LocalClients[] {
+  clients(): ClientSource[] {
     return this.#all.flatMap(({ clients }) => clients ?? [])
   }
 

@@ -1,4 +1,5 @@
 /** The entry point of the front end for MQTT. Every member serves the store; one with an `mqtt` section also serves clients. */
+import { mqttClients } from './admin/clients.ts'
 import type { Core } from '../core/core.ts'
 import type { FrontEnd } from '../core/front-end.ts'
 import { revokedWillsJob } from './access/revoked-wills.ts'
@@ -16,6 +17,7 @@ export function mqttFrontEnd(core: Core): FrontEnd {
   const wills = revokedWillsJob(core)
   let service: ClientService | undefined
   return {
+    clients: mqttClients(core.broker.machine, config.group),
     grpc: mqttService(core.calls, core.homeGroup, async () => {
       const { MqttAdmin } = await import('./admin/mqtt-admin.ts')
       return new MqttAdmin(core.broker, config.group, (one) => suspensionOf(core.access, one))

@@ -29,7 +29,7 @@ test('queues, a subscription and a connection are shown as text, deleted and dis
   await page.getByRole('button', { name: 'By backlog' }).click()
   await expect.poll(() => links.allInnerTexts(), WAIT).toEqual(['orders.in', '<b>idle'])
   await links.first().click()
-  await page.getByRole('heading', { name: 'JMS_QUEUE_orders|2Ein' }).waitFor()
+  await page.getByRole('heading', { name: 'JMS_QUEUE_orders.in' }).waitFor()
   await page.goBack()
 
   await page.getByRole('link', { name: 'Subscriptions', exact: true }).click()

@@ -59,6 +59,7 @@ function greeterFrontEnd(core: Core, seen: { port: number; steps: string[] }): F
   const step = (name: string) => (): void => void seen.steps.push(name)
   return {
     clients: {
+      type: 'local',
       ids,
       list: () => ids().map((clientId) => ({ ...role, clientId, topics: [], subscriptions: [] })),
       stack: async (clientId) => `the stack of ${clientId}`,

@@ -86,8 +86,11 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
     total: 1,
   })
   expect(queues).toMatch(
-    /^orders\.in +1 +2 +1 +JMS_QUEUE_orders\|2Ein\n\$temporary\S+ +0 +1 +0 +-\narchive +1 +0 +0 /m,
+    /^orders\.in +1 +2 +1 +JMS_QUEUE_orders\.in\n\$temporary\S+ +0 +1 +0 +-\narchive +1 +0 +0 /m,
   )
+  expect(
+    (await cluster.call('dledger.v1.Clients/List', { group: 'JMS_QUEUE_orders|2Ein' })).clients,
+  ).toMatchObject([{ clientId: 'billing', brokerGroup: 'broker-b', memberId: 1 }])
   const connectionId = String(JSON.parse(connections).connections[0].id)
   const subscriptionId =
     /^ *(\d+) +audit +shop +prices +durable +1 +2 +0 /m.exec(subscriptions)?.[1] ?? expect.fail(subscriptions)

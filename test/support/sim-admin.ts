@@ -55,7 +55,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     catalog: admin,
     changes: changesOf(sim),
     calls,
-    localClients: () => [localClients(facade.proxy, OWN, clock)],
+    clientSources: () => [localClients(facade.proxy, OWN, clock)],
     facts,
     routesPublished: async () => undefined,
     clock,

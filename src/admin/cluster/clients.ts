@@ -8,7 +8,7 @@ import type {
   VerifyMessageRequest,
   VerifyMessageResponse,
 } from '../../rpc/generated/clients-types.ts'
-import { subscriptionWarnings } from '../client-list.ts'
+import { isListed, isRocketMqClient, subscriptionWarnings } from '../client-list.ts'
 import {
   answersOf,
   coverageOf,
@@ -19,7 +19,6 @@ import {
   selectGroups,
 } from './fan-out.ts'
 import type { GroupClient, GroupClients } from './group-client.ts'
-import { tagged } from './merge.ts'
 import { onlyHolder } from './topics.ts'
 
 export async function listClients(cluster: GroupClients, request: ListClientsRequest): Promise<ClientList> {
@@ -27,10 +26,19 @@ export async function listClients(cluster: GroupClients, request: ListClientsReq
     on.clients('List', { ...request, brokerGroups: [] }),
   )
   const { parts } = answers
-  const clients: ConnectedClient[] = tagged(parts, (value) => value.clients)
+  const clients: ConnectedClient[] = parts.flatMap(({ group, value }) =>
+    value.clients.map((one) => ({ ...one, brokerGroup: one.brokerGroup ?? group })),
+  )
   clients.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
   // A filtered list lacks the members of a consumer group that subscribe to something else.
-  const isFiltered = request.topic !== '' || request.liteTopic !== ''
+  const isFiltered = [
+    request.topic,
+    request.liteTopic,
+    request.protocol,
+    request.clientId,
+    request.contains,
+    request.role,
+  ].some(Boolean)
   const filteredOut = isFiltered ? parts.flatMap(({ value }) => value.warnings) : []
   const silent = parts
     .filter(({ group }) => group !== cluster.ownGroup)
@@ -40,7 +48,9 @@ export async function listClients(cluster: GroupClients, request: ListClientsReq
       ),
     )
   return {
-    clients,
+    // A group of version 0.2 ignores some filters.
+    clients: clients.filter((one) => !isRocketMqClient(one) || isListed(one, request)),
+    omitted: parts.flatMap(({ value }) => value.omitted),
     warnings: [...new Set([...filteredOut, ...subscriptionWarnings(clients)])],
     unreachable: parts.find(({ group }) => group === cluster.ownGroup)?.value.unreachable ?? [],
     coverage: coverageOf(answers, silent),

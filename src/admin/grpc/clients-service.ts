@@ -1,8 +1,10 @@
 /** The methods of `dledger.v1.Clients`: connected clients and commands to them. */
-import { onCluster, onGroup } from '../../auth/permission.ts'
+import { onCluster, onEvery, onGroup, onTopic } from '../../auth/permission.ts'
+import type { Principal } from '../../auth/principal.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
-import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
+import type { ClientList, ClientsCalls, ListClientsRequest } from '../../rpc/generated/clients-types.ts'
+import { isRocketMqClient } from '../client-list.ts'
 import { clientStack, listClients, reconnectClient, verifyMessage } from '../cluster/clients.ts'
 import { readsTopic } from './visibility.ts'
 
@@ -22,6 +24,7 @@ export function clientsService({ admin }: Core): AdminService<ClientsCalls> {
         ...CLIENTS,
         requires: ({ group }) => [group === '' ? onCluster('List', 'Get') : onGroup(group, 'Get')],
         audit: null,
+        filter: visibleClients,
         merge: listClients,
         run: (request) => admin.clients.list(request),
       },
@@ -38,5 +41,28 @@ export function clientsService({ admin }: Core): AdminService<ClientsCalls> {
         run: ({ clientId }) => admin.clients.reconnect(clientId),
       },
     },
+  }
+}
+
+/** Hides the destinations that the caller may not list, as `dledger.v1.Amqp` does. The group of a JMS queue contains its name. */
+export function visibleClients(
+  list: ClientList,
+  caller: Pick<Principal, 'may'>,
+  request: ListClientsRequest,
+): ClientList {
+  const seesTopic = ({ topic }: { readonly topic: string }): boolean =>
+    caller.may(topic === '' ? onEvery('Topic', 'List', 'Get') : onTopic(topic, 'List', 'Get'))
+  const shown = (group: string): string =>
+    group !== '' && caller.may(onGroup(group, 'List', 'Get')) ? group : ''
+  if (request.topic !== '' && !seesTopic(request))
+    return { ...list, clients: list.clients.filter(isRocketMqClient), omitted: [] }
+  return {
+    ...list,
+    clients: list.clients.map((one) =>
+      isRocketMqClient(one)
+        ? one
+        : { ...one, group: shown(one.group), subscriptions: one.subscriptions.filter(seesTopic) },
+    ),
+    omitted: list.omitted.map(({ group, count }) => ({ group: shown(group), count })),
   }
 }

@@ -42,6 +42,7 @@ export function adminFrontEnd(core: Core): FrontEnd {
     serve(monitor.service),
   ]
   return {
+    clients: null,
     grpc: {
       names: services.flatMap(({ names }) => names),
       methods: services.flatMap(({ methods }) => methods),

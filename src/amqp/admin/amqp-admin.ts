@@ -21,10 +21,15 @@ import type {
   AmqpSubscription,
 } from '../../rpc/generated/amqp-types.ts'
 import { backlogPlace, keyOf } from './listings.ts'
+import { UnreadQueues } from './unread-queues.ts'
 
 export class AmqpAdmin extends HomeAdmin<AmqpCalls> {
   constructor(broker: Broker, ownGroup: string) {
-    super('AMQP', broker.log, { ...connectionOperations(broker, ownGroup), ...backlogOperations(broker) })
+    const unread = new UnreadQueues(broker)
+    super('AMQP', broker.log, {
+      ...connectionOperations(broker, ownGroup, unread),
+      ...backlogOperations(broker, unread),
+    })
   }
 }
 
@@ -36,6 +41,7 @@ type BacklogOperations = Pick<
 function connectionOperations(
   { machine, log, scheduler }: Broker,
   brokerGroup: string,
+  unread: UnreadQueues,
 ): Omit<Operations<AmqpCalls>, keyof BacklogOperations> {
   const connectionOf = (id: number): Connection => {
     const connection = machine.amqp.connections.get(id)
@@ -45,7 +51,7 @@ function connectionOperations(
   return {
     GetSummary: async () => ({
       brokerGroup,
-      ...(await amqpTotals(machine, scheduler)),
+      ...(await amqpTotals(machine, scheduler, await unread.list())),
       members: describeMembers(machine.amqp.holders.values(), ({ connections }) => connections.size),
     }),
 
@@ -86,12 +92,12 @@ function connectionOperations(
   }
 }
 
-function backlogOperations({ machine, log, scheduler }: Broker): BacklogOperations {
+function backlogOperations({ machine, log, scheduler }: Broker, unread: UnreadQueues): BacklogOperations {
   return {
     async ListQueues(request) {
       const placeOf = (row: AmqpQueue): Place | undefined => backlogPlace(row, request)
       const { rows, total, next } = await selectPage(
-        await describeQueues(machine, scheduler),
+        [...(await describeQueues(machine, scheduler)), ...(await unread.list())],
         placeOf,
         request,
         scheduler,

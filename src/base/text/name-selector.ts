@@ -1,4 +1,5 @@
 /** Selects a part of a list by name, so that a long list can be read in short calls. Pure. */
+import { displayName } from './display-names.ts'
 import { BrokerError } from '../errors.ts'
 import { mix } from '../encoding/hash64.ts'
 
@@ -20,7 +21,11 @@ export function selectByName<Item extends { readonly name: string }>(
   if (shard >= count)
     throw new BrokerError('BAD_REQUEST', `the shard must be from 0 to ${count - 1}: ${shard}`)
   const text = selector.contains.toLowerCase()
-  return [...items].filter(({ name }) => hashOf(name) % count === shard && name.toLowerCase().includes(text))
+  return [...items].filter(
+    ({ name }) =>
+      hashOf(name) % count === shard &&
+      [name, displayName(name)].some((one) => one.toLowerCase().includes(text)),
+  )
 }
 
 /** Rule: never changes, because broker groups of different versions must agree on the shard of a name. */

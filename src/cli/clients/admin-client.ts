@@ -1,5 +1,4 @@
 /** What topic and group commands share: a client for dledger.v1.Admin and better words for unknown names. */
-import { topicOfAddress } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
@@ -71,22 +70,10 @@ export async function withTopicHint<T>(
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    if (error.code === 'ILLEGAL_TOPIC') throw await withAddressHint(client, topic, error)
     if (error.code !== 'TOPIC_NOT_FOUND') throw error
     const make = `to create it: ${cliCommand()} topic create ${shellWord(topic)}`
     throw unknownName('topic', topic, await namesOrNone(client.topicNames()), make, error)
   }
-}
-
-/** If the refused name is the address of an existing JMS destination, the error names its topic. */
-async function withAddressHint(client: AdminClient, name: string, cause: BrokerError): Promise<BrokerError> {
-  const topic = topicOfAddress(name)
-  if (topic === name || !(await namesOrNone(client.topicNames())).includes(topic)) return cause
-  const { code, message, outcome } = cause
-  return new BrokerError(code, `${message}; this JMS destination is the topic ${shellWord(topic)}`, {
-    outcome,
-    cause,
-  })
 }
 
 /** Like `withTopicHint`, for a consumer group. */

@@ -11,7 +11,7 @@ const CALL_MS = 5_000
 export async function clientNames(options: CommonOptions): Promise<ReadonlyMap<string, string>> {
   const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
-    const { clients } = await client.call('List', {}, { timeoutMs: CALL_MS })
+    const { clients } = await client.call('List', { role: 'grouped' }, { timeoutMs: CALL_MS })
     return namesByHash(clients.map(({ clientId }) => clientId))
   } catch (error) {
     if (error instanceof BrokerError) return new Map()

@@ -1,4 +1,5 @@
 /** What the commands about messages share: a client for dledger.v1.Query, and messages as people read them. */
+import { displayName } from '../../base/text/display-names.ts'
 import { UsageError } from '../exit-codes.ts'
 import { openFailoverClient } from './connections.ts'
 import type { Draft } from '../../rpc/draft.ts'
@@ -54,7 +55,7 @@ export function missingText(
 }
 
 function waitingText({ message, dueMs, transactionId, parked }: WaitingMessage, nowMs: number): string {
-  const head = `Message ${message?.messageId ?? ''} of topic ${message?.topic ?? ''}`
+  const head = `Message ${message?.messageId ?? ''} of topic ${displayName(message?.topic ?? '')}`
   if (transactionId === '') {
     return `${head} is delayed: it is due at ${timeText(dueMs)}, in ${durationText(Math.max(0, dueMs - nowMs))}.`
   }
@@ -72,7 +73,7 @@ export function bodyLine({ body, bodyBytes }: StoredMessage): string {
 
 /** Where a message stands. */
 export function placeText({ topic, queueId, queueOffset, brokerGroup }: StoredMessage): string {
-  return `${topic}[${brokerGroup === undefined ? '' : `${brokerGroup}/`}${queueId}]@${queueOffset}`
+  return `${displayName(topic)}[${brokerGroup === undefined ? '' : `${brokerGroup}/`}${queueId}]@${queueOffset}`
 }
 
 export function timeText(ms: number): string {

@@ -1,6 +1,7 @@
 /** `acl set|delete|list|check`: the policy entries of users, in RocketMQ's notation. */
 import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { resourcesOf, storedResource } from '../../base/text/display-names.ts'
 import { entryText } from '../../admin/access/access-admin.ts'
 import { parseEntry } from '../../admin/access/access-changes.ts'
 import { onMqtt, type Permission, permissionText } from '../../auth/permission.ts'
@@ -114,9 +115,11 @@ function parsed<Value>(parse: () => Value): Value {
 
 async function set(user: string, resources: readonly string[], options: SetOptions): Promise<void> {
   const { actions, sourceIps = [] } = options
-  const entries = resources.map((resource) =>
-    entryText(parsed(() => parseEntry({ resource, actions, sourceIps, decision: decisionOf(options) }))),
-  )
+  const entries = resources
+    .flatMap(resourcesOf)
+    .map((resource) =>
+      entryText(parsed(() => parseEntry({ resource, actions, sourceIps, decision: decisionOf(options) }))),
+    )
   const before = await callAccess(options, 'GetUser', { name: user })
   const result = await changeAccess(options, 'SetPolicy', { user, entries })
   const replaced = before.entries.filter((old) =>
@@ -130,7 +133,16 @@ async function set(user: string, resources: readonly string[], options: SetOptio
 }
 
 async function remove(user: string, given: readonly string[], options: DecisionOptions): Promise<void> {
-  const resources = given.map((resource) => selectorText(parsed(() => parseSelector(resource))))
+  const forms = given.map((typed) =>
+    resourcesOf(typed).map((one) => selectorText(parsed(() => parseSelector(one)))),
+  )
+  const entries = forms.some(({ length }) => length > 1)
+    ? (await callAccess(options, 'GetUser', { name: user })).entries
+    : []
+  const exists = (resource: string): boolean =>
+    entries.some((one) => one.resource === resource && one.decision === (decisionOf(options) || one.decision))
+  // The user may have only one of the two entries for a display name.
+  const resources = forms.flatMap((all) => (all.some(exists) ? all.filter(exists) : all))
   const result = await changeAccess(options, 'DeletePolicy', {
     user,
     resources,
@@ -185,7 +197,7 @@ function permissionOf(resource: string, { action, clientId = '' }: CheckOptions)
     if (fault !== undefined) throw new UsageError(fault)
     return onMqtt(filter, clientId, ...actions)
   }
-  const { type, pattern, name } = parseSelector(resource)
+  const { type, pattern, name } = parseSelector(storedResource(resource))
   if (type === 'Cluster' && pattern === 'Any') return { actions, resource: { type, name: undefined } }
   if (
     type === 'Any' ||

@@ -1,9 +1,12 @@
 /** `client list|show|stack|verify|reconnect` for the programs that are connected to a group. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { escapeLineBreaks } from '../output/control-characters.ts'
+import { table } from '../output/client-facts.ts'
+import { isListed, isRocketMqClient, omittedCount } from '../../admin/client-list.ts'
+import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import type {
-  ClientList,
   ClientsCalls,
   ConnectedClient,
   VerifyMessageResponse,
@@ -13,8 +16,8 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/text/suggest.ts'
-import { note, say, terminalWidth } from '../output/terminal.ts'
-import { type Column, tableText } from '../output/text-table.ts'
+import { note, say } from '../output/terminal.ts'
+import type { Column } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
@@ -31,6 +34,8 @@ const CODE_OK = 20_000
 interface ListOptions extends CommonOptions {
   readonly group?: string
   readonly topic?: string
+  readonly protocol?: string
+  readonly contains?: string
 }
 
 interface VerifyOptions extends CommonOptions {
@@ -52,6 +57,15 @@ export function addClientCommand(program: Command): void {
     .description('list the clients that are connected to any member')
     .option('-g, --group <GROUP>', 'list only consumers of this group')
     .option('-t, --topic <TOPIC>', 'list only clients that publish to or consume this topic')
+    .addOption(
+      new Option('--protocol <PROTOCOL>', 'list only clients of this protocol').choices([
+        'grpc',
+        'remoting',
+        'mqtt',
+        'amqp',
+      ]),
+    )
+    .option('--contains <TEXT>', 'list only clients with this text in their id or address')
     .action(list)
   withCommonOptions(client.command('show <ID>')).description('show the details of a client').action(show)
   withCommonOptions(client.command('stack <ID>'))
@@ -80,50 +94,62 @@ async function withClients<T>(options: CommonOptions, use: (call: Call) => Promi
 }
 
 async function list(options: ListOptions): Promise<void> {
-  const { group = '', topic = '' } = options
-  const found = await withClients(options, (call) => call('List', { group, topic }))
+  const { group = '', topic = '', protocol, contains } = options
+  const filters = { group, topic, ...(protocol && { protocol }), ...(contains && { contains }) }
+  const answer = await withClients(options, (call) => call('List', filters))
+  // A member of version 0.2 ignores some filters.
+  const found = {
+    ...answer,
+    clients: answer.clients.filter((one) => !isRocketMqClient(one) || isListed(one, filters)),
+  }
   if (options.json === true) return say(JSON.stringify(found))
   say(found.clients.length === 0 ? emptyText('No client is connected.') : clientTable(found.clients))
+  if (found.omitted.length > 0)
+    note(
+      `${omittedCount(found)} more clients are not listed. Add --contains, or page through "mqtt session list" or "amqp connection list".`,
+    )
   for (const warning of found.warnings) note(`Warning: ${warning}`)
   for (const member of found.unreachable)
     note(`Member ${member} did not answer: its clients are missing here.`)
 }
 
 function clientTable(clients: readonly ConnectedClient[]): string {
-  return tableText(
-    [
-      { head: 'CLIENT', worth: 9, cell: (one) => one.clientId },
-      { head: 'KIND', worth: 8, cell: (one) => one.kind },
-      { head: 'GROUP', worth: 7, cell: (one) => one.group || '-' },
-      { head: 'TOPICS', worth: 6, cell: (one) => topicsText(one) },
-      { head: 'LANGUAGE', worth: 5, cell: (one) => `${one.language} ${one.version}`.trim() },
-      ...protocolColumn(clients),
-      { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
-      ...brokerGroupColumn(clients),
-      { head: 'MEMBER', worth: 3, right: true, cell: (one) => String(one.memberId) },
-      { head: 'CONNECTED', worth: 2, right: true, cell: (one) => durationText(one.connectedMs) },
-    ],
-    clients,
-    terminalWidth(),
-  )
+  return table(clients, [
+    { head: 'CLIENT', worth: 9, cell: (one) => one.clientId },
+    { head: 'KIND', worth: 8, cell: (one) => one.kind },
+    { head: 'GROUP', worth: 7, cell: (one) => displayName(one.group) || '-' },
+    { head: 'TOPICS', worth: 6, cell: (one) => topicsText(one) },
+    { head: 'LANGUAGE', worth: 5, cell: (one) => `${one.language} ${one.version}`.trim() || '-' },
+    ...protocolColumn(clients),
+    { head: 'ADDRESS', worth: 4, cell: (one) => one.address },
+    ...brokerGroupColumn(clients),
+    { head: 'MEMBER', worth: 3, right: true, cell: (one) => String(one.memberId) },
+    { head: 'CONNECTED', worth: 2, right: true, cell: (one) => durationText(one.connectedMs) },
+  ])
 }
 
-/** Only if a client uses the Remoting protocol. */
+/** Only if a client uses another protocol than gRPC. */
 function protocolColumn(clients: readonly ConnectedClient[]): Column<ConnectedClient>[] {
-  if (!clients.some(({ protocol }) => protocol === 'remoting')) return []
+  if (clients.every(({ protocol = 'grpc' }) => protocol === 'grpc')) return []
   return [{ head: 'PROTOCOL', worth: 5, cell: (one) => one.protocol ?? 'grpc' }]
 }
 
 function topicsText({ topics, subscriptions }: ConnectedClient): string {
-  const names = [...topics, ...subscriptions.map((one) => one.topic)].filter((name) => name !== '')
+  const names = [
+    ...new Set([
+      ...topics.map(displayName),
+      ...subscriptions.map((one) => displayName(one.topic) || one.expression),
+    ]),
+  ].filter((name) => name !== '')
   return names.length === 0 ? '-' : names.join(', ')
 }
 
 async function show(clientId: string, options: CommonOptions): Promise<void> {
-  const { clients }: ClientList = await withClients(options, (call) => call('List', {}))
+  const { clients } = await withClients(options, (call) => call('List', { clientId }))
   const found = clients.filter((one) => one.clientId === clientId)
   if (found.length === 0) {
-    const ids = clients.map((one) => one.clientId)
+    const others = await withClients(options, (call) => call('List', {}))
+    const ids = others.clients.map((one) => one.clientId)
     const meant = nearest(clientId, ids)
     const hint = meant === undefined ? '' : `; did you mean "${meant}"?`
     throw new BrokerError('CLIENT_NOT_FOUND', `client "${clientId}" is not connected${hint}`)
@@ -134,24 +160,26 @@ async function show(clientId: string, options: CommonOptions): Promise<void> {
 /** What `show` shows of a client on one member. */
 export function clientText(client: ConnectedClient): string {
   const { kind, group, language, version, address, hostname, memberId, topics, subscriptions } = client
+  const lastSeen = isRocketMqClient(client) ? `, last seen ${durationText(client.silentMs)} ago` : ''
   const lines = [
     `Client       ${client.clientId}`,
     `Kind         ${kind}`,
-    `Library      ${language} ${version}`,
+    ...(isRocketMqClient(client) ? [`Library      ${language} ${version}`] : []),
     `Address      ${address}${hostname === '' ? '' : ` (${hostname})`}`,
     ...(client.brokerGroup === undefined ? [] : [`Broker group ${client.brokerGroup}`]),
     `Member       ${memberId}`,
-    `Connected    ${durationText(client.connectedMs)}, last seen ${durationText(client.silentMs)} ago`,
+    `Connected    ${durationText(client.connectedMs)}${lastSeen}`,
   ]
-  if (client.protocol === 'remoting') lines.push('Protocol     remoting')
-  if (group !== '') lines.push(`Group        ${group}`)
-  for (const topic of topics) lines.push(`Publishes    ${topic}`)
+  if ((client.protocol ?? 'grpc') !== 'grpc') lines.push(`Protocol     ${client.protocol}`)
+  if (group !== '') lines.push(`Group        ${displayName(group)}`)
+  for (const topic of topics) lines.push(`Publishes    ${displayName(topic)}`)
   if (client.liteTopicCount > 0) {
     const more = client.liteTopicCount - client.liteTopics.length
     lines.push(`Lite topics  ${client.liteTopics.join(', ')}${more > 0 ? ` and ${more} more` : ''}`)
   }
-  for (const { topic, expression } of subscriptions) lines.push(`Subscribes   ${topic} ${expression || '*'}`)
-  return lines.join('\n')
+  for (const { topic, expression } of subscriptions)
+    lines.push(`Subscribes   ${displayName(topic)}${topic && ' '}${expression || '*'}`)
+  return lines.map(escapeLineBreaks).join('\n')
 }
 
 async function stack(clientId: string, options: CommonOptions): Promise<void> {

@@ -1,5 +1,6 @@
 /** `dlq list|show|redrive`: messages that a consumer group could not consume. */
 import type { Command } from 'commander'
+import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { gunzipBody } from '../../broker/message/compression.ts'
@@ -66,7 +67,7 @@ async function list(group: string | undefined, options: CommonOptions): Promise<
   else if (groups.length === 0) say(emptyText('There are no dead letters.'))
   else {
     const columns = [
-      { head: 'GROUP', worth: 9, cell: (one: (typeof groups)[number]) => one.group },
+      { head: 'GROUP', worth: 9, cell: (one: (typeof groups)[number]) => displayName(one.group) },
       {
         head: 'MESSAGES',
         worth: 9,
@@ -90,7 +91,7 @@ async function absenceOf(group: string, options: CommonOptions): Promise<string>
     const names = await namesOrNone(client.groupNames())
     return names.includes(group) ? undefined : nearest(group, names)
   })
-  return `Group ${group} has no dead letters.${meant === undefined ? '' : ` Did you mean ${meant}?`}`
+  return `Group ${displayName(group)} has no dead letters.${meant === undefined ? '' : ` Did you mean ${displayName(meant)}?`}`
 }
 
 /** By broker group, which is the order of a redrive. */
@@ -161,7 +162,7 @@ async function redrive(group: string, options: RedriveOptions): Promise<void> {
     withGroupHint(client, group, () => redriveAll(client, group, options)),
   )
   if (options.json === true) say(JSON.stringify({ group, moved, ...(reason !== '' && { reason }) }))
-  else say(`Redrove ${moved} message${moved === 1 ? '' : 's'} to group ${group}.`)
+  else say(`Redrove ${moved} message${moved === 1 ? '' : 's'} to group ${displayName(group)}.`)
   if (reason !== '') throw new BrokerError('BAD_REQUEST', `not all dead letters were redriven: ${reason}`)
 }
 

@@ -1,5 +1,6 @@
 /** `message get|query|browse|search` and `trace`: finds messages and tells what became of them. */
 import { type Command, InvalidArgumentError } from 'commander'
+import { displayName } from '../../base/text/display-names.ts'
 import { decodeCursor, encodeCursor } from '../../admin/browse-cursor.ts'
 import { searchPage } from '../../admin/search-page.ts'
 import { QUERY_MESSAGES_MAX } from '../../base/limits.ts'
@@ -109,7 +110,7 @@ async function byKey(topic: string, options: KeyOptions): Promise<void> {
   show(
     options,
     await query(options, 'QueryMessages', request),
-    `No message of ${topic} has the key "${key}".`,
+    `No message of ${displayName(topic)} has the key "${key}".`,
   )
 }
 
@@ -136,7 +137,7 @@ async function browse(topic: string, options: BrowseOptions): Promise<void> {
     messagesMax,
     withBody: true,
   })
-  show(options, found, `No message of ${topic} matches.`)
+  show(options, found, `No message of ${displayName(topic)} matches.`)
 }
 
 interface SearchOptions extends Pick<BrowseOptions, 'from' | 'to' | 'limit'>, CommonOptions {
@@ -237,7 +238,7 @@ export function traceText({
   const head = `Message ${message.messageId} was stored ${timeText(message.storedMs)} at ${placeText(message)}.`
   const stands = tableText(
     [
-      { head: 'GROUP', worth: 9, cell: ({ group }) => group },
+      { head: 'GROUP', worth: 9, cell: ({ group }) => displayName(group) },
       { head: 'STATE', worth: 8, cell: ({ state }) => state },
       {
         head: 'ATTEMPT',
@@ -259,7 +260,7 @@ export function traceText({
     [
       { head: 'TIME', worth: 9, cell: ({ atMs }) => timeText(atMs) },
       { head: 'EVENT', worth: 9, cell: ({ type }) => type },
-      { head: 'GROUP', worth: 8, cell: ({ group }) => group },
+      { head: 'GROUP', worth: 8, cell: ({ group }) => displayName(group) },
       { head: 'ATTEMPT', worth: 7, right: true, cell: ({ attempt }) => String(attempt) },
       { head: 'CLIENT', worth: 5, cell: ({ client, clientId }) => clientId || client },
       { head: 'INVISIBLE UNTIL', worth: 4, cell: ({ visibleMs }) => timeText(visibleMs) },

@@ -1,5 +1,6 @@
 /** `transaction list|show|commit|rollback` for transactions that nobody has ended. */
 import type { Command } from 'commander'
+import { displayName } from '../../base/text/display-names.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -93,7 +94,7 @@ export function listText({ transactions, open, parked }: TransactionList, nowMs:
   const rows = tableText(
     [
       { head: 'TRANSACTION', worth: 9, cell: (one) => one.transactionId },
-      { head: 'TOPIC', worth: 8, cell: (one) => one.topic },
+      { head: 'TOPIC', worth: 8, cell: (one) => displayName(one.topic) },
       { head: 'STATE', worth: 7, cell: state },
       { head: 'CHECKS', worth: 6, right: true, cell: (one) => String(one.checks) },
       { head: 'OPEN FOR', worth: 5, right: true, cell: (one) => age(one.openedMs) },
@@ -121,7 +122,7 @@ export function detailText(detail: TransactionDetail): string {
   const parked = transaction?.parked === true
   const lines = [
     `Transaction  ${transaction?.transactionId ?? ''}`,
-    `Topic        ${transaction?.topic ?? ''}`,
+    `Topic        ${displayName(transaction?.topic ?? '')}`,
     `Message      ${messageId}`,
     `Open since   ${time(transaction?.openedMs)}`,
     `Checks       ${transaction?.checks ?? 0}`,

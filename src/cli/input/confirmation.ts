@@ -4,7 +4,7 @@ import type { Readable, Writable } from 'node:stream'
 import { BrokerError } from '../../base/errors.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { escapeControls, escapeLineBreaks } from '../output/control-characters.ts'
-import { note } from '../output/terminal.ts'
+import { note, shownText } from '../output/terminal.ts'
 
 /** For a command without `--yes`. A refusal fails the command. Throws `UsageError` without a terminal. */
 export async function confirmDeletion(what: string): Promise<boolean> {
@@ -49,7 +49,10 @@ export async function isConfirmed(question: string, keyboard: Readable, screen: 
   const terminal = createInterface({ input: keyboard, output: screen })
   const ended = new Promise<string>((resolve) => terminal.once('close', () => resolve('')))
   try {
-    const answer = await Promise.race([terminal.question(`${escapeControls(question)} [y/N] `), ended])
+    const answer = await Promise.race([
+      terminal.question(`${escapeControls(shownText(question))} [y/N] `),
+      ended,
+    ])
     return /^y(es)?$/i.test(answer.trim())
   } finally {
     terminal.close()

@@ -1,4 +1,5 @@
 /** Users and policy entries as text. */
+import { displayResource } from '../../base/text/display-names.ts'
 import type { UserDetail, UserPolicy, UserSummary } from '../../rpc/generated/access-types.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
@@ -45,7 +46,7 @@ export function policiesText(policies: readonly UserPolicy[]): string {
     [
       { head: 'USER', worth: 1, cell: (row) => row.user },
       { head: 'DECISION', worth: 1, cell: (row) => row.decision },
-      { head: 'RESOURCE', worth: 1, cell: (row) => row.resource },
+      { head: 'RESOURCE', worth: 1, cell: (row) => displayResource(row.resource) },
       { head: 'ACTIONS', worth: 1, cell: (row) => row.actions.join(',') },
       { head: 'SOURCES', worth: 1, cell: (row) => row.sourceIps.join(',') || 'any' },
     ],

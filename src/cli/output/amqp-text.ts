@@ -8,6 +8,7 @@ import type {
   AmqpSubscriptionList,
   AmqpSummary,
 } from '../../rpc/generated/amqp-types.ts'
+import { displayName } from '../../base/text/display-names.ts'
 import { count, type Fact, factsText, table, timeText } from './client-facts.ts'
 import { durationText } from './format.ts'
 import type { Column } from './text-table.ts'
@@ -73,7 +74,7 @@ export function queuesText({ queues }: AmqpQueueList): string {
   return table<AmqpQueue>(queues, [
     { head: 'QUEUE', worth: 12, cell: (one) => one.address },
     ...BACKLOG_COLUMNS,
-    { head: 'CONSUMER GROUP', worth: 2, cell: (one) => one.group || '-' },
+    { head: 'CONSUMER GROUP', worth: 2, cell: (one) => displayName(one.group) || '-' },
   ])
 }
 
@@ -87,7 +88,7 @@ export function subscriptionsText({ subscriptions }: AmqpSubscriptionList): stri
     { head: 'KIND', worth: 5, cell: kindText },
     ...BACKLOG_COLUMNS,
     { head: 'SELECTOR', worth: 3, cell: (one) => one.selector || '-' },
-    { head: 'CONSUMER GROUP', worth: 2, cell: (one) => one.group },
+    { head: 'CONSUMER GROUP', worth: 2, cell: (one) => displayName(one.group) },
   ])
 }
 

@@ -3,6 +3,7 @@
  * character except the sequences that this file creates, and a pipe or file receives the text unchanged.
  */
 import { randomInt } from 'node:crypto'
+import { withDisplayNames } from '../../base/text/display-names.ts'
 import { isJournalConnected, withPriority } from '../../observe/systemd-journal.ts'
 import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
@@ -28,6 +29,18 @@ const ERASE_LINE = `${CSI}2K${CSI}G`
 
 /** The terminal whose last line is transient, if any. */
 let transientOn: OutputStream | undefined
+
+let displayNamesIn: 'nothing' | 'notes' | 'all' = 'nothing'
+
+/** From now on, shows the display names of topics and consumer groups in notes, or in answers too. */
+export function showDisplayNames(output: typeof displayNamesIn): void {
+  displayNamesIn = output
+}
+
+/** The text as `say` prints it. A table needs this before it measures a cell. */
+export function shownText(text: string): string {
+  return displayNamesIn === 'all' ? withDisplayNames(text) : text
+}
 
 /** Whether standard output shows colours (NO_COLOR and FORCE_COLOR as everywhere). */
 export function hasColours(): boolean {
@@ -62,11 +75,12 @@ export function terminalWidth(): number | undefined {
 
 /** Writes lines to standard output. */
 export function say(text: string): void {
-  writeText(process.stdout, `${text}\n`)
+  writeText(process.stdout, `${shownText(text)}\n`)
 }
 
 /** Writes notes that are not the answer to standard error. In the journal, errors and warnings get their priority. */
-export function note(text: string): void {
+export function note(sentence: string): void {
+  const text = displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence)
   const level = text.startsWith('error:') ? 'error' : /^warning:/i.test(text) ? 'warn' : 'info'
   writeText(process.stderr, `${isJournalConnected() ? withPriority(level, text) : text}\n`)
 }

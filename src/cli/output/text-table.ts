@@ -1,7 +1,7 @@
 /** Tables without lines, for terminals and for `grep`. Columns that do not fit are left out, never wrapped. */
 import { stripVTControlCharacters } from 'node:util'
 import Table from 'cli-table3'
-import { escapeCell } from './terminal.ts'
+import { escapeCell, shownText } from './terminal.ts'
 
 /** One column: its head, the cells of all rows, and how dear it is when room is short (1 goes first). */
 export interface Column<Row> {
@@ -45,7 +45,7 @@ export function tableText<Row>(
   const shown = fitting(width === undefined ? columns : columns.map(escaped), rows, width)
   const grid = [
     shown.map((column) => column.head),
-    ...rows.map((row) => shown.map((column) => column.cell(row)).slice(0, noteOf(row)?.from)),
+    ...rows.map((row) => shown.map((column) => shownText(column.cell(row))).slice(0, noteOf(row)?.from)),
   ]
   const layout = {
     colWidths: shown.map((_, at) =>

@@ -12,6 +12,8 @@ import type {
   ViewRequest,
   ViewResponse,
 } from '../../http/api.ts'
+import { withDisplayNames } from '../../base/text/display-names.ts'
+import { displayedResponse, storedRequest } from './names.ts'
 import { ApiError } from './api-error.ts'
 import { strings } from './strings.ts'
 
@@ -102,7 +104,7 @@ async function send<Result>(
   const request = {
     method,
     headers: { 'x-dledger-console': '1', ...(body !== undefined && { 'content-type': 'application/json' }) },
-    body: body === undefined ? null : JSON.stringify(body),
+    body: body === undefined ? null : JSON.stringify(storedRequest(path, body)),
     signal: AbortSignal.any([
       AbortSignal.timeout(method === 'GET' ? SESSION_CHECK_MS_MAX : REQUEST_MS_MAX),
       ...(signal ? [signal] : []),
@@ -121,8 +123,8 @@ async function send<Result>(
   isOffline.value = !isFromMember
   if (!isFromMember)
     throw new ApiError('UNREACHABLE', response ? t.foreign(response.status) : t.unreachable, 'unknown')
-  if (response?.ok || error === undefined) return json as Result
+  if (response?.ok || error === undefined) return displayedResponse(path, json) as Result
   // A failure here shows as `isOffline`, and the periodic session check repeats the request.
   if (error.code === 'UNAUTHENTICATED' && path !== 'session') await loadSession().catch(() => undefined)
-  throw new ApiError(error.code, error.message, error.outcome)
+  throw new ApiError(error.code, withDisplayNames(error.message), error.outcome)
 }

@@ -165,7 +165,8 @@ export class ApacheAdmin {
   }
 
   async #clients(group: Resource | null | undefined): Promise<readonly ConnectedClient[]> {
-    return (await this.#options.clients.list({ ...EVERYBODY, group: group?.name ?? '' })).clients
+    return (await this.#options.clients.list({ ...EVERYBODY, group: group?.name ?? '', role: 'grouped' }))
+      .clients
   }
 
   #setLogLevel(level: number): string {

@@ -24,6 +24,7 @@ export function localClients(
   clock: Clock,
 ): LocalClients {
   return {
+    type: 'local',
     list: () => Array.from(sessions.all(), (session) => connectedClient(session, memberId, clock.mono())),
     ids: () => Array.from(sessions.all(), ({ caller }) => caller.clientId),
     stack: (clientId) => commands.stack(clientId),

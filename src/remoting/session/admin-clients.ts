@@ -28,6 +28,7 @@ export function adminClients({
   storeAddress,
 }: AdminClientsOptions): LocalClients {
   return {
+    type: 'local',
     list: () => local.list({}).flatMap(rolesOf),
     ids: () => local.list({}).map(({ clientId }) => clientId),
     stack: async (clientId) => {

@@ -31,9 +31,17 @@ export interface ListClientsRequest {
   readonly liteTopic: string
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
+  /** Each unset for all. A member of version 0.2 ignores these four. */
+  readonly protocol?: string
+  readonly clientId?: string
+  /** A part of the client id or the address, in any case. */
+  readonly contains?: string
+  /** producer, consumer, or grouped for a consumer in a consumer group. */
+  readonly role?: string
 }
 
 export interface ClientSubscription {
+  /** Empty for a temporary destination, and for an MQTT filter that names no topic. `expression` then has its name. */
   readonly topic: string
   /** As in apache.rocketmq.v2.FilterType: 1 TAG, 2 SQL. */
   readonly expressionType: number
@@ -42,7 +50,7 @@ export interface ClientSubscription {
 
 export interface ConnectedClient {
   readonly clientId: string
-  /** producer, push, simple, pull, lite push or lite simple. */
+  /** producer, push, simple, pull, lite push or lite simple. With MQTT and AMQP: consumer if it subscribes, else producer. */
   readonly kind: string
   /** Of the library. */
   readonly language: string
@@ -58,14 +66,14 @@ export interface ConnectedClient {
   /** Of a producer. */
   readonly topics: readonly string[]
   readonly connectedMs: number
-  /** Since it was heard of last on its stream or by a heartbeat. */
+  /** Since it was heard of last on its stream or by a heartbeat. 0 with MQTT and AMQP. */
   readonly silentMs: number
   /** Of a consumer of lite topics: those that it subscribes to, the first 100 of them, and how many they are. */
   readonly liteTopics: readonly string[]
   readonly liteTopicCount: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
-  /** grpc or remoting. A classic client is listed once as a producer and once for each of its consumer groups. */
+  /** grpc, remoting, mqtt or amqp. A classic client is listed once as a producer and once for each of its consumer groups. */
   readonly protocol?: string
 }
 
@@ -77,6 +85,14 @@ export interface ClientList {
   readonly unreachable: readonly number[]
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+  /** The matching clients that are not listed. MQTT and AMQP each list at most 1,000 clients and 1 MiB. */
+  readonly omitted: readonly OmittedClients[]
+}
+
+export interface OmittedClients {
+  /** Empty for clients without a consumer group. */
+  readonly group: string
+  readonly count: number
 }
 
 export interface ClientRequest {

@@ -1,4 +1,5 @@
 /** The operations of `dledger.v1.Amqp` and the metrics, with scripted clients. */
+import rhea from 'rhea'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { amqpFamilies } from '../../../src/admin/metrics/home-families.ts'
 import { AmqpAdmin } from '../../../src/amqp/admin/amqp-admin.ts'
@@ -78,6 +79,16 @@ test('a returned message is backlog again, and a browser is no consumer of the q
     delivered_total: 2,
     closed_connections_total: 1,
   })
+})
+
+test('a queue has a backlog before its first consumer, but a JMS topic has none', async () => {
+  const sentTo = (kind: number) =>
+    rhea.message.encode({ body: 'x', message_annotations: { 'x-opt-jms-dest': rhea.types.wrap_byte(kind) } })
+  await amqp.fill('reports', [sentTo(0)])
+  await amqp.fill('prices', [sentTo(1)])
+  expect((await call('ListQueues', BACKLOGS)).queues).toMatchObject([{ address: 'reports', backlog: 1 }])
+  await (await amqp.session()).receiver('reports')
+  expect(await call('GetSummary', {})).toMatchObject({ queues: 1, backlog: 1 })
 })
 
 test('deleting a subscription ends its link, and an id of another kind is refused', async () => {

@@ -243,7 +243,9 @@ test('the lists have sizes, rates and consumers, and are sorted by them', async 
     }) as Rpc
   const groups = async (list: () => Promise<object>) =>
     (await run(groupsView, { withConsumers: true }, withClients(list))).rows
-  expect(await groups(async () => ({ clients }))).toMatchObject([{ consumers: 2, usage: { deadLetters: 0 } }])
+  expect(await groups(async () => ({ clients, omitted: [{ group: 'g', count: 5 }] }))).toMatchObject([
+    { consumers: 7, usage: { deadLetters: 0 } },
+  ])
   const [denied] = await groups(() => Promise.reject(new BrokerError('FORBIDDEN', 'denied')))
   expect([denied?.name, denied?.consumers]).toEqual(['g', undefined])
 })

@@ -1,5 +1,7 @@
 /** `dledger.v1.Mqtt` through a member of another broker group, with scripted clients. */
 import { afterEach, expect, test } from 'vitest'
+import { EVERYBODY } from '../../../src/admin/client-admin.ts'
+import { mqttClients } from '../../../src/mqtt/admin/clients.ts'
 import { mqttFamilies } from '../../../src/admin/metrics/home-families.ts'
 import { retentionStatus } from '../../../src/admin/status/describe-member.ts'
 import { HOME_CALLS_MAX } from '../../../src/base/limits.ts'
@@ -70,6 +72,15 @@ function valuesOf(families: readonly Family[]): Record<string, unknown> {
     families.map(({ name, samples }) => [name.replace('rocketmq_dledger_mqtt_', ''), samples[0]?.value]),
   )
 }
+
+test('the list of all clients has the connected sessions only', async () => {
+  await start()
+  await subscriber('here', 'a/+')
+  await (await subscriber('away', 'a/+')).disconnect()
+  expect([...mqttClients(mqtt.sim.broker.machine, 'home').list(EVERYBODY)]).toMatchObject([
+    { clientId: 'here', subscriptions: [{ expression: 'a/+' }] },
+  ])
+})
 
 test('sessions, filters, the summary and the metrics agree on what waits and what is in flight', async () => {
   await start()

@@ -3,6 +3,7 @@ import './access.css'
 import { Plus, ShieldCheck, Users } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { displayResource } from '../../../base/text/display-names.ts'
 import type { AclEntry, PolicyList, UserList, UserSummary } from '../../../rpc/generated/access-types.ts'
 import {
   Badge,
@@ -165,7 +166,7 @@ function EntryTable(): JSX.Element {
             <Table<UserEntry>
               label={t.policies}
               columns={[user, ...entryColumns()]}
-              rows={entries.filter((entry) => matches(search, entry.user, entry.resource))}
+              rows={entries.filter((entry) => matches(search, entry.user, displayResource(entry.resource)))}
               rowKey={(entry) => `${entry.user} ${entry.decision} ${entry.resource}`}
               empty={
                 <Empty icon={ShieldCheck} title={t.noEntries}>

@@ -1,6 +1,7 @@
 /** Policy entries: their table columns, and the dialogs that set and delete one. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { displayResource, resourcesOf } from '../../../base/text/display-names.ts'
 import { ACTIONS, ALL_ACTIONS } from '../../../base/access/access.ts'
 import { includesAll, parseActions } from '../../../base/access/access-text.ts'
 import type { AclEntry } from '../../../rpc/generated/access-types.ts'
@@ -27,7 +28,7 @@ export function entryColumns(): Column<AclEntry>[] {
       key: 'resource',
       title: t.resource,
       sort: (entry) => entry.resource,
-      render: (entry) => <Text value={entry.resource} mono />,
+      render: (entry) => <Text value={displayResource(entry.resource)} mono />,
     },
     {
       key: 'decision',
@@ -68,7 +69,16 @@ export function EntryDialog(props: {
   const isEdit = edited !== undefined
   const replaced = isEdit ? undefined : replacedEntry(form, props.entries)
   const submit = (): Promise<void> =>
-    change('dledger.v1.Access/SetPolicy', { user, entries: [parseEntry(form)] }, t.entrySaved)
+    change(
+      'dledger.v1.Access/SetPolicy',
+      {
+        user,
+        entries: (edited ? [form.resource] : resourcesOf(form.resource.trim())).map((resource) =>
+          parseEntry({ ...form, resource }),
+        ),
+      },
+      t.entrySaved,
+    )
   return (
     <FormDialog
       title={t.entryTitle(user)}
@@ -80,7 +90,7 @@ export function EntryDialog(props: {
         label={t.resource}
         hint={t.resourceHint}
         placeholder="Topic:orders*"
-        value={form.resource}
+        value={edited ? displayResource(form.resource) : form.resource}
         onChange={(resource) => set({ resource })}
         disabled={isEdit}
         mono
@@ -136,7 +146,7 @@ export function EntryDialog(props: {
 export function deleteEntry(user: string, { resource, decision }: AclEntry): Promise<boolean> {
   return confirm({
     title: t.deleteEntryTitle,
-    body: (decision === 'Deny' ? t.deleteDenyBody : t.deleteAllowBody)(user, resource),
+    body: (decision === 'Deny' ? t.deleteDenyBody : t.deleteAllowBody)(user, displayResource(resource)),
     confirmLabel: common.delete,
     action: () =>
       change('dledger.v1.Access/DeletePolicy', { user, resources: [resource], decision }, t.entryDeleted),

@@ -1,4 +1,5 @@
 /** Turns the text of the forms into request fields. Invalid input throws BAD_REQUEST. */
+import { resourcesOf } from '../../../base/text/display-names.ts'
 import { SECRET_GRACE_MS_MAX } from '../../../base/access/access-limits.ts'
 import type { Action, Decision } from '../../../base/access/access.ts'
 import { parseSelector, selectorText } from '../../../base/access/access-text.ts'
@@ -42,8 +43,8 @@ export function parseEntry({ resource, actions, sources, decision }: EntryForm):
 /** The entry that saving `form` would replace. */
 export function replacedEntry(form: EntryForm, entries: readonly AclEntry[]): AclEntry | undefined {
   try {
-    const resource = selectorText(parseSelector(form.resource.trim()))
-    return entries.find((entry) => entry.resource === resource && entry.decision === form.decision)
+    const resources = resourcesOf(form.resource.trim()).map((one) => selectorText(parseSelector(one)))
+    return entries.find((entry) => resources.includes(entry.resource) && entry.decision === form.decision)
   } catch {
     return undefined
   }

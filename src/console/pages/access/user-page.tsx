@@ -2,6 +2,7 @@
 import { Ban, Check, KeyRound, Pencil, Plus, ShieldCheck, Trash2 } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { displayResource } from '../../../base/text/display-names.ts'
 import type { AclEntry, UserSummary } from '../../../rpc/generated/access-types.ts'
 import {
   Button,
@@ -151,14 +152,14 @@ function Policy({
           variant="ghost"
           size="small"
           icon={Pencil}
-          label={t.editEntry(entry.resource)}
+          label={t.editEntry(displayResource(entry.resource))}
           onClick={() => setEditing({ entry })}
         />
         <Button
           variant="ghost"
           size="small"
           icon={Trash2}
-          label={t.deleteEntry(entry.resource)}
+          label={t.deleteEntry(displayResource(entry.resource))}
           onClick={() => deleteEntry(user.name, entry)}
         />
       </div>
@@ -180,7 +181,7 @@ function Policy({
       <Table
         label={t.policies}
         columns={[...entryColumns(), buttons]}
-        rows={entries.filter((entry) => matches(search, entry.resource))}
+        rows={entries.filter((entry) => matches(search, displayResource(entry.resource)))}
         rowKey={(entry) => `${entry.decision} ${entry.resource}`}
         defaultSort="resource"
         empty={

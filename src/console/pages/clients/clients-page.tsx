@@ -28,6 +28,12 @@ import { useView } from '../catalog/use-view.ts'
 import { t } from './strings.ts'
 
 const TOPICS_SHOWN_MAX = 3
+const PROTOCOLS: Readonly<Record<string, string>> = {
+  grpc: 'gRPC',
+  remoting: 'Remoting',
+  mqtt: 'MQTT',
+  amqp: 'AMQP',
+}
 
 /** `#/clients`. */
 export function ClientsPage(): JSX.Element {
@@ -58,8 +64,7 @@ export function ClientList(scope: {
   ]
   const protocols = [
     { value: '', label: t.allProtocols },
-    { value: 'grpc', label: 'gRPC' },
-    { value: 'remoting', label: 'Remoting' },
+    ...Object.entries(PROTOCOLS).map(([value, label]) => ({ value, label })),
   ]
   return (
     <>
@@ -69,13 +74,14 @@ export function ClientList(scope: {
         <Filter name="protocol" label={t.protocol} options={protocols} />
       </Toolbar>
       <Loaded query={query}>
-        {({ rows, total, gaps, unreachable }) => (
+        {({ rows, total, gaps, unreachable, omitted }) => (
           <>
             {unreachable.length > 0 && (
               <Notice tone="warn" title={shared.partial}>
                 {t.unreachable(unreachable.join(', '))}
               </Notice>
             )}
+            {omitted > 0 && <Notice>{t.omitted(formatNumber(omitted))}</Notice>}
             <GapNotices gaps={gaps} />
             <Card>
               <Table
@@ -143,7 +149,7 @@ function columns(): Column<ConnectedClient>[] {
       sort: true,
       render: (one) => (
         <>
-          {one.protocol === 'remoting' ? 'Remoting' : 'gRPC'}
+          {PROTOCOLS[one.protocol ?? 'grpc']}
           <Detail text={`${one.language} ${one.version}`} />
         </>
       ),
@@ -179,7 +185,7 @@ function columns(): Column<ConnectedClient>[] {
       align: 'right',
       render: (one) => (
         <span class="nowrap" title={t.connected(formatDuration(one.connectedMs))}>
-          {formatRelative(-one.silentMs, 0)}
+          {one.protocol === 'mqtt' || one.protocol === 'amqp' ? '–' : formatRelative(-one.silentMs, 0)}
         </span>
       ),
     },
@@ -198,15 +204,19 @@ function Topics({ client }: { readonly client: ConnectedClient }): JSX.Element {
   const all = [...client.topics.map((topic) => ({ topic, expression: '' })), ...client.subscriptions]
   return (
     <>
-      {all.slice(0, TOPICS_SHOWN_MAX).map(({ topic, expression }) => (
-        <div key={topic}>
+      {all.slice(0, TOPICS_SHOWN_MAX).map(({ topic, expression }, at) => (
+        <div key={at}>
           <span class="muted" aria-hidden="true">
             {client.kind === 'producer' ? '→ ' : '← '}
           </span>
-          <a href={href(['topics', topic])}>
-            <Text value={topic} />
-          </a>
-          {expression !== '' && expression !== '*' && (
+          {topic === '' ? (
+            <Text value={expression} mono />
+          ) : (
+            <a href={href(['topics', topic])}>
+              <Text value={topic} />
+            </a>
+          )}
+          {topic !== '' && expression !== '' && expression !== '*' && (
             <div class="muted">
               <Text value={expression} mono />
             </div>

@@ -23,6 +23,8 @@ export const t = strings({
     emptyHint:
       'A gRPC client appears when it opens its telemetry stream, and a Remoting client with its first heartbeat.',
     unreachable: (ids: string) => `Clients of members that did not answer are missing: ${ids}.`,
+    omitted: (count: string) =>
+      `${count} more MQTT or AMQP clients are not listed. Search for a client id or an address.`,
     connected: (span: string) => `Connected for ${span}`,
     more: (count: number) => `and ${count} more`,
     liteTopics: (count: string) => `Lite topics: ${count}`,
@@ -47,6 +49,7 @@ export const t = strings({
     empty: '没有已连接的客户端',
     emptyHint: 'gRPC 客户端在建立遥测流后显示，Remoting 客户端在首次心跳后显示。',
     unreachable: (ids) => `以下成员未响应，结果缺少其客户端：${ids}。`,
+    omitted: (count) => `另有 ${count} 个 MQTT 或 AMQP 客户端未列出。请按客户端 ID 或地址搜索。`,
     connected: (span) => `已连接 ${span}`,
     more: (count) => `另有 ${count} 个`,
     liteTopics: (count) => `轻量主题：${count}`,

@@ -1,5 +1,7 @@
-/** The connected producers and consumers of both protocols. */
+/** The connected producers and consumers of all protocols. */
 import { z } from 'zod'
+import { omittedCount } from '../../../admin/client-list.ts'
+import { displayName } from '../../../base/text/display-names.ts'
 import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { View } from '../../api.ts'
 import { choice, gapsOf, NAME, PAGING, pageOf, type SortKey } from './paging.ts'
@@ -10,7 +12,7 @@ const CLIENTS = z.object({
   group: NAME.default(''),
   topic: NAME.default(''),
   role: choice(['all', 'producer', 'consumer']),
-  protocol: choice(['all', 'grpc', 'remoting']),
+  protocol: choice(['all', 'grpc', 'remoting', 'mqtt', 'amqp']),
 })
 
 const KEYS: Record<z.output<typeof CLIENTS>['sort'], SortKey<ConnectedClient>> = {
@@ -29,16 +31,28 @@ export const clientsView = {
   request: CLIENTS,
   async run(rpc, request, signal) {
     const { group, topic, role, protocol } = request
-    const found = await rpc.call('dledger.v1.Clients/List', { group, topic }, signal)
+    const filters = { group, topic, ...(role !== 'all' && { role }), ...(protocol !== 'all' && { protocol }) }
+    const first = await rpc.call('dledger.v1.Clients/List', filters, signal)
+    // Only the broker can search the clients that it has omitted, and only by id and address.
+    const found =
+      first.omitted.length > 0 && request.search !== ''
+        ? await rpc.call('dledger.v1.Clients/List', { ...filters, contains: request.search }, signal)
+        : first
+    const clients = new Map(
+      [...first.clients, ...found.clients].map((one) => [
+        [one.clientId, one.kind, one.group, one.protocol === 'remoting' ? one.brokerGroup : one.address].join(
+          '\0',
+        ),
+        one,
+      ]),
+    )
     const search = request.search.toLowerCase()
-    const listed = found.clients.filter(
-      (client) =>
-        (role === 'all' || (client.kind === 'producer') === (role === 'producer')) &&
-        (protocol === 'all' || (client.protocol ?? 'grpc') === protocol) &&
-        textsOf(client).some((text) => text.toLowerCase().includes(search)),
+    const listed = (found === first ? first.clients : [...clients.values()]).filter((client) =>
+      textsOf(client).some((text) => text.toLowerCase().includes(search)),
     )
     return {
       ...pageOf(listed, request, KEYS[request.sort], KEYS.id),
+      omitted: omittedCount(found),
       unreachable: found.unreachable,
       gaps: gapsOf([found.coverage], found.warnings),
     }
@@ -49,11 +63,9 @@ function textsOf(client: ConnectedClient): readonly string[] {
   const { clientId, group, address, hostname, language, version, topics, subscriptions } = client
   return [
     clientId,
-    group,
     address,
     hostname,
     `${language} ${version}`,
-    ...topics,
-    ...subscriptions.map((one) => one.topic),
+    ...[group, ...topics, ...subscriptions.map((one) => one.topic)].map(displayName),
   ]
 }

@@ -107,13 +107,19 @@ async function consumerCounts(
 ): Promise<ReadonlyMap<string, number> | undefined> {
   const brokerGroups = asked.filter((name) => !missing.some(({ brokerGroup }) => brokerGroup === name))
   try {
-    const { clients } = await rpc.call('dledger.v1.Clients/List', { brokerGroups }, signal)
+    const { clients, omitted } = await rpc.call(
+      'dledger.v1.Clients/List',
+      { brokerGroups, role: 'grouped' },
+      signal,
+    )
     // A client can be connected to several members.
     const ids = new Map<string, Set<string>>()
     for (const { kind, group, clientId } of clients) {
       if (kind !== 'producer') ids.set(group, (ids.get(group) ?? new Set<string>()).add(clientId))
     }
-    return new Map(Array.from(ids, ([group, { size }]) => [group, size]))
+    const counts = new Map(Array.from(ids, ([group, { size }]) => [group, size]))
+    for (const { group, count } of omitted) counts.set(group, (counts.get(group) ?? 0) + count)
+    return counts
   } catch (error) {
     if (error instanceof BrokerError) return undefined
     throw error

@@ -1,0 +1,68 @@
+/** MQTT and AMQP clients in the list of all clients. */
+import { expect, onTestFinished, test } from 'vitest'
+import { visibleClients } from '../../src/admin/grpc/clients-service.ts'
+import { ClientAdmin, type ClientSource, EVERYBODY } from '../../src/admin/client-admin.ts'
+import { replicatedClient } from '../../src/admin/replicated-clients.ts'
+import { amqpClients } from '../../src/amqp/admin/clients.ts'
+import type { Permission } from '../../src/auth/permission.ts'
+import { grants } from '../../src/auth/policy.ts'
+import { nodeId } from '../../src/base/brand.ts'
+import { entryOf } from '../auth/support/world.ts'
+import { SimEndpoint } from '../support/sim-amqp-endpoint.ts'
+import { testCalls } from '../support/test-calls.ts'
+
+async function start(...more: ClientSource[]) {
+  const amqp = await SimEndpoint.start()
+  const { broker, clock, logger } = amqp.sim
+  onTestFinished(() => broker.close())
+  const ownId = nodeId(1)
+  const calls = testCalls({ clock, leader: () => ownId })
+  const sources = () => [...more, amqpClients(broker.machine, 'group')]
+  const admin = new ClientAdmin({ ownId, members: () => [ownId], broker, sources, calls, clock, logger })
+  const session = await amqp.session({ containerId: 'shop' })
+  for (const address of ['orders.in', 'payroll']) await session.receiver(address)
+  return { amqp, admin, list: (filters = {}) => amqp.sim.finish(admin.list({ ...EVERYBODY, ...filters })) }
+}
+
+test('a JMS consumer is a client of its group, and a browser is not', async () => {
+  const { amqp, admin, list } = await start()
+  await (await amqp.session()).receiver({ address: 'payroll', distributionMode: 'copy' })
+  const group = 'JMS_QUEUE_payroll'
+  expect((await list({ group })).clients).toMatchObject([{ clientId: 'shop', protocol: 'amqp' }])
+  expect(await amqp.sim.finish(admin.deleteGroup(group, true, async () => undefined))).toEqual([
+    expect.stringContaining('1 connected client (shop)'),
+  ])
+  await expect(amqp.sim.finish(admin.reconnect('shop'))).rejects.toThrow('uses AMQP')
+})
+
+test('neither the rows nor a filter reveal a destination that the caller may not list', async () => {
+  const { list } = await start()
+  const caller = {
+    may: (permission: Permission) => grants([entryOf('List Topic:orders*')], 'main', permission),
+  }
+  const shown = JSON.stringify(visibleClients(await list(), caller, EVERYBODY))
+  expect([shown.includes('orders'), shown.includes('payroll')]).toEqual([true, false])
+  const request = { ...EVERYBODY, topic: 'payroll' }
+  expect(visibleClients(await list(request), caller, request).clients).toEqual([])
+})
+
+test('100,000 devices fill one page, displace no other client, and can each be found', async () => {
+  const { list } = await start({
+    type: 'replicated',
+    protocol: 'mqtt',
+    has: () => false,
+    *list() {
+      for (let n = 0; n < 100_000; n++)
+        yield replicatedClient('mqtt', 'group/1', 'group', {
+          clientId: `car-${n}`,
+          address: '',
+          group: '',
+          subscriptions: [],
+          connectedMs: 0,
+        })
+    },
+  })
+  const { clients, omitted } = await list()
+  expect([clients.length, omitted]).toEqual([1_002, [{ group: '', count: 99_000 }]])
+  expect((await list({ clientId: 'car-99999' })).clients).toHaveLength(1)
+})

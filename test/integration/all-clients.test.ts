@@ -1,0 +1,43 @@
+/** The general commands with a JMS consumer and an MQTT device connected. */
+import { expect, onTestFinished, test } from 'vitest'
+import { TestCluster } from '../browser/support/cluster.ts'
+import { connectApplication, openConsumer, sendTexts } from '../support/amqp-application.ts'
+import { connectDevice } from '../support/mqtt-device.ts'
+
+test('the general commands show all clients, and take and show JMS names', async () => {
+  const cluster = await TestCluster.start({
+    groups: 1,
+    mqtt: true,
+    amqp: true,
+    config: { amqp: { autoCreateTopics: true } },
+  })
+  onTestFinished(() => cluster.close())
+  const cli = (...args: string[]): Promise<string> => cluster.joined.cli(0, ...args)
+  const device = await connectDevice(cluster.joined.member(0), 'car-3')
+  onTestFinished(() => void device.end(true))
+  await device.subscribeAsync('cars/3/#')
+  const shop = await connectApplication(cluster.joined.member(0), 'shop')
+  await openConsumer(shop, 'work', { address: 'orders.in' })
+  await sendTexts(shop, 'reports.out', 'a|2Eb', 'two')
+
+  const [clients, summary, group, json, messages] = await Promise.all([
+    cli('client', 'list'),
+    cli('amqp', 'summary'),
+    cli('group', 'describe', 'JMS_QUEUE_orders.in'),
+    cli('client', 'list', '--topic', 'orders.in', '--json'),
+    cli('message', 'browse', 'reports.out'),
+  ])
+  expect(clients).toMatch(
+    /^car-3 +consumer +- +cars\/3\/# .*\nshop +consumer +JMS_QUEUE_orders\.in +orders\.in /m,
+  )
+  expect(summary).toMatch(/^Backlog +2$/m)
+  expect(group).toMatch(/^[^|]*orders\.in[^|]*$/)
+  expect(JSON.parse(json).clients).toMatchObject([{ group: 'JMS_QUEUE_orders|2Ein' }])
+  expect(messages).toMatch(/reports\.out\[.* a\|2Eb$/m)
+
+  await cluster.call('dledger.v1.Access/CreateUser', { name: 'ann', secretKey: 'secret-of-ann' })
+  expect(await cli('acl', 'set', 'ann', 'Topic:orders.*', '-a', 'Sub')).toContain('Topic:orders.* (MQTT)')
+  expect(await cli('acl', 'check', 'ann', 'Topic:orders|2Ein', '-a', 'Sub')).toContain('is allowed')
+  await cli('acl', 'delete', 'ann', 'Topic:orders.*')
+  expect((await cluster.call('dledger.v1.Access/GetUser', { name: 'ann' })).entries).toEqual([])
+})
