@@ -22,7 +22,14 @@ import {
   useQuery,
   visible,
 } from '../../kit/index.ts'
-import { countColumn, isByBacklog, OrderSwitch, PagedTable, pageRequest, textColumn } from '../mqtt/parts.tsx'
+import {
+  countColumn,
+  isByBacklog,
+  OrderSwitch,
+  PagedTable,
+  pageRequest,
+  textColumn,
+} from '../home-lists/parts.tsx'
 import { t } from './strings.ts'
 
 export function QueueList(): JSX.Element {

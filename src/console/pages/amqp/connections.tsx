@@ -24,7 +24,7 @@ import {
   useQuery,
   visible,
 } from '../../kit/index.ts'
-import { countColumn, MemberSelect, PagedTable, pageRequest, textColumn } from '../mqtt/parts.tsx'
+import { countColumn, MemberSelect, PagedTable, pageRequest, textColumn } from '../home-lists/parts.tsx'
 import { t } from './strings.ts'
 
 export function ConnectionList({ members }: { readonly members: readonly AmqpMember[] }): JSX.Element {

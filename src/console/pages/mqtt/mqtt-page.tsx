@@ -20,7 +20,7 @@ import {
   Toolbar,
   useQuery,
 } from '../../kit/index.ts'
-import { countColumn, isByBacklog, OrderSwitch, PagedTable, pageRequest } from './parts.tsx'
+import { countColumn, isByBacklog, OrderSwitch, PagedTable, pageRequest } from '../home-lists/parts.tsx'
 import { RetainedList, RetainedPage } from './retained.tsx'
 import { SessionList, SessionPage } from './sessions.tsx'
 import { t } from './strings.ts'

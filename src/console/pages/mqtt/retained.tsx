@@ -28,7 +28,7 @@ import {
 } from '../../kit/index.ts'
 import { BodyViewer } from '../messages/body-viewer.tsx'
 import { t as messageText } from '../messages/strings.ts'
-import { PagedTable, pageRequest } from './parts.tsx'
+import { PagedTable, pageRequest } from '../home-lists/parts.tsx'
 import { t } from './strings.ts'
 
 export function RetainedList(): JSX.Element {

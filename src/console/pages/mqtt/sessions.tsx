@@ -28,7 +28,14 @@ import {
   useQuery,
   visible,
 } from '../../kit/index.ts'
-import { countColumn, isByBacklog, MemberSelect, OrderSwitch, PagedTable, pageRequest } from './parts.tsx'
+import {
+  countColumn,
+  isByBacklog,
+  MemberSelect,
+  OrderSwitch,
+  PagedTable,
+  pageRequest,
+} from '../home-lists/parts.tsx'
 import { t } from './strings.ts'
 
 export function SessionList({ members }: { readonly members: readonly MqttMember[] }): JSX.Element {
