@@ -17,7 +17,7 @@ import type { Core } from './core.ts'
 export type OpenFrontEnd = (core: Core) => FrontEnd
 
 export interface FrontEnd {
-  /** Its services on the client port. */
+  /** The front end's gRPC services on the client port. */
   readonly grpc?: GrpcServices
   /** Serves the connections to the client port that are not HTTP. At most one front end has it. */
   readonly clientPortProtocol?: OtherProtocol | undefined
@@ -25,7 +25,7 @@ export interface FrontEnd {
   readonly clients: ClientSource | null
   /** Checks the transactions of its producers, and passes the others to the front ends listed before it. */
   checkRelay?(others: CheckRelay): CheckRelay
-  /** Its share of the member's status and registration. */
+  /** The front end's part of the member's status and registration. */
   facts?(): FrontEndFacts
   metrics?(): readonly Family[]
 
@@ -40,7 +40,7 @@ export interface FrontEnd {
 
   // The life cycle, in order. After a failed start, `disconnect` and `close` run without some of the earlier steps.
 
-  /** Opens its own listeners, after the client port and before the broker starts. */
+  /** Opens the front end's own listeners, after the client port and before the broker starts. */
   listen?(tls: ServerTls): Promise<void>
   /** The broker has started. The member becomes ready after this step. */
   start?(): Promise<void> | void
@@ -50,7 +50,7 @@ export interface FrontEnd {
   drain?(member: StoppingMember, hurry: AbortSignal): Promise<void>
   /** Ends long polls, gives other requests `graceMs`, and closes its listeners. Leadership has been handed over. */
   disconnect?(graceMs: number): Promise<void> | void
-  /** Stops its remaining work. No client is connected, but the broker and the peer connections are still open. */
+  /** Stops the front end's remaining work. No client is connected, but the broker and the peer connections are still open. */
   close?(): Promise<void> | void
 }
 

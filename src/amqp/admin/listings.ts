@@ -21,7 +21,7 @@ export function keyOf(name: string, id: number): string {
   return `${name}\0${id}`
 }
 
-/** `undefined` if the row does not match. */
+/** The sort position of a row; `undefined` if the row does not match the request. */
 export function backlogPlace(
   row: AmqpQueue | AmqpSubscription,
   { contains, largestBacklogFirst }: ListAmqpBacklogsRequest,
@@ -34,7 +34,10 @@ export function backlogPlace(
   }
 }
 
-/** No entry names a temporary, and its address suffices to send to it, so listing it needs every topic. */
+/**
+ * No policy can name a temporary destination, and knowing its address suffices to send to it. Listing one therefore needs
+ * the permission for every topic.
+ */
 export function seesAddress(caller: Caller, address: string): boolean {
   return caller.may(
     isTemporaryAddress(address)

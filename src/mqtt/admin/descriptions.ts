@@ -90,7 +90,7 @@ export function* audiencesOf(filters: readonly Filter[]): Generator<Audience> {
   }
 }
 
-/** As clients write it. */
+/** The topic filter as clients write it, with the `$share/` prefix of a shared subscription. */
 export function audienceText({ filter, share }: Audience): string {
   return share === undefined ? filter.fields.text : `$share/${share.fields.name}/${filter.fields.text}`
 }
