@@ -49,7 +49,7 @@ import { createPlacedTopic } from './placed-topic.ts'
 
 /** The maximum number of dead letters that one call redrives. */
 export const REDRIVEN_MAX = 1_000
-/** A read waits this long for this member to hold what was acknowledged before it. */
+/** How long a linearizable read waits for this member to catch up. */
 export const READ_MS_MAX = 5_000
 
 export interface BrokerAdminOptions {
@@ -188,17 +188,17 @@ export class BrokerAdmin {
     return this.#calls.toLeader(REDRIVE, { group, to, until })
   }
 
-  /** Makes a topic with the defaults, on this member, which must lead; resolves when the members serve it. */
+  /** Creates a topic with the default settings, and resolves when the members serve it. This member must be the leader. */
   async createDefaultTopic(name: string): Promise<void> {
     await this.serving(await this.catalog.createTopic(name, 0, 0))
   }
 
-  /** How far a read must see that begins now, as the leader says (thesis 6.4). */
+  /** Asks the leader for the index that a linearizable read starting now must wait for (thesis 6.4). */
   readIndex(): Promise<LogIndex> {
     return this.#calls.toLeader(READ_INDEX, undefined)
   }
 
-  /** Resolves once this member holds all that was acknowledged before the call. */
+  /** Resolves once this member has applied everything that was acknowledged before the call. */
   async caughtUp(signal: AbortSignal): Promise<void> {
     await this.#options.broker.log.waitApplied(await this.readIndex(), signal)
   }
@@ -272,7 +272,7 @@ export class BrokerAdmin {
     return { serving: serving.sort((a, b) => a - b), unreachable: unreachable.sort((a, b) => a - b) }
   }
 
-  /** After an unknown outcome, `missing` means that the first attempt has succeeded. */
+  /** Runs a deletion on the leader. If a retry after an unknown outcome fails with `missing`, the first attempt has succeeded. */
   #delete(call: typeof DELETE_TOPIC, name: string, missing: ErrorCode): Promise<LogIndex> {
     const { machine } = this.#options.broker
     return this.#calls.toLeader(

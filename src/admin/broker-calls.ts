@@ -45,7 +45,7 @@ export const PLAN_REDRIVE = leaderCall(
   json(z.object({ group: z.string(), max: z.number() })),
   json<RedriveRequest['until']>(),
 )
-/** A plan may be carried out twice, and moves each message once. */
+/** Executes the result of `PLAN_REDRIVE`. Repeating the call moves no message twice. */
 export const REDRIVE = leaderCall('redrive', json<RedriveRequest>(), json<RedriveDeadLettersResponse>())
 
 /** Request: u64 index. The member replies once it has applied that entry. */

@@ -43,7 +43,7 @@ export class HomeAdmin<Calls extends ServiceCalls> {
   }
 }
 
-/** A member that has restarted has two holders until the older one has been ended. */
+/** Counts the connections by member. A restarted member has two holders until the older one is deleted, so their counts are added. */
 export function describeMembers<Holder extends { readonly fields: { readonly member: string } }>(
   holders: Iterable<Holder>,
   connectionsOf: (holder: Holder) => number,

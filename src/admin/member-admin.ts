@@ -59,7 +59,10 @@ export class MemberAdmin {
     await this.#options.calls.toLeader(ADD, member)
   }
 
-  /** Changes the addresses of a member; an empty one stays. Throws ILLEGAL_OPERATION if the leader is too old for that. */
+  /**
+   * Changes the addresses of a member; an empty address is left unchanged. Throws ILLEGAL_OPERATION if the leader is too old
+   * for that.
+   */
   async update(addresses: MemberAddresses): Promise<void> {
     try {
       await this.#options.calls.toLeader(UPDATE, addresses)

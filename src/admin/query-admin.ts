@@ -1,6 +1,6 @@
 /**
- * Message queries on any member: the leader says how far a read must see, and this member answers from its own
- * queues, index and log.
+ * Linearizable message queries on any member. The leader supplies the read index, and this member answers from its own queues,
+ * message index and log.
  */
 import type { LogIndex, LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
@@ -49,7 +49,7 @@ import { plainMessage } from '../broker/message/plain-message.ts'
 import { type Shown, storedMessage } from './message-details.ts'
 import { TextSearch } from './text-search.ts'
 
-/** A query waits so long for the leader, for this member and for its index; and so long a scan of the log takes. */
+/** The timeout for the waits of a query: for the leader, for `apply` and for the message index. */
 const WAIT_MS_MAX = 10_000
 const TRACE_MS_MAX = 5_000
 export const MESSAGES_DEFAULT = 32
@@ -59,10 +59,10 @@ export interface QueryAdminOptions {
   readonly waiting: WaitingMessages
   readonly view: MachineView
   readonly reader: MessageReader
-  /** How far a read must see that begins now, as the leader says. */
+  /** Asks the leader for the index that a linearizable read starting now must wait for. */
   readonly readIndex: () => Promise<LogIndex>
   readonly waitApplied: (index: LogIndex, signal: AbortSignal) => Promise<void>
-  /** The bodies of applied entries that start at or behind a position. */
+  /** The bodies of applied entries that start at or after a position. */
   readonly bodiesFrom: (position: LogPosition) => AsyncIterable<Uint8Array>
 }
 
@@ -123,7 +123,10 @@ export class QueryAdmin {
     })
   }
 
-  /** Runs a query once this member holds all that was acknowledged before it. Throws BUSY when too many run. */
+  /**
+   * Runs a query once this member has applied everything that was acknowledged before it. Throws BUSY if too many queries are
+   * running.
+   */
   async read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#admission.enter(0)
     try {
@@ -213,7 +216,10 @@ export class QueryAdmin {
     }
   }
 
-  /** A delayed or transactional message can be repeated long before it enters its queue, where the scan of a trace starts. */
+  /**
+   * Finds the deduplicated resends of a delayed or transactional message. They can long precede the entry that enqueued the
+   * message, where the main scan starts.
+   */
   async #traceRepeats(
     location: MessageLocation,
     header: StoredHeader,
@@ -246,7 +252,7 @@ export class QueryAdmin {
     if (messageId === '')
       throw new BrokerError('BAD_REQUEST', 'give a message id, or a topic, queue and offset')
     const all = await queries.byId(messageId, topic === '' ? null : topic, signal)
-    // A dead letter is the end of the way of its message; a topic that another is forwarded to has it later.
+    // The trace starts at the original. Dead letters, retries and forwarded copies have the same id, but are stored later.
     const byAge = all.toSorted((one, other) => one.storedAtMs - other.storedAtMs)
     const first = byAge.find((one) => !holdsOldMessages(one.topic)) ?? byAge[0]
     const found = first && (await queries.at(first.topic, first.queueId, first.offset))
@@ -259,7 +265,10 @@ export class QueryAdmin {
     throw new BrokerError('OFFSET_NOT_FOUND', text)
   }
 
-  /** Where in the log the message came into its queue. The bytes of one that came late may stand anywhere. */
+  /**
+   * The log position at which a message entered its queue. A late pointer does not record that position, so it is searched by
+   * time.
+   */
   async #positionOf({ queue, offset }: FoundMessage): Promise<LogPosition> {
     const { reader, view, bodiesFrom } = this.#options
     const { sinceSeconds = 0, position = 0 } = (await reader.entry(queue, offset)) ?? {}
@@ -305,7 +314,7 @@ function countOf(messagesMax: number): number {
   return messagesMax === 0 ? MESSAGES_DEFAULT : messagesMax
 }
 
-/** Bodies as long as they fit an answer; what has none says how long its body is. */
+/** Builds a response with as many bodies as fit. The remaining messages report only the length of their body. */
 async function answer(
   found: AsyncIterable<Shown> | Iterable<Shown>,
   withBody: boolean,

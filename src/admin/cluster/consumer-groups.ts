@@ -37,13 +37,13 @@ import { findTopic, onlyHolder } from './topics.ts'
 
 const ABSENT = ['GROUP_NOT_FOUND'] as const
 
-/** Also in a draining broker group, which still delivers. */
+/** Creates a consumer group in the selected broker groups, including draining ones, which still deliver messages. */
 export async function createGroup(cluster: GroupClients, request: CreateGroupRequest): Promise<object> {
   const { name } = request
   const targets = selectGroups(cluster, request.brokerGroups)
   const create = (group: string): Promise<object> =>
     cluster.on(group).admin('CreateGroup', { ...request, brokerGroups: [] })
-  // The broker groups that have it go first: if they refuse the settings, no other one gets them.
+  // The broker groups that have the consumer group go first: if they refuse the settings, no other one gets them.
   const found = await gather(
     targets,
     (group) => cluster.asMember(group).admin('DescribeGroup', { name }),
@@ -132,7 +132,7 @@ export async function describeGroup(
   }
 }
 
-/** In every broker group that holds the topic. A queue id or an offset needs a single one. */
+/** Resets offsets in every broker group that has the topic. A request with a queue id or an offset must resolve to one group. */
 export async function resetOffsets(
   cluster: GroupClients,
   request: ResetOffsetsRequest,
@@ -149,7 +149,7 @@ export async function resetOffsets(
   return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
 }
 
-/** One broker group after the other, by name, until `max` are moved. One that fails does not hold up the others. */
+/** Redrives in one broker group after the other, by name, until `max` messages are moved. A failing group does not stop the others. */
 export async function redriveDeadLetters(
   cluster: GroupClients,
   request: RedriveDeadLettersRequest,
@@ -169,7 +169,7 @@ export async function redriveDeadLetters(
   return redriveOutcome(results)
 }
 
-/** Each dead letter in its own broker group. */
+/** Redrives each selected dead letter in the broker group that stores it. */
 export async function redriveSelected(
   cluster: GroupClients,
   request: RedriveSelectedDeadLettersRequest,
@@ -208,12 +208,15 @@ function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
   }
 }
 
-/** The start is no setting to compare: a broker group that the consumer group meets later can start it earlier. */
+/**
+ * Warns if a consumer group's settings differ between broker groups. The start policy is ignored, because a broker group that
+ * the consumers reach later may legitimately have an earlier start.
+ */
 function groupDifferences(copies: Copies<GroupSummary>): string[] {
   return differences(`consumer group "${copies[0].value.name}"`, copies, groupSettingsIn)
 }
 
-/** The wire has no code of its own for this refusal, and released leaders send the same text. */
+/** Recognizes the refusal by its text, because it has no error code of its own. Older leaders send the same text. */
 function isWithoutDeadLetters({ code, message }: BrokerError): boolean {
   return code === 'BAD_REQUEST' && message.endsWith('has no dead letters')
 }

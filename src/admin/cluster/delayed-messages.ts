@@ -35,7 +35,10 @@ export async function countDelayedMessages(
   return { topics, truncated, coverage: coverageOf(answers) }
 }
 
-/** The page ends before the earliest position at which a group stopped, because that group can have more there. */
+/**
+ * Merges the groups' pages. The result ends before the earliest position at which a group stopped, because that group can have
+ * more there.
+ */
 export async function listDelayedMessages(
   cluster: GroupClients,
   request: ListDelayedMessagesRequest,

@@ -55,7 +55,7 @@ export function selectGroups({ directory }: GroupClients, named: readonly string
   return named.length === 0 ? all : all.filter((name) => named.includes(name))
 }
 
-/** The same for a new object, which by default does not go to a draining group. */
+/** As `selectGroups`, for creating an object: draining groups are left out unless they are named or no group is active. */
 export function selectActiveGroups(cluster: GroupClients, named: readonly string[]): string[] {
   const groups = selectGroups(cluster, named)
   const active = groups.filter((name) => cluster.directory.groups.get(name)?.state === 'active')
@@ -110,7 +110,7 @@ export async function changeGroups<Value>(
   return completed(await gather(groups, (group) => change(cluster.on(group)), absence))
 }
 
-/** The results of a read. Without an answer, it says "not found" only if every group did. */
+/** Requires at least one answer to a read. Otherwise it throws, with "not found" only if every group reported that. */
 export function answersOf<Value>(results: Results<Value>): Answers<Value> {
   const { parts, absent, failed } = results
   const [first, ...rest] = parts
@@ -120,7 +120,7 @@ export function answersOf<Value>(results: Results<Value>): Answers<Value> {
   throw commonRefusal(failed) ?? new BrokerError('INCOMPLETE', `${known}no answer from ${reasonsOf(failed)}`)
 }
 
-/** The results of a change. Throws INCOMPLETE, with outcome `none` only if no group can have applied it. */
+/** Requires that a change failed in no group. Throws INCOMPLETE, with outcome `none` only if no group can have applied it. */
 export function completed<Value>(results: Results<Value>): Answers<Value> {
   const { parts, failed } = results
   if (failed.length === 0) return answersOf(results)
@@ -147,7 +147,7 @@ export function joinResults<Value>(first: Results<Value>, second: Results<Value>
   }
 }
 
-/** What a read covers. */
+/** Lists the groups that answered a read and the groups that failed. */
 export function coverageOf(
   { parts, absent, failed }: Results<unknown>,
   warnings: readonly string[] = [],

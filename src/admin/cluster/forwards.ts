@@ -21,7 +21,10 @@ import type { GroupClients } from './group-client.ts'
 import { type Copies, copiesBy, minOf, sumOf } from './merge.ts'
 import { findTopic, latestPlacement } from './topics.ts'
 
-/** Refuses before any change if a part of the source has no destination, or if keys would land outside their owner. */
+/**
+ * Starts a forward in every group that has the source. Nothing changes if such a group lacks the destination, or if the two
+ * topics have different placements.
+ */
 export async function startForward(cluster: GroupClients, request: StartForwardRequest): Promise<object> {
   const { from, to, start } = request
   const groups = selectGroups(cluster, request.brokerGroups)

@@ -39,7 +39,7 @@ export interface GroupClient {
 export interface GroupClients {
   readonly ownGroup: string
   readonly directory: GroupDirectory
-  /** The client of a group, the own one included. */
+  /** The client for a broker group, which may be this member's own. */
   on(group: string): GroupClient
   /** DescribeTopic and DescribeGroup with this member's authority, to plan an operation. */
   asMember(group: string): GroupClient

@@ -4,7 +4,10 @@ import type { MembersCalls, TransferRequest, TransferResponse } from '../../rpc/
 import { selectGroups } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
 
-/** Acts on the named group, or on the own one. Member ids are per group, so several groups are a BAD_REQUEST. */
+/**
+ * Transfers the leadership of the named group, or else of this member's. Member ids are per group, so several groups are a
+ * BAD_REQUEST.
+ */
 export async function transferLeadership(
   cluster: GroupClients,
   { to, brokerGroups }: TransferRequest,

@@ -55,13 +55,13 @@ export async function queryMessages(
   return { ...NOTHING, messages: withinBytes(newest), coverage: coverageOf(answers) }
 }
 
-/** Merges by store time. `next` has the places of every group that has more; a group without a place has no more. */
+/** Merges the groups' pages by store time. `next` has the queue positions of the groups that have more messages. */
 export async function browseMessages(
   cluster: GroupClients,
   request: BrowseMessagesRequest,
 ): Promise<MessagesResponse> {
   const selected = selectGroups(cluster, request.brokerGroups)
-  // A place from before the group joined names no group.
+  // A position from before this group joined a cluster has no group name, and belongs to this group.
   const placesIn = (group: string): QueuePlace[] =>
     request.next.filter(({ brokerGroup = cluster.ownGroup }) => brokerGroup === group)
   const brokerGroups = selected.filter((group) => request.next.length === 0 || placesIn(group).length > 0)

@@ -73,7 +73,7 @@ export async function previewSettings(
   }
 }
 
-/** An unconfirmed change that would delete data in one group is made in none. */
+/** Changes settings in the selected groups. Without `acceptDataLoss`, a change that would delete data in any group is made in none. */
 export async function changeSettings(
   cluster: GroupClients,
   request: ChangeSettingsRequest,
@@ -88,7 +88,7 @@ export async function changeSettings(
   return mergeServing(cluster.ownGroup, parts)
 }
 
-/** A group that lacks a topic refuses the whole batch, which is right only if the batch names nothing else. */
+/** Refuses a batch that mixes a topic's settings with others, because a group without that topic would skip the whole batch. */
 function checkBatch(updates: readonly SettingUpdate[]): void {
   const changes = checkChanges(updates)
   const topic = changes.find(({ scope }) => scope === 'topic')

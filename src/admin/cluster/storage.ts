@@ -13,7 +13,7 @@ import { changeGroups, coverageOf, readGroups, selectGroups } from './fan-out.ts
 import type { GroupClient, GroupClients, ServiceCaller } from './group-client.ts'
 import { sumOf } from './merge.ts'
 
-/** A dry run needs every group too, because a count that lacks one would understate what is deleted. */
+/** Purges a topic in the selected groups. Even a dry run needs all of them to answer, or it would understate what is deleted. */
 export async function purgeTopic(
   cluster: GroupClients,
   request: PurgeTopicRequest,

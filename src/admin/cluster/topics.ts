@@ -42,7 +42,7 @@ import {
 } from './merge.ts'
 
 const ABSENT = ['TOPIC_NOT_FOUND'] as const
-/** As in the description of one group. */
+/** The same limit as in a single group's description of a topic. */
 const LITE_TOPICS_LISTED_MAX = 1_000
 
 export async function updateTopic(
@@ -93,7 +93,7 @@ export async function describeTopic(
   )
 }
 
-/** Where a topic is, whatever the caller may read. */
+/** Looks a topic up in the groups with this member's authority, regardless of the caller's permissions. */
 export function findTopic(
   cluster: GroupClients,
   name: string,

@@ -1,4 +1,4 @@
-/** Open transactions across broker groups. An id names its group; one that names none belongs to the own group. */
+/** Open transactions across broker groups. A transaction id without a group name belongs to this member's group. */
 import { BrokerError } from '../../base/errors.ts'
 import { groupOfHandle, withGroup, withoutGroup } from '../../base/cluster/group-handle.ts'
 import { LIST_DEFAULT, LIST_MAX } from '../../broker/transaction/transaction-admin.ts'
@@ -14,7 +14,7 @@ import { coverageOf, readGroups, selectGroups } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
 import { sumOf } from './merge.ts'
 
-/** By broker group, and the oldest first within each, so that one id is enough to continue a list. */
+/** Lists transactions by broker group and then by age, so that the last id is enough to continue the list. */
 export async function listTransactions(
   cluster: GroupClients,
   request: ListTransactionsRequest,

@@ -64,7 +64,7 @@ export async function changeUser<Name extends 'UpdateUser' | 'DeleteUser' | 'Set
   return { ...response, coverage: { ...response.coverage, warnings } }
 }
 
-/** A group that has none of the entries has nothing to revoke, as after an earlier, partial attempt. */
+/** Deletes policy entries in the selected groups. A group that has none of them, as after a partial attempt, counts as done. */
 export async function deletePolicy(
   cluster: GroupClients,
   request: DeletePolicyRequest,
@@ -75,7 +75,8 @@ export async function deletePolicy(
   const lacksEntry = ({ code }: BrokerError): boolean =>
     code === 'USER_NOT_FOUND' || code === 'ILLEGAL_OPERATION'
   const results = await gather(targets, (group) => remove(group, request.resources), lacksEntry)
-  // A group refuses the whole list if it lacks one entry. Once another group has accepted the list, the rest must go too.
+  // A group refuses the whole list if it lacks one entry. If another group accepted the list, the refusing groups delete the
+  // entries one by one.
   const isPiecewise = results.parts.length > 0 && request.resources.length > 1
   const refusing = isPiecewise ? results.absent.map(({ group }) => group) : []
   const failed = [...results.failed]
@@ -120,7 +121,7 @@ export async function listUsers(cluster: GroupClients, request: ListUsersRequest
   return { users: users.map(([first]) => first.value), coverage: coverageOf(answers, warnings) }
 }
 
-/** A page ends no later than the shortest page that continues, so that no user is skipped. */
+/** Merges the groups' pages of policies. The result ends where the first incomplete page ends, so that no user is skipped. */
 export async function listPolicies(cluster: GroupClients, request: ListPoliciesRequest): Promise<PolicyList> {
   const { user, after } = request
   const answers = await readGroups(

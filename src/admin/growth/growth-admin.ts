@@ -29,7 +29,7 @@ const PROBED_MEMBERS_MAX = 16
 
 export interface GrowthAdminOptions {
   readonly ownGroup: string
-  /** The steps on this member, for when it leads. */
+  /** The steps that this member runs while it is the leader. */
   readonly steps: GroupSteps
   readonly calls: Calls
   readonly clock: ClusterAccess['clock']

@@ -47,7 +47,7 @@ export function statusFor(status: MemberStatus, caller: Principal | undefined): 
   })
 }
 
-/** A rule's filter would come too late, because the verdict quotes names in its sentences. */
+/** The redaction for the caller's status. A response filter would run too late, because the verdict quotes names in its sentences. */
 function filterOf(access: AccessControl, context: CallContext): (status: MemberStatus) => MemberStatus {
   if (access.mode !== 'enforce') return (status) => status
   const caller = authenticateCall(access, context)

@@ -81,7 +81,7 @@ export class MemberMonitor {
   }
 }
 
-/** Every version that lacks the monitor serves this call. Versions that lack access control serve it in plaintext. */
+/** Asks an older member, which lacks the monitor's calls, for its status on the client port, in plaintext and without credentials. */
 async function describeAt(address: string): Promise<MemberStatus> {
   const done = new AbortController()
   const client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, signal: done.signal })

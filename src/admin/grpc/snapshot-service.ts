@@ -37,7 +37,10 @@ const BACKUP = {
   console: 'hidden',
 } as const
 
-/** A backup only reads storage, so all of it runs behind `boundary`. */
+/**
+ * The backup service. A backup only reads storage, so it runs behind the fail-stop `boundary`: a violated invariant stops the
+ * member.
+ */
 export function snapshotService(
   member: SavedMember,
   boundary: Boundary,
@@ -63,7 +66,7 @@ export function snapshotService(
         ...BACKUP,
         audit: () => 'backup',
         stream: exclusively(async (_request, write) => {
-          // A member that cannot catch up is saved as it is: it may be the last one.
+          // A member that cannot catch up is saved as it is: it may be the only survivor.
           if (group.hasLeader()) await group.caughtUp().catch(ignoreRefusal)
           await boundary.guard(saveRunning)(member, write)
         }),

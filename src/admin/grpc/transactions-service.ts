@@ -24,7 +24,8 @@ const BY_ID = {
 } as const
 
 export function transactionsService({ admin, broker }: Core): AdminService<TransactionsCalls> {
-  // The id contains the id of its topic, which is never reused, and the leader checks that the two belong together.
+  // The permission on a transaction's topic. A transaction id contains the topic id, which is never reused, and the leader
+  // checks that the two belong together.
   const onItsTopic = (transactionId: string, ...actions: Permission['actions']): Permission => {
     // The group that owns the transaction checks its topic, when it gets the id without the group's name.
     if (groupOfHandle(transactionId) !== undefined) return onSome('Topic', ...actions)

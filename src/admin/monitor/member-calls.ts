@@ -24,7 +24,7 @@ export interface MemberRef {
   readonly id: number
 }
 
-/** The calls are administrative, because a status contains names. */
+/** Defines a call of the monitor. It needs the administrative permission, because a status contains names of topics and groups. */
 export function monitorCall<Body, Reply>(
   name: string,
   id: number,
@@ -63,7 +63,10 @@ export class MemberCalls {
     )
   }
 
-  /** Ends within `ASK_MS_MAX`. `known` are the members that may relay. Rejects with the `BrokerError` of the direct call. */
+  /**
+   * Calls a member within `ASK_MS_MAX`, directly or relayed by one of the `known` members. Rejects with the `BrokerError` of
+   * the direct call.
+   */
   async call<Body, Reply>(
     target: MemberRef,
     known: readonly MemberRef[],

@@ -35,7 +35,7 @@ import { textRefusal } from './request-texts.ts'
 import { Resends } from './resends.ts'
 import { TemporaryAllowance, type TemporaryAllowanceOptions } from './temporary-allowance.ts'
 
-/** After this many postponements a link's take waits for its turn, so that its consumer cannot starve. */
+/** After this many postponements a link's take waits for its consumer group's lock, so that the link cannot starve. */
 const POSTPONED_TAKES_MAX = 3
 const NOTHING: Operation = { type: 'nothing' }
 const ENDED = refusedAs('ended', 'the connection has been ended')
@@ -61,9 +61,9 @@ interface Conversion {
 
 export class AmqpLeader {
   readonly #options: AmqpLeaderOptions
-  /** A repeat waits for its original, and so finds it applied. */
+  /** Serializes each member's batches, so that a repeated batch waits for the original and then finds it applied. */
   readonly #members = new KeyedLocks<string>()
-  /** A batch is planned against the outcome of every earlier grant of its consumer groups. */
+  /** Serializes the takes of each consumer group, so that a batch is planned against the outcome of all earlier grants. */
   readonly #groups = new KeyedLocks<number>()
   readonly #resends: Resends
   #memory = new PlannerMemory()
@@ -76,7 +76,7 @@ export class AmqpLeader {
     this.#allowance = new TemporaryAllowance(options)
   }
 
-  /** Other leaders will change what this one remembers. */
+  /** Discards the planner's memory, which the grants of another leader would make stale. */
   leadershipLost(): void {
     this.#memory = new PlannerMemory()
   }
@@ -95,7 +95,8 @@ export class AmqpLeader {
   async #submit(batch: Batch<Request>, signal: Signal): Promise<Applied<Reply>> {
     requireHomeLeader(this.#options)
     if (this.#isApplied(batch)) return this.#propose(batch, [])
-    // A follower can apply a message before the leader does. It learns of the message once, so its take must find it.
+    // A follower can apply a message before the leader does, and wakes its links only once. The leader catches up first, so
+    // that the follower's take finds the message.
     const { log } = this.#options
     if (batch.operations.some(({ type }) => type === 'take')) await log.waitApplied(log.commitIndex, signal)
     const destinations = new Destinations(this.#options, signal)
@@ -114,7 +115,7 @@ export class AmqpLeader {
     })
   }
 
-  /** Then `apply` ignores its operations. */
+  /** Whether the batch is a repeat of an applied one, whose operations `apply` would ignore. */
   #isApplied({ member, incarnation, sequence }: Batch<Request>): boolean {
     for (const { fields } of this.#options.view.amqp.holders.values())
       if (fields.member === member && fields.incarnation === incarnation) return sequence <= fields.sequence
@@ -126,7 +127,7 @@ export class AmqpLeader {
     { operations }: Batch<Request>,
     taking: readonly Link[],
   ): { groups: Set<number>; postponed: Set<Link> } {
-    // A temporary has only one reading connection, and so one member.
+    // A temporary needs no lock, because only one connection, and so one member, reads it.
     const links = taking.filter(({ fields }) => fields.groupId !== 0)
     const blocked = links.filter(({ fields }) => this.#groups.isHeld(fields.groupId))
     const mayPostpone =
@@ -160,7 +161,8 @@ export class AmqpLeader {
       // A large transaction and the messages before it could exceed an entry.
       if (bytes > 0 && size > ENTRY_BYTES_TARGET) break
       operations.push(operation)
-      // The drafts of the planner include choices that no grant makes.
+      // A failed take leaves choices in the planner's drafts that no grant will apply, so no further take can be planned on
+      // them.
       if (request.type === 'take' && operation.type === 'refused') break
       conversion.planner.follow(operation)
       const closed = operation.type === 'close' ? view.amqp.connections.get(operation.connection) : undefined
@@ -181,7 +183,7 @@ export class AmqpLeader {
         ? { user: request.user, clientId: '' }
         : connection && ownerOf(connection.fields)
     if (owner === undefined) return ENDED
-    // A client needs a lookup to delete a subscription.
+    // A lookup may use the reserve, because a client needs one to delete a subscription and so free memory.
     const usesReserve = request.type === 'open' || request.type === 'lookup'
     const bytesMax = this.#options.memory?.homeStateBytesMax ?? HOME_STATE_BYTES_MAX
     const capacity = bytesMax * (usesReserve ? 1 : 1 - CONNECT_RESERVE_SHARE)
@@ -194,7 +196,7 @@ export class AmqpLeader {
     return over && refusedAs('limit', shareText(MEMORY_LIMIT, over))
   }
 
-  /** `undefined` if the batch must end before the request. */
+  /** Converts one request to an operation; `undefined` if the batch must end before the request. */
   #convert(request: Request, conversion: Conversion): Operation | Promise<Operation | undefined> {
     const { type } = request
     const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
@@ -214,8 +216,8 @@ export class AmqpLeader {
   }
 
   /**
-   * Leaves out the resends whose messages were stored before a client's failover. The sends of a transaction
-   * always count, because an application repeats a transaction only if it wants them stored.
+   * Proposes a batch without the resends of messages that were stored before a client's failover. The sends of a transaction
+   * are never dropped, because an application repeats a transaction only if it wants them stored.
    */
   async #proposeNew(
     batch: Batch<Request>,
@@ -228,7 +230,8 @@ export class AmqpLeader {
       (sum, one) => sum + (one.type === 'commit' ? one.messages.length : 0),
       sends.length,
     )
-    // The member repeats the batch, which slows its senders to the rate that the deduplication window allows.
+    // A throttled batch fails and the member repeats it, which slows its senders to the rate that the deduplication window
+    // allows.
     const throttled = count > 0 ? memory?.admit(count) : undefined
     if (throttled instanceof BrokerError) throw throttled
     const keys = this.#resends.keysOf(sends, identities)
@@ -273,7 +276,10 @@ function isSendToTopic(operation: Operation): operation is Send<StoredTransfer> 
   return operation.type === 'send' && operation.message.topicId !== 0
 }
 
-/** The batch ends before the second copy of a message, because `apply` may still refuse the first. */
+/**
+ * Replaces resends with no-ops. If one batch has a message twice, it ends before the second copy, because `apply` may still
+ * refuse the first.
+ */
 function withoutDuplicates(operations: readonly Operation[], novelties: readonly Novelty[]): Operation[] {
   const kept: Operation[] = []
   let next = 0

@@ -1,7 +1,7 @@
 /**
  * Converts the takes of a batch into grants. They are planned against the applied state, so the planner follows what the
- * earlier requests of the batch will change: it ends the batch before a take that could overtake returned messages, and
- * claims exhaustion only where those requests cannot add work.
+ * earlier requests of the batch will change: it ends the batch before a take that could overtake returned messages, and sets
+ * `isExhausted` only if those requests cannot make more messages available.
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { TURN_UNITS } from '../../base/scheduler.ts'
@@ -28,21 +28,24 @@ import { groupOf, TakePlan } from './take-plan.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import { type Allowance, selectorAllowances } from './selector-allowance.ts'
 
-/** It bounds the time for which one batch is planned and applied. */
+/** These limits bound the time that it takes to plan and apply one batch. */
 const EXAMINED_PER_BATCH_MAX = 4 * SCAN_MAX
 const SELECTOR_UNITS_PER_BATCH_MAX = 4 * TURN_UNITS
-/** After this many empty takes that their batches kept from being exact, a link's next take starts a batch. */
+/**
+ * A take is *inexact* if earlier operations of its batch may make messages available that the planner cannot see yet. After
+ * this many inexact takes without a message, the link's next take must be the first request of a batch.
+ */
 const INEXACT_TAKES_MAX = 2
 
 interface LinkMemory {
-  /** By queue. */
+  /** How far the link's selector has examined each queue, by queue number. */
   readonly places: Map<number, SelectorPlace>
   inexactTakes: number
-  /** Since its last take that was planned. */
+  /** How many of the link's takes in a row were postponed. */
   postponedTakes: number
 }
 
-/** What one term's leader remembers between batches. It ends with the links, groups and temporaries. */
+/** The planner's state between batches, for one term. The maps are weak, so an entry disappears with its link, group or temporary. */
 export class PlannerMemory {
   /** The rotation of `QueueOrder`, by link and by the row of the group or the temporary. */
   readonly rotations = new WeakMap<object, number>()
@@ -57,7 +60,7 @@ export class PlannerMemory {
     }))
   }
 
-  /** `owner` is the row of the group or the temporary. */
+  /** The notes on the claims in one queue, by offset. `owner` is the row of the consumer group or the temporary. */
   notesOf(owner: object, queue: number): Map<number, ClaimNote> {
     const byQueue = getOrAdd(this.#notes, owner, () => new Map<number, Map<number, ClaimNote>>())
     return getOrAdd(byQueue, queue, () => new Map<number, ClaimNote>())
@@ -73,19 +76,19 @@ export interface GrantPlannerOptions {
   readonly now: () => number
 }
 
-/** Plans for one batch. Rule: until that is applied, no other batch is planned for the groups of the takes that it plans. */
+/** Plans the takes of one batch. Rule: until the batch is applied, no other batch is planned for the same consumer groups. */
 export class GrantPlanner {
   readonly #options: GrantPlannerOptions
   readonly #memory: PlannerMemory
   readonly #postponed: ReadonlySet<Link>
-  /** By the row of the group or the temporary. */
+  /** The drafts of the queues, by the row of their consumer group or temporary. */
   readonly #drafts = new Map<object, readonly QueueDraft[]>()
   readonly #shares = new Map<object, Map<string, number>>()
   readonly #granted = new Map<Connection, number>()
   readonly #allowances: ReadonlyMap<Link, Allowance>
   #examined = 0
   #selectorUnits = 0
-  // The effects of the earlier operations.
+  // This field and the following ones summarize the batch's earlier operations (see `follow`).
   #isFirst = true
   readonly #feedsSentTo = new Set<number>()
   readonly #groupsReturnedTo = new Set<number>()
@@ -105,7 +108,7 @@ export class GrantPlanner {
     this.#allowances = selectorAllowances(taking, (link) => memory.of(link).postponedTakes)
   }
 
-  /** Call it for each operation of the batch, in order. */
+  /** Records how an operation affects later takes. The caller passes every operation of the batch, in order. */
   follow(operation: Operation): void {
     this.#isFirst = false
     if (operation.type === 'send') this.#sent(operation.message)
@@ -117,11 +120,14 @@ export class GrantPlanner {
     if (connection !== undefined && this.#claimCount(connection) > 0) this.#releasesConnection = true
   }
 
-  /** `undefined` if the batch must end before this take, which is never its first request. */
+  /**
+   * Plans the grant for a take. Returns `undefined` if the take must wait for the next batch, which never happens to a first
+   * request.
+   */
   async plan({ connection, link: id, countMax }: Take): Promise<Grant | undefined> {
     const link = this.#options.view.amqp.links.get(id)
     const empty: Grant = { type: 'grant', connection, link: id, parts: [], isExhausted: true }
-    // `apply` refuses it.
+    // An invalid link gets an empty grant, which `apply` refuses.
     if (link?.connection.id !== connection || !link.isClaiming) return empty
     const memory = this.#memory.of(link)
     if (this.#postponed.has(link) || (this.#allowances.get(link)?.units ?? 1) <= 0) {
@@ -212,7 +218,10 @@ export class GrantPlanner {
     )
   }
 
-  /** There are none while the group is paused or the topic is closed for receiving, so its links wait. */
+  /**
+   * The drafts of the queues that a link reads; empty while the group is paused or the topic is not readable, so that the link
+   * waits.
+   */
   #draftsOf(link: Link): readonly QueueDraft[] {
     const { view, reader } = this.#options
     const owner = this.#ownerOf(link)
@@ -226,7 +235,10 @@ export class GrantPlanner {
     })
   }
 
-  /** Links with the same selector get equal parts of a backlog, so that the first one does not prefetch all of it. */
+  /**
+   * The most messages that one take may get. Links with the same selector share a backlog equally, so that the first does not
+   * prefetch all of it.
+   */
   #shareOf(link: Link): number {
     const owner = this.#ownerOf(link)
     const shares = getOrAdd(this.#shares, owner, () => {

@@ -7,7 +7,7 @@ import { senderOf } from '../message/amqp-part.ts'
 
 const selectors = new WeakMap<Link, Selector>()
 
-/** Rule: the leader has parsed the selector before it proposed the link. */
+/** The link's selection. Parsing cannot fail here, because the leader checked the selector before it proposed the link. */
 export function selectionOf(matcher: Matcher, link: Link): Selection {
   const { selector: text, noLocal, mode } = link.fields.source
   const skipsOwn = noLocal && (mode === 'topic' || mode === 'subscription')

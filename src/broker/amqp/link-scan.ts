@@ -37,7 +37,10 @@ interface Remainder {
   readonly end: number
 }
 
-/** A selector's page ends when the scheduler's budget is spent. The link continues from the cursor of the page. */
+/**
+ * Reads one page. With a selector, the page also ends when the scheduler's budget is spent, and the link continues from its
+ * cursor.
+ */
 export async function scanLink(options: LinkScanOptions, request: ScanRequest): Promise<ScanPage> {
   const { scheduler } = options.matcher
   const link = options.view.amqp.links.get(request.link)
@@ -114,7 +117,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   }
 }
 
-/** A queue that the cursor does not name was added later, and is read from its start. */
+/** The unread part of each queue, in reading order. A queue that is missing from the cursor is read from its start. */
 function remaindersOf(view: MachineView, link: Link, cursor: ReadonlyMap<number, number>): Remainder[] {
   const topic = view.topicById(link.fields.topicId)
   if (link.fields.source.mode === 'browser') {

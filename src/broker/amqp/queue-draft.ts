@@ -7,15 +7,15 @@ import type { MessageReader } from '../queue/message-reader.ts'
 
 /** What the log does not record about a claim. */
 export interface ClaimNote {
-  /** That of its message group; 0 without one. */
+  /** The hash of the message's message group; 0 without one. */
   readonly orderHash: number
-  /** The link that it was granted to; 0 if this leader does not know. */
+  /** The link to which the claim was granted; 0 if this leader does not know. */
   link: number
 }
 
 export interface DraftClaim {
   readonly offset: number
-  /** Its holder, or 0. */
+  /** The id of the connection that holds the claim, or 0. */
   connection: number
   isVisible: boolean
 }
@@ -26,12 +26,15 @@ export class QueueDraft {
   /** How many more claims fit. */
   room: number
   hasVisible: boolean
-  /** A grant delivers visible claims, which `apply` may still skip. */
+  /** Whether a planned grant redelivers visible claims. `apply` may still skip that grant, and the claims then stay visible. */
   isRedelivering = false
   /** The offsets of the expired messages that the grants drop. */
   readonly expired: number[] = []
   readonly #reader: MessageReader
-  /** By offset. The map outlives the draft, and is used only once the queue has shown a message group. */
+  /**
+   * The notes on the claims, by offset. The map outlives the draft, and is filled only once a message in the queue has a
+   * message group.
+   */
   readonly #notes: Map<number, ClaimNote>
   #applied: DraftClaim[] | undefined
   readonly #added: DraftClaim[] = []
@@ -45,11 +48,12 @@ export class QueueDraft {
     this.hasVisible = position.hasVisible
     this.#notes = notes
     this.#reader = reader
-    // Copied at once, because a release during a disk read must not show only its later messages.
+    // The claims are copied before any await. Otherwise a release during a disk read could expose later messages without the
+    // earlier ones.
     if (position.hasVisible) this.claims()
   }
 
-  /** In ascending order. */
+  /** The applied and the planned claims, by ascending offset. */
   claims(): readonly DraftClaim[] {
     this.#applied ??= Array.from(this.position.claims(), ({ offset, connection, isVisible }) => ({
       offset,
@@ -59,7 +63,7 @@ export class QueueDraft {
     return this.#applied.concat(this.#added)
   }
 
-  /** Claims a new message for a connection, or with 0 leaves it visible. */
+  /** Plans a claim on a new message. With `connection` 0, the message stays visible for other links. */
   add(offset: number, orderHash: number, connection: number): DraftClaim {
     const claim = { offset, connection, isVisible: connection === 0 }
     this.#added.push(claim)
@@ -78,7 +82,10 @@ export class QueueDraft {
     return this.#notes.get(offset)?.link ?? 0
   }
 
-  /** The page of a message that retention has moved up may be gone, so the message itself is the last resort. */
+  /**
+   * The hash of a message's message group. It is read from the message itself if retention has moved the message and deleted
+   * its page.
+   */
   async orderHashOf(at: number): Promise<number> {
     const { queue } = this.position
     const offset = queueOffset(at)
@@ -98,7 +105,7 @@ export class QueueDraft {
     return this.#lanes.get(orderHash) ?? []
   }
 
-  /** Also drops the notes of consumed messages. */
+  /** Groups the claims by message group, and drops the notes of consumed messages. */
   async #findLanes(): Promise<Map<number, DraftClaim[]>> {
     const noted: [DraftClaim, ClaimNote][] = []
     for (const claim of this.claims()) {

@@ -1,11 +1,11 @@
-/** How far the selector of one link has examined a queue, so that it does not read the messages that it left again. */
+/** How far the selector of one link has examined a queue, so that the link does not reread the messages that did not match. */
 import { NEVER } from '../delivery/verdict.ts'
 import type { Position } from '../machine/amqp/positions.ts'
 
 export class SelectorPlace {
-  /** An offset reset brings back messages that the selector has not examined. */
+  /** The queue's count of offset resets. Another reset invalidates this record, because it brings back unexamined messages. */
   readonly resets: number
-  /** Rule: an unconsumed message before it does not match, unless it is in `#due`. */
+  /** The end of the examined offsets. Rule: an unconsumed message below `end` does not match, unless it is in `#due`. */
   end = 0
   /** By offset, the time from which a message must be examined again. */
   readonly #due = new Map<number, number>()
@@ -18,7 +18,10 @@ export class SelectorPlace {
     return offset < this.end && (this.#due.get(offset) ?? NEVER) > now
   }
 
-  /** `dueMs` is 0 for a message that may match, or else its expiry. Rule: every unconsumed one before it was noted. */
+  /**
+   * Records an examined message. `dueMs` is 0 if the message may match, and otherwise its expiry time. Rule: all unconsumed
+   * messages before `offset` have been noted.
+   */
   note(offset: number, dueMs: number): void {
     if (dueMs === NEVER) this.#due.delete(offset)
     else this.#due.set(offset, dueMs)

@@ -26,7 +26,7 @@ export interface TakePlanOptions {
   readonly allowance: Allowance | undefined
   readonly countMax: number
   readonly now: number
-  /** `undefined` unless the link leaves the messages that it does not match. */
+  /** The selector's progress in a queue; `undefined` unless the link leaves mismatching messages for other links. */
   readonly placeIn: (draft: QueueDraft) => SelectorPlace | undefined
 }
 
@@ -42,7 +42,7 @@ interface Visit {
   readonly draft: QueueDraft
   readonly place: SelectorPlace | undefined
   readonly part: Part
-  /** The order hashes of the message groups that were found to wait. */
+  /** The hashes of the message groups that are blocked for this link. */
   readonly blocked: Set<number>
 }
 
@@ -50,7 +50,7 @@ export class TakePlan {
   granted = 0
   /** The messages that were read or that the cursors passed. */
   examined = 0
-  /** A message waits for its message group, or for room among the claims. */
+  /** Whether a message was held back by its message group or by the limit on claims. */
   isBlocked = false
   /** A limit ended the search before it had seen every message. */
   isUnfinished = false
@@ -63,7 +63,10 @@ export class TakePlan {
     this.#options = options
   }
 
-  /** A part that changes nothing still makes `apply` check that the earlier grants of the batch have moved the cursor. */
+  /**
+   * The parts of the grant. An empty part is kept if earlier grants of the batch move its cursor, so that `apply` checks that
+   * they did.
+   */
   get parts(): GrantPart[] {
     const isNeeded = ({ draft, part }: Visit): boolean =>
       part.end > draft.position.cursor || part.again.length + part.expired.length > 0
@@ -108,7 +111,7 @@ export class TakePlan {
         part.again.push(offset)
       }
     }
-    // The room of the dropped claims is free only for the next take.
+    // Dropped claims free their room only when the grant is applied, so the link must take again.
     if (part.expired.length > 0 && draft.room <= 0) this.isUnfinished = true
   }
 
@@ -138,7 +141,10 @@ export class TakePlan {
     }
   }
 
-  /** Call it only before a message that remains to be examined. */
+  /**
+   * Whether the take has reached a limit. This sets `isUnfinished`, so it may be called only while a message remains to be
+   * examined.
+   */
   #reachesLimit(): boolean {
     this.isUnfinished ||=
       this.granted >= this.#options.countMax ||
@@ -161,7 +167,7 @@ export class TakePlan {
       this.isBlocked = true
       return 'leave'
     }
-    // The whole batch waits here, so the wait is not behind the other scans of the link's user.
+    // The whole batch waits here, so the wait uses the `CONNECTIONS` queue and not the user's, which may hold long scans.
     if (allowance !== undefined && matcher.scheduler.isSpent) await matcher.scheduler.wait(CONNECTIONS)
     const { queue } = draft.position
     const pointer = reader.cachedPointer(queue, queueOffset(offset))
@@ -180,7 +186,10 @@ export class TakePlan {
     return 'deliver'
   }
 
-  /** Whether a claim keeps a message of its message group from this link: it waits before it, or another link has it. */
+  /**
+   * Whether a claim of the same message group blocks the message at `offset`: the claim is an earlier undelivered message, or
+   * another link holds it.
+   */
   #blocks(draft: QueueDraft, claim: DraftClaim, offset: number): boolean {
     if (claim.connection === 0) return claim.isVisible && claim.offset < offset
     const { link } = this.#options
@@ -198,7 +207,7 @@ export class TakePlan {
   }
 }
 
-/** As in a `Receipt`. */
+/** The id of a link's temporary or consumer group, as in `Receipt.group`. */
 export function groupOf({ fields }: Link): number {
   return fields.temporary || fields.groupId
 }

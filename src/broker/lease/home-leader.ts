@@ -9,7 +9,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 export interface MemoryAdmission {
   /** An error while the memory of a member is exhausted. */
   admit(messages: number): BrokerError | null
-  /** The share of the smallest memory limit that the state of MQTT may take, and that of AMQP as well. */
+  /** The memory budget of the MQTT state, derived from the smallest member's limit. The AMQP state has a budget of the same size. */
   readonly homeStateBytesMax: number
 }
 
@@ -28,7 +28,7 @@ export function requireHomeLeader({ view, log, directory }: HomeLeaderOptions): 
   if (!isHomeGroup(view)) throw new BrokerError('WRONG_BROKER_GROUP', 'this is not the home group')
 }
 
-/** Begins the ids of the messages of one batch. */
+/** The common prefix of the message ids that are generated for one batch. */
 export function batchIdPrefix(batch: { readonly incarnation: number; readonly sequence: number }): string {
   return hex(batch.incarnation, 12) + hex(batch.sequence, 14)
 }
