@@ -1,6 +1,6 @@
 /**
- * Lists and queries clients on whichever member they are connected to. The leader looks every
- * minute whether the members of a group subscribe to the same, and says so when they do not.
+ * Lists and queries clients on whichever member they are connected to. Every minute, the leader checks that the consumers of
+ * each group have the same subscriptions, and warns if they differ.
  */
 import { z } from 'zod'
 import { clientPage, type ReplicatedClients } from './replicated-clients.ts'
@@ -33,7 +33,7 @@ import { memberCall } from './admin-call.ts'
 import type { Broker } from '../broker/broker.ts'
 import { queueOf } from '../broker/catalog/topic-queues.ts'
 
-/** Another member gets this long: a little more than a client. */
+/** The timeout of a client command that another member relays. It slightly exceeds that member's timeout for the client. */
 const ASK_MS_MAX = 7_000
 const LIST_MS_MAX = 2_000
 const LOOK_EVERY_MS = 60_000
@@ -57,7 +57,7 @@ const RECEIVERS = memberCall(
   LIST_MS_MAX,
 )
 const LITE_TAKEN = memberCall('clients/liteTaken', json(takeovers), EMPTY_JSON, LIST_MS_MAX)
-// These throw CLIENT_NOT_FOUND if the client is connected to another member.
+// The following calls throw CLIENT_NOT_FOUND if the client is connected to another member.
 const STACK = memberCall('clients/stack', json(ofClient), json(z.object({ text: z.string() })), ASK_MS_MAX)
 const VERIFY = memberCall('clients/verify', json(shownMessage), json<VerifyMessageResponse>(), ASK_MS_MAX)
 const RECONNECT = memberCall('clients/reconnect', json(ofClient), EMPTY_JSON, ASK_MS_MAX)
@@ -125,12 +125,12 @@ export class ClientAdmin {
     this.#checks = repeat(options.clock, LOOK_EVERY_MS, () => this.#look())
   }
 
-  /** What is odd about the clients, as the leader saw it last; nothing on other members. */
+  /** The warnings from the leader's last check of subscriptions; empty on a follower. */
   get warnings(): readonly string[] {
     return this.#options.broker.log.leading ? this.#warnings : []
   }
 
-  /** Begins to look at subscriptions, every minute. */
+  /** Starts the periodic check of subscriptions. */
   start(): void {
     this.#checks.start()
   }
@@ -217,7 +217,10 @@ export class ClientAdmin {
     return warnings
   }
 
-  /** Consumers without a telemetry stream show only by their receives, on the leader. An older one does not say. */
+  /**
+   * The clients that receive from a group, including consumers without a telemetry stream. Only the leader knows them, and a
+   * leader of an older version does not report them.
+   */
   async #receivers(group: string): Promise<readonly string[]> {
     const { members, calls } = this.#options
     const answers = await Promise.allSettled(
@@ -226,7 +229,10 @@ export class ClientAdmin {
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))
   }
 
-  /** Tells clients, wherever their streams are, that they read lite topics no more. Who is not told asks in vain. */
+  /**
+   * Notifies clients on all members that another client has taken over their lite topics. A client that misses the notification
+   * keeps polling and gets no messages.
+   */
   liteTaken(taken: readonly LiteTaken[]): void {
     const { members, calls, logger } = this.#options
     const request = {
@@ -255,7 +261,7 @@ export class ClientAdmin {
     }
   }
 
-  /** Where a client's threads are. Throws CLIENT_NOT_FOUND and TIMEOUT. */
+  /** The thread dump of a client. Throws CLIENT_NOT_FOUND and TIMEOUT. */
   stack(clientId: string): Promise<{ readonly text: string }> {
     return this.#ask(STACK, { clientId })
   }
@@ -265,7 +271,7 @@ export class ClientAdmin {
     await this.#ask(RECONNECT, { clientId })
   }
 
-  /** Has a client try a message. Throws as `stack`, and ILLEGAL_OFFSET. */
+  /** Asks a client to consume a stored message as a test. Throws as `stack` does, and ILLEGAL_OFFSET. */
   async verify(request: VerifyMessageRequest): Promise<VerifyMessageResponse> {
     const { clientId, topic, queueId, offset } = request
     const stored = request.stored ?? (await messageAt(this.#options.broker, topic, queueId, offset))
@@ -318,7 +324,7 @@ export class ClientAdmin {
   }
 }
 
-/** The client may be with another member. A member that was asked may have been lost on the way. */
+/** Whether to try the next member after this error, because the asked member lacks the client or is unreachable. */
 function isElsewhere({ code }: BrokerError, isOwn: boolean): boolean {
   return code === 'CLIENT_NOT_FOUND' || (!isOwn && (code === 'CLOSED' || code === 'NO_LEADER'))
 }

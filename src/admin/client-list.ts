@@ -1,9 +1,9 @@
-/** The clients of a group of members as a person sees them, and what is odd about them. Pure. */
+/** Merges and filters the members' client lists, and derives warnings from them. Pure. */
 import type { ClientList, ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
 const LITE_TOPICS_TOLD_MAX = 100
 
-/** The client with the lite topics that it subscribes to, by the log. */
+/** Adds the lite topic subscriptions that the log records to a client. */
 export function withLiteTopics(client: ConnectedClient, names: readonly string[]): ConnectedClient {
   if (names.length === 0) return client
   return { ...client, liteTopics: names.slice(0, LITE_TOPICS_TOLD_MAX), liteTopicCount: names.length }
@@ -61,8 +61,8 @@ export function isListed(
 }
 
 /**
- * Groups whose members do not subscribe to the same, as sentences, in the order of their names. Messages come to any
- * member of a group: one that does not want them loses them for the others (RocketMQ: subscription consistency).
+ * A warning for each consumer group whose consumers have different subscriptions, sorted by group. A message that one consumer
+ * filters out is lost to the others (RocketMQ: subscription consistency).
  */
 export function subscriptionWarnings(clients: readonly ConnectedClient[]): string[] {
   const groups = new Map<string, Map<string, string[]>>()

@@ -51,6 +51,7 @@ import { TextSearch } from './text-search.ts'
 
 /** The timeout for the waits of a query: for the leader, for `apply` and for the message index. */
 const WAIT_MS_MAX = 10_000
+/** The timeout for the log scan of a trace. */
 const TRACE_MS_MAX = 5_000
 export const MESSAGES_DEFAULT = 32
 

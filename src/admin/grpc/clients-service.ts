@@ -9,7 +9,7 @@ import { clientStack, listClients, reconnectClient, verifyMessage } from '../clu
 import { readsTopic } from './visibility.ts'
 
 const CLIENTS = { filter: null, limits: {}, target: 'group', console: 'exposed' } as const
-/** A client id is chosen by its client and belongs to no user, so commands to a client need the cluster. */
+/** A client id is chosen by its client and belongs to no user, so commands to a client need a permission on the cluster. */
 const COMMAND = {
   ...CLIENTS,
   requires: () => [onCluster('Update')],
