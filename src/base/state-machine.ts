@@ -66,14 +66,7 @@ export interface MachinePart {
    * Applies one of the part's commands, whose body is `[start, end)` of an entry. `position` is the log position of the
    * entry's first byte.
    */
-  apply(
-    kind: number,
-    entry: DataView,
-    start: number,
-    end: number,
-    position: LogPosition,
-    now: Millis,
-  ): PartReply
+  apply(kind: number, entry: DataView, start: number, end: number, position: LogPosition): PartReply
   /** All changed rows were drained and can now be read from the table store. */
   drained(): void
   ownsTable(table: number): boolean

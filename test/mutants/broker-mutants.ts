@@ -21,7 +21,7 @@ export const BROKER_MUTANTS = [
     ],
     [
       'does not know a repeated claim',
-      'state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0',
+      'state.requests.find(command.request, REQUEST_KINDS.claim, state.timeWithLeader) >= 0',
       'state.now < 0',
     ],
   ]),

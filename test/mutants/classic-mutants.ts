@@ -122,8 +122,8 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/machine/classic/positions.ts', null, [
     [
       'applies a repeated classic commit',
-      'CLASSIC_KINDS.commitOffset, state.timeWithLeader) >= 0',
-      'CLASSIC_KINDS.requeue, state.timeWithLeader) >= 0',
+      'REQUEST_KINDS.commitOffset, state.timeWithLeader) >= 0',
+      'REQUEST_KINDS.requeue, state.timeWithLeader) >= 0',
     ],
     [
       'refuses a classic commit at the end of the queue',

@@ -4,6 +4,7 @@
  *
  * Pure.
  */
+import { assert } from '../assert.ts'
 import { BytesError, Reader, Writer } from '../bytes.ts'
 
 export interface Layout<Value> {
@@ -15,6 +16,21 @@ export interface Layout<Value> {
 export const NUMBER: Layout<number> = {
   write: (into, value) => into.varint(value),
   read: (from) => from.varint(),
+}
+
+export const U8: Layout<number> = { write: (into, value) => into.uint8(value), read: (from) => from.uint8() }
+export const U16: Layout<number> = {
+  write: (into, value) => into.uint16(value),
+  read: (from) => from.uint16(),
+}
+export const U32: Layout<number> = {
+  write: (into, value) => into.uint32(value),
+  read: (from) => from.uint32(),
+}
+/** A whole number below 2^53, in eight bytes. */
+export const U64: Layout<number> = {
+  write: (into, value) => into.uint64(value),
+  read: (from) => from.uint64(),
 }
 
 /** One byte, 0 or 1. */
@@ -40,8 +56,36 @@ export const BYTES: Layout<Uint8Array> = {
   read: (from) => from.take(from.varint()),
 }
 
-/** One byte, the index of the value. Rule: values are only appended. */
-export function choice<const Value>(values: readonly Value[]): Layout<Value> {
+/** A u32 length and the bytes. Reading returns a view. */
+export const BYTES32: Layout<Uint8Array> = {
+  write: (into, bytes) => into.bytes32(bytes),
+  read: (from) => from.bytes32(),
+}
+
+/** All remaining bytes. Reading returns a view. */
+export const REST: Layout<Uint8Array> = {
+  write: (into, bytes) => into.raw(bytes),
+  read: (from) => from.take(from.left),
+}
+
+/** Exactly `length` bytes. Reading returns a view. */
+export function fixedBytes(length: number): Layout<Uint8Array> {
+  return {
+    write: (into, bytes) => {
+      assert(bytes.byteLength === length, 'a field of fixed size has that size')
+      into.raw(bytes)
+    },
+    read: (from) => from.take(length),
+  }
+}
+
+/** A constant that takes no bytes. */
+export function implied<const Value>(value: Value): Layout<Value> {
+  return { write: () => undefined, read: () => value }
+}
+
+/** One byte, the index of the value; `undefined` marks an invalid index. Rule: values are only appended. */
+export function choice<const Value>(values: readonly (Value | undefined)[]): Layout<Value> {
   return {
     write: (into, value) => into.uint8(values.indexOf(value)),
     read: (from) => {
@@ -63,6 +107,21 @@ export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined
   }
 }
 
+/** A flag, and then the value, or `filler` in place of `null`. */
+export function nullable<Value>(layout: Layout<Value>, filler: NoInfer<Value>): Layout<Value | null> {
+  return {
+    write: (into, value) => {
+      FLAG.write(into, value !== null)
+      layout.write(into, value ?? filler)
+    },
+    read: (from) => {
+      const isSet = FLAG.read(from)
+      const value = layout.read(from)
+      return isSet ? value : null
+    },
+  }
+}
+
 /** A varint count and the items. Rule: an item has at least one byte. */
 export function list<Item>(item: Layout<Item>): {
   write(into: Writer, items: readonly Item[]): void
@@ -78,6 +137,51 @@ export function list<Item>(item: Layout<Item>): {
       for (let left = from.varint(); left > 0; left--) items.push(item.read(from))
       return items
     },
+  }
+}
+
+/** A u32 count and the items. Rule: an item has at least one byte. */
+export function list32<Item>(item: Layout<Item>): Layout<readonly Item[]> {
+  return {
+    write: (into, items) => {
+      into.uint32(items.length)
+      for (const one of items) item.write(into, one)
+    },
+    read: (from) => readItems(from, from.uint32(), item),
+  }
+}
+
+export function readItems<Item>(from: Reader, count: number, item: Layout<Item>): Item[] {
+  if (count > from.left) throw new BytesError('a list count exceeds the remaining bytes')
+  const items: Item[] = []
+  for (let left = count; left > 0; left--) items.push(item.read(from))
+  return items
+}
+
+/** Reading refuses an invalid value with the message `fault`. */
+export function checked<Value>(
+  layout: Layout<Value>,
+  isValid: (value: Value) => boolean,
+  fault: string,
+): Layout<Value> {
+  return {
+    write: (into, value) => layout.write(into, value),
+    read: (from) => {
+      const value = layout.read(from)
+      if (!isValid(value)) throw new BytesError(fault)
+      return value
+    },
+  }
+}
+
+/** The fields of `first` and then those of `second`, as one object. */
+export function merged<First, Second>(first: Layout<First>, second: Layout<Second>): Layout<First & Second> {
+  return {
+    write: (into, value) => {
+      first.write(into, value)
+      second.write(into, value)
+    },
+    read: (from) => ({ ...first.read(from), ...second.read(from) }),
   }
 }
 
@@ -118,8 +222,7 @@ type Variants<Value extends { readonly type: string }> = {
 export function union<Value extends { readonly type: string }>(variants: Variants<Value>): Layout<Value> {
   const layouts = new Map<string, Layout<Value>>()
   for (const [type, fields] of Object.entries<object>(variants)) {
-    const implied: Layout<string> = { write: () => undefined, read: () => type }
-    layouts.set(type, struct({ type: implied, ...fields } as Fields<Value>))
+    layouts.set(type, struct({ type: implied(type), ...fields } as Fields<Value>))
   }
   const variant = choice([...layouts.values()])
   return {

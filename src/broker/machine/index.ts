@@ -13,10 +13,9 @@ export {
   encodeEntry,
   isOfPart,
 } from './codec/entry-codec.ts'
-export { isMessageTraffic } from './codec/message-traffic.ts'
+export { freesSpace, isCopy, isMessageTraffic, levelOf } from './codec/command-traits.ts'
 export { sentCount } from './dedupe/send-command.ts'
 export { forwardedType } from './forward/forwards.ts'
-export { freesSpace, isCopy } from './retention/frees-space.ts'
 export {
   attributesOf,
   backoffFault,
@@ -33,7 +32,6 @@ export {
   CLASSIC_LEVEL,
   CLUSTER_LEVEL,
   ECOSYSTEM_LEVEL,
-  levelOf,
   LITE_LEVEL,
   NEWEST_LEVEL,
   OPERATIONS_LEVEL,

@@ -1,4 +1,4 @@
-/** The building blocks of commands: ids, keys, pointers and deliveries. */
+/** The building blocks of commands: ids, keys, times, pointers and deliveries. */
 import type { LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 
 /** The id of a topic, never reused after a deletion. */
@@ -10,9 +10,23 @@ export type QueueNumber = number
 
 /** 16 bytes that identify one request of one client call. A retry at a new leader carries the same key. */
 export type RequestKey = Uint8Array
+export const REQUEST_KEY_BYTES = 16
 
 /** An 8-byte hash of a client id, sufficient to identify the client's claims. */
 export type ClientHash = Uint8Array
+export const CLIENT_HASH_BYTES = 8
+
+/** The largest timestamp (the year 10889), so that a timestamp plus a duration is always a safe integer. */
+export const STAMP_MS_MAX = 2 ** 48
+
+/** The times in the header of an entry. */
+export interface EntryTimes {
+  readonly stampMs: Millis
+  /** The total log time without a leader, according to the current leader. */
+  readonly pausedMs: number
+  /** The total by which log time has been set back. Rule: `stampMs + setBackMs` never decreases along the log. */
+  readonly setBackMs: number
+}
 
 /** A pointer into the log. A queue holds one for each message (RocketMQ: consume queue unit). */
 export interface Pointer {

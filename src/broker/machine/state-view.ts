@@ -6,7 +6,6 @@ import {
   type Setting,
   type SettingScope,
 } from '../../base/attributes/settings.ts'
-import { COMMAND_KINDS } from './codec/command-encode.ts'
 import type { LogIndex, LogPosition, Millis, QueueOffset } from '../../base/brand.ts'
 import { RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../base/limits.ts'
 import { MESSAGE_TYPE_LITE } from './catalog/topics.ts'
@@ -32,6 +31,7 @@ import type {
 } from './commands.ts'
 import { mayBeStored } from './dedupe/duplicates.ts'
 import type { MessageKey } from './dedupe/message-key.ts'
+import { REQUEST_KINDS } from './dedupe/request-window.ts'
 import type { Original, SendSlot } from './dedupe/send-page.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
 import type { LatePage } from './queue/late-pages.ts'
@@ -436,7 +436,7 @@ export class StateView implements MachineView {
   isClaimKeyUsedUp(request: RequestKey): boolean {
     const { requests, timeWithLeader } = this.state
     return (
-      requests.find(request, COMMAND_KINDS.claim, timeWithLeader) >= 0 &&
+      requests.find(request, REQUEST_KINDS.claim, timeWithLeader) >= 0 &&
       this.claimsOfRequest(request).length === 0
     )
   }

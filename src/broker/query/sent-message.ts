@@ -2,9 +2,8 @@
 import type { LogPosition } from '../../base/brand.ts'
 import { viewOf } from '../../base/bytes.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
-import { CLASSIC_KINDS } from '../machine/classic/classic-codec.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
-import { COMMAND_HEADER_BYTES } from '../machine/codec/command-encode.ts'
+import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, timesOf } from '../machine/codec/entry-codec.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView } from '../machine/view.ts'
@@ -34,7 +33,7 @@ export function sentMessageAt(
   let end = commandEnd(entryView, start)
   while (end !== undefined && end <= wanted) [start, end] = [end, commandEnd(entryView, end)]
   const [kind = 0, version = 0] = body.subarray(start)
-  if (end === undefined || (kind !== CLASSIC_KINDS.sendToQueue && kind !== CLASSIC_KINDS.requeue))
+  if (end === undefined || (kind !== COMMAND_KINDS.sendToQueue && kind !== COMMAND_KINDS.requeue))
     return undefined
   const command = decodeCommand(kind, version, body.subarray(start + COMMAND_HEADER_BYTES, end))
   if (command.type === 'sendToQueue' && end - command.messages.length === wanted) {

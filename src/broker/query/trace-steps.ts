@@ -1,9 +1,9 @@
 /** Collects the steps in the log that concern one location of a message. */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Batch } from '../machine/amqp/operations.ts'
-import type { EntryTimes } from '../machine/codec/entry-codec.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
+import type { EntryTimes } from '../machine/primitives.ts'
 import type { Tracer, TraceStep } from '../machine/tracer.ts'
 import type { MessageLocation } from './message-location.ts'
 

@@ -18,11 +18,7 @@ import {
   localCopy,
   type PeerCopies,
 } from '../../broker/consume/cluster-start.ts'
-import {
-  catalogVersionOf,
-  readCreateGroup,
-  writeCreateGroup,
-} from '../../broker/machine/catalog/catalog-codec.ts'
+import { VERSIONED_GROUP } from '../../broker/machine/catalog/catalog-declarations.ts'
 import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
@@ -120,7 +116,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
 function encodeCopy({ definition, ageMs, readsTopic, isAutomatic = false }: ConsumerGroupCopy): Uint8Array {
   const flags = (readsTopic ? READS_TOPIC : 0) | (isAutomatic ? AUTOMATIC : 0)
   const writer = new Writer(128).uint8(flags).uint64(Math.ceil(ageMs))
-  writeCreateGroup(writer.uint8(catalogVersionOf(definition) ?? 1), definition)
+  VERSIONED_GROUP.write(writer, definition)
   return writer.done()
 }
 
@@ -128,7 +124,7 @@ function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
   const reader = new Reader(bytes)
   const flags = reader.uint8()
   const ageMs = reader.uint64()
-  const definition = readCreateGroup(reader.uint8(), reader)
+  const definition = VERSIONED_GROUP.read(reader)
   reader.end()
   return {
     definition,

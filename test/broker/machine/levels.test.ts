@@ -3,12 +3,12 @@ import { millis } from '../../../src/base/brand.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import type { KvWrite } from '../../../src/base/ports.ts'
 import { UnknownVersionError } from '../../../src/base/state-machine.ts'
-import {
-  COMMAND_KINDS,
-  encodeCommand,
-  isKnownVersion,
-} from '../../../src/broker/machine/codec/command-encode.ts'
-import { FIRST_LEVEL, levelOf, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { isKnownVersion } from '../../../src/broker/machine/codec/command-decode.ts'
+import { COMMAND_KINDS, encodeCommand } from '../../../src/broker/machine/codec/command-encode.ts'
+import { finishCommand, startCommand } from '../../../src/broker/machine/codec/command-header.ts'
+import { levelOf } from '../../../src/broker/machine/codec/command-traits.ts'
+import { encodeEntry } from '../../../src/broker/machine/codec/entry-codec.ts'
+import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { TABLE_META } from '../../../src/broker/machine/rows/tables.ts'
 import { LEDGER_KINDS } from '../../../src/broker/machine/ledger/command-codec.ts'
 import { Harness, load } from './support/harness.ts'
@@ -105,10 +105,9 @@ describe('levels of formats', () => {
 
   test('a level that this program does not know stops it before it applies anything of the entry', () => {
     const harness = new Harness()
-    const level = NEWEST_LEVEL + 1
-    expect(() => harness.apply([{ type: 'advance' }, { type: 'activate', level }])).toThrow(
-      UnknownVersionError,
-    )
+    const activate = finishCommand(startCommand(COMMAND_KINDS.activate, NEWEST_LEVEL + 1))
+    const { chunks } = encodeEntry(millis(1), [encodeCommand({ type: 'advance' }), activate])
+    expect(() => harness.applyData(Buffer.concat(chunks))).toThrow(UnknownVersionError)
     expect(harness.machine.appliedIndex).toBe(0)
   })
 

@@ -18,8 +18,11 @@ export interface CreateUser extends UserCommand {
 }
 
 export type SecretChange =
-  /** `retire` ends the previous secret; `expire` does so only if its grace period has ended in log time. */
-  | { readonly type: 'keep' | 'retire' | 'expire' }
+  | { readonly type: 'keep' }
+  /** Ends the previous secret. */
+  | { readonly type: 'retire' }
+  /** Ends the previous secret if its grace period has ended in log time. */
+  | { readonly type: 'expire' }
   /** The current secret becomes the previous one for `graceMs`: not at all for 0, until it is retired for `null`. */
   | { readonly type: 'rotate'; readonly secret: string; readonly graceMs: number | null }
 

@@ -13,8 +13,8 @@ import {
 import { selectorText } from '../../../base/access/access-text.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Refused, Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
-import { ACCESS_KINDS } from './access-codec.ts'
 import type {
   AccessCommand,
   CreateUser,
@@ -31,7 +31,7 @@ type Secrets = Pick<User, 'secret' | 'previousSecret'>
 
 /** A repeat of a request that succeeded replies `done` and does not undo later changes. */
 export function applyAccess(state: MachineState, command: AccessCommand): Reply {
-  const kind = ACCESS_KINDS[command.type]
+  const kind = REQUEST_KINDS[command.type]
   if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const fault = accessCommandFault(command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)

@@ -1,16 +1,14 @@
 /** The format level that each action and resource type needs. Below it, a command that names one is malformed. */
-import { ACTIONS, ALL_ACTIONS, type PolicyEntry, RESOURCE_TYPES } from '../../../base/access/access.ts'
+import type { Action, PolicyEntry, ResourceSelector } from '../../../base/access/access.ts'
+import { BytesError } from '../../../base/bytes.ts'
 import { ACCESS_LEVEL, MQTT_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
-import type { PolicyTerms } from './access-codec.ts'
 
-const FIRST_TYPES = RESOURCE_TYPES.slice(0, RESOURCE_TYPES.indexOf('Mqtt'))
-
-/** What every member of a group at this level can decode. */
-export function policyTermsAt(level: number): PolicyTerms {
-  return {
-    actions: level < OPERATIONS_LEVEL ? ALL_ACTIONS : ACTIONS,
-    types: level < MQTT_LEVEL ? FIRST_TYPES : RESOURCE_TYPES,
-  }
+/** Throws `BytesError` unless every member of a group at this level can decode the resource and the actions. */
+export function checkTermsAt(level: number, resource: ResourceSelector, actions: readonly Action[]): void {
+  if (level < MQTT_LEVEL && resource.type === 'Mqtt')
+    throw new BytesError('the resource type of a policy entry has an unknown value')
+  if (level < OPERATIONS_LEVEL && actions.includes('Backup'))
+    throw new BytesError('a policy entry has an unknown action')
 }
 
 /** The level that a user with these entries needs, and what needs it. */

@@ -7,9 +7,10 @@
 import type { User, UserDirectory } from '../../../base/access/access.ts'
 import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../../base/access/access-limits.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
+import { choice, FLAG } from '../../../base/encoding/layout.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_USER } from '../rows/tables.ts'
-import { BOOLEANS, readChoice, readEntries, USER_TYPES, writeEntries } from './access-codec.ts'
+import { POLICY_ENTRIES, USER_TYPES } from './access-codec.ts'
 
 /** The read-only view of the users. */
 export interface UserTable extends UserDirectory {
@@ -40,7 +41,7 @@ class UserRow extends Row {
     into.uint8(ROW_VERSION).uint8(USER_TYPES.indexOf(type)).uint8(Number(isEnabled))
     into.uint64(createdAtMs).uint64(updatedAtMs).text16(secret)
     into.text16(previousSecret?.secret ?? '').uint64(previousSecret?.expiresAtMs ?? 0)
-    writeEntries(into, entries)
+    POLICY_ENTRIES.write(into, entries)
   }
 }
 
@@ -119,10 +120,10 @@ export class Users implements UserTable {
     const name = keyReader.text16()
     keyReader.end()
     const reader = new Reader(value, 1)
-    const [type, isEnabled] = [readChoice(reader, USER_TYPES), readChoice(reader, BOOLEANS)]
+    const [type, isEnabled] = [choice(USER_TYPES).read(reader), FLAG.read(reader)]
     const [createdAtMs, updatedAtMs, secret] = [reader.uint64(), reader.uint64(), reader.text16()]
     const [previous, expiry] = [reader.text16(), reader.uint64()]
-    const entries = readEntries(reader)
+    const entries = POLICY_ENTRIES.read(reader)
     reader.end()
     const previousSecret =
       previous === '' ? undefined : { secret: previous, expiresAtMs: expiry === 0 ? undefined : expiry }

@@ -1,5 +1,4 @@
 /** The layouts of the commands 129 amqpBatch and 130 amqpMaintain, and of the requests and results of a batch. */
-import type { Reader, Writer } from '../../../base/bytes.ts'
 import {
   BYTES,
   choice,
@@ -13,7 +12,6 @@ import {
 } from '../../../base/encoding/layout.ts'
 import { BATCH_NUMBER_FIELDS } from '../lease/holders.ts'
 import {
-  type AmqpCommand,
   type Batch,
   type Cursor,
   type GrantPart,
@@ -30,8 +28,6 @@ import {
   type SubscriptionKey,
   type Transfer,
 } from './operations.ts'
-
-export const AMQP_KINDS = { amqpBatch: 129, amqpMaintain: 130 } as const
 
 export const TEMPORARY_KIND = choice(['queue', 'topic'])
 
@@ -111,7 +107,7 @@ const GRANT_PART = struct<GrantPart>({
   expired: list(NUMBER),
 })
 
-const BATCH = struct<Batch<Operation>>({
+export const BATCH = struct<Batch<Operation>>({
   ...BATCH_NUMBER_FIELDS,
   operations: list(
     union<Operation>({
@@ -123,25 +119,10 @@ const BATCH = struct<Batch<Operation>>({
   ),
 })
 
-const STEPS = list(
+export const STEPS = list(
   union<Step>({
     endHolder: { holder: NUMBER, connections: list(NUMBER) },
     disconnect: { connection: NUMBER },
     deleteSubscription: { subscription: NUMBER },
   }),
 )
-
-export function isAmqpCommand(command: { readonly type: string }): command is AmqpCommand {
-  return Object.hasOwn(AMQP_KINDS, command.type)
-}
-
-export function writeAmqp(into: Writer, command: AmqpCommand): void {
-  if (command.type === 'amqpBatch') BATCH.write(into, command)
-  else STEPS.write(into, command.steps)
-}
-
-/** Reads the body of a command; `undefined` for a kind of another family. Throws `BytesError`. */
-export function readAmqp(kind: number, body: Reader): AmqpCommand | undefined {
-  if (kind === AMQP_KINDS.amqpBatch) return { type: 'amqpBatch', ...BATCH.read(body) }
-  return kind === AMQP_KINDS.amqpMaintain ? { type: 'amqpMaintain', steps: STEPS.read(body) } : undefined
-}

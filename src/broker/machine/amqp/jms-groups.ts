@@ -2,7 +2,7 @@
 import { broken } from '../../../base/assert.ts'
 import { millis, queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
-import { isFencedByBulk } from '../bulk/bulk-operation.ts'
+import { isFencedByBulk } from '../bulk/bulk-step.ts'
 import { unmarkAutomatic } from '../catalog/automatic-groups.ts'
 import { contact, createGroup } from '../catalog/catalog-commands.ts'
 import { plainPolicy } from '../catalog/group-policy.ts'

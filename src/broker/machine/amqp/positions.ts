@@ -1,7 +1,7 @@
 /** Finds the positions from which a link claims, and builds their views. */
 import { CLAIMS_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { queueOffset } from '../../../base/brand.ts'
-import { isFencedByBulk } from '../bulk/bulk-operation.ts'
+import { isFencedByBulk } from '../bulk/bulk-step.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Link, Temporary, TemporaryClaim } from './amqp-rows.ts'

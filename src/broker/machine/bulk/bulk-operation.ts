@@ -8,16 +8,19 @@
  * One operation runs at a time. Meanwhile nothing is delivered within its scope, and the catalog changes that could
  * make the stored command fail wait for it, so a started operation always completes.
  */
-import { assert } from '../../../base/assert.ts'
 import type { LogIndex } from '../../../base/brand.ts'
-import type { BulkStep, InProgress } from './bulk-commands.ts'
-import { exceedsOneStep, removeItem } from './bulk-items.ts'
-import { type BulkCommand, BulkOperation, isBulkCommand } from './bulk-row.ts'
-import type { Command, GroupId, Reply, TopicId } from '../commands.ts'
+import { BytesError, Reader } from '../../../base/bytes.ts'
+import { decodeCommand, isKnownVersion } from '../codec/command-decode.ts'
+import { encodeCommand } from '../codec/command-encode.ts'
+import { COMMAND_HEADER_BYTES } from '../codec/command-header.ts'
+import { COMMANDS } from '../command-table.ts'
+import { exceedsOneStep } from './bulk-items.ts'
+import { type BulkCommand, BulkOperation } from './bulk-row.ts'
+import type { Command, Reply } from '../commands.ts'
 import { BULK_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
+import { covers, inProgress } from './bulk-step.ts'
 
-const DONE: Reply = { type: 'done' }
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 const FENCED = refused('BUSY', 'the topic or the group is being deleted or reset; try again')
 
@@ -25,7 +28,7 @@ const FENCED = refused('BUSY', 'the topic or the group is being deleted or reset
 export function interceptForBulk(state: MachineState, command: Command): Reply | undefined {
   if (state.bulk !== undefined) return fence(state, state.bulk, command)
   if (state.level < BULK_LEVEL || !isBulkCommand(command) || !exceedsOneStep(state, command)) return undefined
-  const operation = BulkOperation.of((state.appliedIndex + 1) as LogIndex, command)
+  const operation = operationOf((state.appliedIndex + 1) as LogIndex, bytesOf(command))
   state.bulk = operation
   // The row of the previous operation, under the same key, may still await its deletion.
   state.rows.expectKeysAgain()
@@ -33,28 +36,10 @@ export function interceptForBulk(state: MachineState, command: Command): Reply |
   return inProgress(operation, true)
 }
 
-/** Replies `done` once the operation is complete. `apply` applies the stored command. */
-export function bulkStep(state: MachineState, step: BulkStep, apply: (command: BulkCommand) => Reply): Reply {
-  const operation = state.bulk
-  if (operation?.index !== step.operation) return DONE
-  for (const item of step.items) removeItem(state, operation.command, item)
-  state.rows.requestDrain()
-  if (exceedsOneStep(state, operation.command)) return inProgress(operation, true)
-  state.bulk = undefined
-  state.rows.remove(operation)
-  const reply = apply(operation.command)
-  assert(reply.type !== 'refused', 'a bulk operation that has started completes', { reply })
-  return DONE
-}
-
-function inProgress({ index }: BulkOperation, isOwn: boolean): InProgress {
-  return { type: 'inProgress', operation: index, isOwn }
-}
-
 function fence(state: MachineState, operation: BulkOperation, command: Command): Reply | undefined {
   const own = operation.command
   if (isBulkCommand(command) || command.type === 'updateTopic' || command.type === 'updateGroup') {
-    return inProgress(operation, operation.isOf(command))
+    return inProgress(operation, isRetry(operation, command))
   }
   if (command.type === 'createTopic' || command.type === 'createGroup') {
     const deletion = command.type === 'createTopic' ? 'deleteTopic' : 'deleteGroup'
@@ -85,19 +70,37 @@ function fence(state: MachineState, operation: BulkOperation, command: Command):
   return undefined
 }
 
-/** Whether a running operation removes state of this group in this topic, so that nothing may be claimed there. */
-export function isFencedByBulk(state: MachineState, groupId: GroupId, topicId: TopicId): boolean {
-  return state.bulk !== undefined && covers(state, state.bulk.command, groupId, topicId)
+/** Reads the value of the row. Throws `BytesError`. */
+export function readBulkOperation(value: Uint8Array): BulkOperation {
+  const reader = new Reader(value, 1)
+  return operationOf(reader.uint64() as LogIndex, reader.take(reader.left))
 }
 
-/** Whether the operation removes state of this group in this topic. No group has the id 0. */
-function covers(state: MachineState, own: BulkCommand, groupId: GroupId, topicId: TopicId): boolean {
-  const { groups, topics } = state
-  if (own.type === 'resetOffsets') return own.groupId === groupId
-  if (own.type === 'deleteGroup') return groups.named(own.name)?.id === groupId
-  if (own.type === 'leaveTopic') {
-    return groups.named(own.group)?.id === groupId && topics.named(own.topic)?.id === topicId
-  }
-  const deleted = topics.named(own.name)?.id ?? 0
-  return deleted === topicId || groups.byId.get(groupId)?.retryTopics.get(deleted) === topicId
+/** Takes ownership of `bytes`, an encoded bulk command. Throws `BytesError` for any other bytes. */
+function operationOf(index: LogIndex, bytes: Uint8Array): BulkOperation {
+  const [kind = 0, version = 0] = bytes
+  const command =
+    isKnownVersion(kind, version) && decodeCommand(kind, version, bytes.subarray(COMMAND_HEADER_BYTES))
+  if (command === false || !isBulkCommand(command)) throw new BytesError('a bulk operation has no command')
+  return new BulkOperation(index, command, bytes)
+}
+
+function isBulkCommand(command: Command): command is BulkCommand {
+  return COMMANDS[command.type].isBulk
+}
+
+/** Whether `command` is a retry of the command that started the operation. */
+function isRetry({ command: own, bytes }: BulkOperation, command: Command): boolean {
+  if (command.type !== own.type) return false
+  // A retried reset may resolve to other offsets; its request key identifies it.
+  const [mine, other] =
+    own.type === 'resetOffsets' && command.type === 'resetOffsets'
+      ? [own.request, command.request]
+      : [bytes, bytesOf(command)]
+  return mine.byteLength === other.byteLength && mine.every((byte, at) => byte === other[at])
+}
+
+/** Copies the command, whose byte fields are views of a log entry. */
+function bytesOf(command: Command): Uint8Array {
+  return Uint8Array.from(encodeCommand(command).chunks[0] ?? [])
 }

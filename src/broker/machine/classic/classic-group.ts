@@ -6,17 +6,11 @@
  * u32 ids of popped topics. Each list is sorted by its first field.
  */
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
+import { FLAG, list32 } from '../../../base/encoding/layout.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import { Row } from '../rows/rows.ts'
 import { CLASSIC_POP_VERSION, ROW_VERSION, startKey, TABLE_CLASSIC_GROUP } from '../rows/tables.ts'
-import {
-  readBoolean,
-  readList,
-  readMember,
-  readSubscription,
-  writeMember,
-  writeSubscription,
-} from './classic-codec.ts'
+import { MEMBER, SUBSCRIPTIONS } from './classic-codec.ts'
 import type { ClassicMember, ClassicSubscription } from './classic-commands.ts'
 
 /** Limits of one group. `apply` enforces them, so a change needs a format level. */
@@ -62,13 +56,13 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     const key = new Reader(keyBytes, 2)
     const value = new Reader(valueBytes, 1)
     const row = new ClassicGroup(key.uint32())
-    row.isClassic = readBoolean(value)
-    row.members = readList(value, readMember)
-    row.subscriptions = readList(value, readSubscription)
-    readList(value, () => row.locks.set(value.uint32(), value.text16()))
+    row.isClassic = FLAG.read(value)
+    row.members = [...list32(MEMBER).read(value)]
+    row.subscriptions = [...SUBSCRIPTIONS.read(value)]
+    for (let left = value.uint32(); left > 0; left--) row.locks.set(value.uint32(), value.text16())
     if (valueBytes[0] === CLASSIC_POP_VERSION) {
-      readList(value, () => row.popModes.set(value.uint32(), value.uint32()))
-      readList(value, () => row.popped.add(value.uint32()))
+      for (let left = value.uint32(); left > 0; left--) row.popModes.set(value.uint32(), value.uint32())
+      for (let left = value.uint32(); left > 0; left--) row.popped.add(value.uint32())
     }
     key.end()
     value.end()
@@ -104,9 +98,8 @@ export class ClassicGroup extends Row implements ClassicGroupView {
     const hasPops = this.popModes.size + this.popped.size > 0
     into.uint8(hasPops ? CLASSIC_POP_VERSION : ROW_VERSION)
     into.uint8(Number(this.isClassic)).uint32(this.members.length)
-    for (const member of this.members) writeMember(into, member)
-    into.uint32(this.subscriptions.length)
-    for (const subscription of this.subscriptions) writeSubscription(into, subscription)
+    for (const member of this.members) MEMBER.write(into, member)
+    SUBSCRIPTIONS.write(into, this.subscriptions)
     into.uint32(this.locks.size)
     for (const [queue, clientId] of [...this.locks].sort(([one], [other]) => one - other)) {
       into.uint32(queue).text16(clientId)

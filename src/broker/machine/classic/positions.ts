@@ -11,9 +11,9 @@ import { endClaim, endConsumer } from '../consume/claim-ownership.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { commitPullOffset, forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { resetPlace } from '../consume/reset-offsets.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { PullOffsetView } from '../view.ts'
-import { CLASSIC_KINDS } from './classic-codec.ts'
 import type { CommitOffset, SetProtocol } from './classic-commands.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { changeClassicGroup } from './membership.ts'
@@ -101,11 +101,11 @@ export function commitOffset(state: MachineState, group: Group, command: CommitO
     state.rows.touch(stored)
     return DONE
   }
-  if (state.requests.find(request, CLASSIC_KINDS.commitOffset, state.timeWithLeader) >= 0) return DONE
+  if (state.requests.find(request, REQUEST_KINDS.commitOffset, state.timeWithLeader) >= 0) return DONE
   if (offset > queue.nextOffset) {
     return refused('ILLEGAL_OFFSET', `the queue ends at ${queue.nextOffset}, before ${offset}`)
   }
-  state.requests.rememberDone(request, CLASSIC_KINDS.commitOffset, state.timeWithLeader)
+  state.requests.rememberDone(request, REQUEST_KINDS.commitOffset, state.timeWithLeader)
   if (stored !== undefined && isStaleCommit(stored, offset, group.classic.hasClusteringMembers)) return DONE
   commitPullOffset(state, group, queue, offset)
   const consumer = group.consumers.get(queue.queue)

@@ -8,7 +8,7 @@ import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import type { TopicId } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_QUEUE_MAPPING } from '../rows/tables.ts'
-import { readQueueMapping, writeQueueMapping } from './classic-codec.ts'
+import { QUEUE_MAPPING } from './classic-codec.ts'
 import type { QueueMapping } from './classic-commands.ts'
 
 export class QueueMappingRow extends Row {
@@ -30,7 +30,7 @@ export class QueueMappingRow extends Row {
   }
 
   override writeValue(into: Writer): void {
-    writeQueueMapping(into.uint8(ROW_VERSION), this.mapping)
+    QUEUE_MAPPING.write(into.uint8(ROW_VERSION), this.mapping)
   }
 }
 
@@ -48,7 +48,7 @@ export function restoreQueueMapping(
   { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
 ): void {
   const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]
-  const [topic, mapping] = [topics.get(keyReader.uint32()), readQueueMapping(reader)]
+  const [topic, mapping] = [topics.get(keyReader.uint32()), QUEUE_MAPPING.read(reader)]
   keyReader.end()
   reader.end()
   if (topic?.queues.length !== mapping.logicalIds.length) {

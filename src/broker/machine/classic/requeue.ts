@@ -14,8 +14,9 @@ import type { Reply } from '../commands.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { storePullOffset } from '../consume/pull-offset-commands.ts'
 import { retryTopic } from '../consume/retry-topics.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
-import { CLASSIC_KINDS, REQUEUE_HEAD_BYTES } from './classic-codec.ts'
+import { REQUEUE_HEAD_BYTES } from './classic-codec.ts'
 import type { Requeue } from './classic-commands.ts'
 
 const TAG_HASH_AT = 16
@@ -60,8 +61,8 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
 function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): (() => void) | undefined {
   const { requests, timeWithLeader } = state
   if (source.kind === 'request') {
-    if (requests.find(source.request, CLASSIC_KINDS.requeue, timeWithLeader) >= 0) return undefined
-    return () => requests.rememberDone(source.request, CLASSIC_KINDS.requeue, timeWithLeader)
+    if (requests.find(source.request, REQUEST_KINDS.requeue, timeWithLeader) >= 0) return undefined
+    return () => requests.rememberDone(source.request, REQUEST_KINDS.requeue, timeWithLeader)
   }
   const isClassic = group.classic?.isClassic === true
   const consumer = group.consumers.get(source.queue)

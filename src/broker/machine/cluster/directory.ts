@@ -9,9 +9,10 @@ import {
   type KnownGroup,
 } from '../../../base/cluster/broker-groups.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'
+import { implied } from '../../../base/encoding/layout.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_BROKER_GROUP } from '../rows/tables.ts'
-import { readGroupRecord, writeGroupRecord } from './cluster-codec.ts'
+import { groupRecord } from './cluster-codec.ts'
 
 /** The read-only view of the directory. */
 export interface DirectoryView extends GroupDirectory {
@@ -37,7 +38,7 @@ class GroupRow extends Row {
   }
 
   override writeValue(into: Writer): void {
-    writeGroupRecord(into.uint8(ROW_VERSION), this)
+    groupRecord(implied(this.group.name)).write(into.uint8(ROW_VERSION), this)
   }
 }
 
@@ -71,7 +72,7 @@ export class Directory implements DirectoryView {
   /** Loads a row. Throws `BytesError`. */
   restore(key: Uint8Array, value: Uint8Array): void {
     const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]
-    const { group, isOwn } = readGroupRecord(reader, keyReader.text16())
+    const { group, isOwn } = groupRecord(implied(keyReader.text16())).read(reader)
     keyReader.end()
     reader.end()
     this.#tracker.restore(this.#place(group, isOwn), key, value)

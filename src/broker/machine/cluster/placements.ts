@@ -8,7 +8,7 @@ import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import type { TopicId } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_PLACEMENT } from '../rows/tables.ts'
-import { readPlacement, writePlacement } from './cluster-codec.ts'
+import { PLACEMENT } from './cluster-codec.ts'
 
 export class PlacementRow extends Row {
   readonly #topicId: TopicId
@@ -29,7 +29,7 @@ export class PlacementRow extends Row {
   }
 
   override writeValue(into: Writer): void {
-    writePlacement(into.uint8(ROW_VERSION), this.placement)
+    PLACEMENT.write(into.uint8(ROW_VERSION), this.placement)
   }
 }
 
@@ -59,7 +59,7 @@ export function restorePlacement(
   { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
 ): void {
   const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]
-  const [topic, placement] = [topics.get(keyReader.uint32()), readPlacement(reader)]
+  const [topic, placement] = [topics.get(keyReader.uint32()), PLACEMENT.read(reader)]
   keyReader.end()
   reader.end()
   if (topic === undefined) throw new BytesError('a placement has no topic')

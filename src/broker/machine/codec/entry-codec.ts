@@ -13,7 +13,7 @@
  *             1  u8   version of this kind
  *             2  u16  0
  *             4  u32  length of the body
- *             8       body, see `command-encode.ts`
+ *             8       body, see `command-table.ts`
  *   .       optional zero padding
  *
  * An empty entry belongs to Raft: it has no commands and no timestamp.
@@ -23,7 +23,9 @@ import type { Millis } from '../../../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../../../base/bytes.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { type MachinePart, UnknownVersionError } from '../../../base/state-machine.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand, isKnownKind, isKnownVersion } from './command-encode.ts'
+import { type EntryTimes, STAMP_MS_MAX } from '../primitives.ts'
+import { isKnownKind, isKnownVersion } from './command-decode.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand } from './command-header.ts'
 
 export const ENTRY_VERSION = 1
 export const ENTRY_HEADER_BYTES = 16
@@ -33,8 +35,6 @@ const ENTRY_PAUSES_HEADER_BYTES = 24
 /** An entry that records how far log time was set back. It is allowed from `SET_BACK_LEVEL` on. */
 const ENTRY_SET_BACK_VERSION = 3
 const ENTRY_SET_BACK_HEADER_BYTES = 32
-/** The largest timestamp (the year 10889), so that a timestamp plus a duration is always a safe integer. */
-export const STAMP_MS_MAX = 2 ** 48
 const UINT64_HIGH_MAX = 0x1f_ffff
 
 /** The data of an entry, to be written chunk after chunk. */
@@ -81,15 +81,6 @@ export function encodeEntry(
 /** Whether a command belongs to another machine in the same log, as those of ledgers do. */
 export function isOfPart({ chunks: [head] }: EncodedCommand): boolean {
   return !isKnownKind(head?.[0] ?? 0)
-}
-
-/** The times in the header of an entry. */
-export interface EntryTimes {
-  readonly stampMs: Millis
-  /** The total log time without a leader, according to the current leader. */
-  readonly pausedMs: number
-  /** The total by which log time has been set back. Rule: `stampMs + setBackMs` never decreases along the log. */
-  readonly setBackMs: number
 }
 
 /** The fields that precede the commands of an entry. */

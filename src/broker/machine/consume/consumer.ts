@@ -8,8 +8,8 @@
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../primitives.ts'
 import { ClaimHeap } from './claim-heap.ts'
-import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../codec/command-encode.ts'
 import type { GroupId, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { deliveryNumber } from './delivery-number.ts'

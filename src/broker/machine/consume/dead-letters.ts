@@ -1,6 +1,6 @@
 /** Moves exhausted messages, and those that a receiver gives up on, to their group's dead letter topic as pointers. */
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { DeadLetter, Pointer, Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { ForwardDead } from './consume-commands.ts'
 import type { Claim } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
@@ -43,7 +43,7 @@ export function deadLetter(state: MachineState, command: DeadLetter): Reply {
  */
 export function forwardDead(state: MachineState, command: ForwardDead): Reply {
   const { receipt, request } = command
-  const kind = COMMAND_KINDS.forwardDead
+  const kind = REQUEST_KINDS.forwardDead
   const repeat = state.requests.find(request, kind, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: [state.requests.doneAnswer(repeat)] }
   const group = state.groups.byId.get(receipt.groupId)

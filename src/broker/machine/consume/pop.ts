@@ -4,7 +4,6 @@
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, RENEW_TOTAL_MS_MAX } from '../../../base/limits.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type {
   Ack,
   ChangeInvisible,
@@ -18,6 +17,7 @@ import type {
   Renew,
   Reply,
 } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { ClaimRepeat, Expire } from './consume-commands.ts'
 import { type Claim, type ClaimBatch, type Consumer, UNCOUNTED_MAX } from './consumer.ts'
 import { deliveryNumber, resetsOf } from './delivery-number.ts'
@@ -44,7 +44,7 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
-  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0) {
+  if (state.requests.find(command.request, REQUEST_KINDS.claim, state.timeWithLeader) >= 0) {
     return { type: 'claimed', messages: heldUnder(state, command.request) }
   }
   const messages: ClaimedMessage[] = []
@@ -170,7 +170,7 @@ function moveCursor(state: MachineState, consumer: Consumer, end: QueueOffset): 
 
 /** Acknowledges deliveries. Each receipt has its own result. */
 export function ack(state: MachineState, command: Ack): Reply {
-  const repeat = state.requests.find(command.request, COMMAND_KINDS.ack, state.timeWithLeader)
+  const repeat = state.requests.find(command.request, REQUEST_KINDS.ack, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
   const valid: boolean[] = []
   for (const receipt of command.receipts) valid.push(ackOne(state, receipt, true))
@@ -205,7 +205,7 @@ function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boo
 
 /** Sets a new invisible time, counted from now. This turns off automatic renewal. */
 export function changeInvisible(state: MachineState, command: ChangeInvisible): Reply {
-  const repeat = state.requests.find(command.request, COMMAND_KINDS.changeInvisible, state.timeWithLeader)
+  const repeat = state.requests.find(command.request, REQUEST_KINDS.changeInvisible, state.timeWithLeader)
   if (repeat >= 0) {
     const { valid, deadline } = state.requests.changeAnswer(repeat)
     return { type: 'changed', valid, deadline }

@@ -1,7 +1,7 @@
 /** Stores and deletes client-managed offsets. */
 import type { QueueOffset } from '../../../base/brand.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { UpdateOffset } from './consume-commands.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -12,7 +12,7 @@ const DONE: Reply = { type: 'done' }
 
 /** A retried request does not overwrite the offset of a later request. */
 export function updateOffset(state: MachineState, command: UpdateOffset): Reply {
-  const kind = COMMAND_KINDS.updateOffset
+  const kind = REQUEST_KINDS.updateOffset
   if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)

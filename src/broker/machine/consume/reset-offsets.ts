@@ -3,8 +3,8 @@
  * because they carry the reset count (`delivery-number.ts`).
  */
 import type { QueueOffset } from '../../../base/brand.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { QueuePlace, ResetOffsets } from './consume-commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { Consumer } from './consumer.ts'
@@ -18,7 +18,7 @@ import { isRetryTopic } from '../catalog/topics.ts'
 
 /** Skips queues that are deleted or that the group does not read. A retry returns the current positions. */
 export function resetOffsets(state: MachineState, command: ResetOffsets): Reply {
-  const kind = COMMAND_KINDS.resetOffsets
+  const kind = REQUEST_KINDS.resetOffsets
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)
   const places = placesOf(state, group, command)
@@ -41,7 +41,7 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
 export function consumersToReset(state: MachineState, command: ResetOffsets): Consumer[] {
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined || (group.fifo && !areWhole(state, command))) return []
-  if (state.requests.find(command.request, COMMAND_KINDS.resetOffsets, state.timeWithLeader) >= 0) return []
+  if (state.requests.find(command.request, REQUEST_KINDS.resetOffsets, state.timeWithLeader) >= 0) return []
   return placesOf(state, group, command).flatMap(({ queue }) => group.consumers.get(queue.queue) ?? [])
 }
 

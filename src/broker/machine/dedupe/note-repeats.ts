@@ -1,5 +1,4 @@
 /** The command 131 noteRepeats, which records dropped repeats for traces. `apply` ignores it. */
-import { list, NUMBER, optional, struct } from '../../../base/encoding/layout.ts'
 
 /** The identity in the stored header of the message that was repeated. */
 export interface RepeatedIdentity {
@@ -12,7 +11,3 @@ export interface NoteRepeats {
   readonly type: 'noteRepeats'
   readonly originals: readonly RepeatedIdentity[]
 }
-
-export const REPEATED_IDENTITIES = list(
-  struct<RepeatedIdentity>({ identityA: optional(NUMBER), identityB: NUMBER }),
-)

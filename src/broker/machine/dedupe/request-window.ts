@@ -10,12 +10,32 @@
 import type { Millis } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
 import { REQUEST_WINDOW_MAX, REQUEST_WINDOW_MS } from '../../../base/limits.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { RowTracker } from '../rows/rows.ts'
 import { SlotIndex } from './slot-index.ts'
 import { SLOT_WORDS, SlotRing } from './slot-ring.ts'
 import { mixWords, SlotWindow } from './slot-window.ts'
 import { TABLE_REQUEST } from '../rows/tables.ts'
+
+/** The tags under which the rows of the window store requests. Each is the kind of the command that introduced it. */
+export const REQUEST_KINDS = {
+  claim: 7,
+  ack: 8,
+  changeInvisible: 9,
+  recall: 29,
+  updateOffset: 40,
+  forwardDead: 41,
+  resetOffsets: 42,
+  syncLite: 53,
+  createUser: 59,
+  updateUser: 60,
+  deleteUser: 61,
+  setPolicy: 62,
+  deletePolicy: 63,
+  requeue: 81,
+  commitOffset: 86,
+  changeSettings: 100,
+  setNameValue: 115,
+} as const
 
 const TWO_32 = 0x1_0000_0000
 const BITS_PER_SLOT = 64
@@ -49,7 +69,7 @@ export class RequestWindow extends SlotWindow {
   }
 
   rememberClaim(request: Uint8Array, now: Millis): void {
-    this.#push(request, COMMAND_KINDS.claim, 0, 0, 0, now)
+    this.#push(request, REQUEST_KINDS.claim, 0, 0, 0, now)
   }
 
   /** Records a command whose reply is only whether it was valid. */
@@ -64,15 +84,15 @@ export class RequestWindow extends SlotWindow {
 
   rememberChange(request: Uint8Array, valid: boolean, deadline: Millis, now: Millis): void {
     const high = Math.floor(deadline / TWO_32)
-    this.#push(request, COMMAND_KINDS.changeInvisible, valid ? 1 : 0, high, deadline >>> 0, now)
+    this.#push(request, REQUEST_KINDS.changeInvisible, valid ? 1 : 0, high, deadline >>> 0, now)
   }
 
   rememberRecall(request: Uint8Array, now: Millis): void {
-    this.#push(request, COMMAND_KINDS.recall, 1, 0, 0, now)
+    this.#push(request, REQUEST_KINDS.recall, 1, 0, 0, now)
   }
 
   rememberAck(request: Uint8Array, valid: readonly boolean[], now: Millis): void {
-    let kind: number = COMMAND_KINDS.ack
+    let kind: number = REQUEST_KINDS.ack
     let start = 0
     do {
       const count = start === 0 ? valid.length : 0

@@ -5,11 +5,11 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, PARKED_MAX } from '../../../base/limits.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { ClaimedMessage, ClaimInOrder, NextMessage, Reply } from '../commands.ts'
 import type { Claim, ClaimBatch, Consumer } from '../consume/consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { addClaim, hold, openBatch } from '../consume/claim-ownership.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { noteWork, park, unpark } from './lane-updates.ts'
 import { ORDER_LEVEL } from '../levels.ts'
@@ -36,7 +36,7 @@ export function claimInOrder(state: MachineState, command: ClaimInOrder): Reply 
   if (command.invisibleMs < 1 || command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
-  if (state.requests.find(command.request, COMMAND_KINDS.claim, state.timeWithLeader) >= 0) {
+  if (state.requests.find(command.request, REQUEST_KINDS.claim, state.timeWithLeader) >= 0) {
     return { type: 'claimed', messages: heldUnder(state, command.request) }
   }
   const turn: Turn = { state, group, laneSet, command, messages: [], batch: undefined }

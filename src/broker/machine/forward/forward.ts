@@ -2,7 +2,6 @@
 import { viewOf } from '../../../base/bytes.ts'
 import { FORWARDS_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
-import { messagesAt } from './forward-codec.ts'
 import type { Forward, StartForward, StopForward } from './forward-commands.ts'
 import { forwardFault, TopicForward } from './forwards.ts'
 import { queueOf } from '../queue/send.ts'
@@ -98,4 +97,9 @@ function end(state: MachineState, known: TopicForward): void {
   state.rows.expectKeysAgain()
   state.rows.remove(known)
   state.markCatalogChanged()
+}
+
+/** The offset of the first message in the body: after two topic ids, two counts and 20 bytes for each part. */
+function messagesAt({ parts }: Forward): number {
+  return 16 + 20 * parts.length
 }

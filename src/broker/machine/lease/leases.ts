@@ -2,7 +2,7 @@
  * Named deadlines on the `MachineState.timeWithLeader` clock, so a leader change does not restart them and an outage does not
  * consume them. A name is opaque here and refers to no other row; the feature that uses it defines what expiry means.
  *
- * Command 94 setLeases: u32 ttl ms, list of names. Lease row, under its name: u8 version, u64 expires at.
+ * Lease row, under its name: u8 version, u64 expires at.
  */
 import { assert } from '../../../base/assert.ts'
 import { Reader, type Writer } from '../../../base/bytes.ts'

@@ -18,10 +18,10 @@ import { assert } from '../../../base/assert.ts'
 import { setUint64, viewOf } from '../../../base/bytes.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../base/limits.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
-import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
+import { COMMAND_HEADER_BYTES, type EncodedCommand, FIRST_VERSION } from '../codec/command-header.ts'
 import type { LedgerId } from './commands.ts'
 
+export const APPEND_KIND = 64
 export const APPEND_HEADER_BYTES = 40
 /** The size of one entry's offset and size fields. */
 export const APPEND_PLACE_BYTES = 8
@@ -76,8 +76,8 @@ export function encodeAppendBody(
 export function encodeAppend(ledgerId: LedgerId, body: AppendBody): EncodedCommand {
   const header = smallBytes(COMMAND_HEADER_BYTES)
   const view = viewOf(header)
-  view.setUint8(0, LEDGER_KINDS.append)
-  view.setUint8(1, LEDGER_COMMAND_VERSION)
+  view.setUint8(0, APPEND_KIND)
+  view.setUint8(1, FIRST_VERSION)
   view.setUint32(4, body.size)
   const [head, ...raw] = body.chunks
   assert(head !== undefined && head.byteLength >= APPEND_HEADER_BYTES, 'an append has a head')

@@ -1,6 +1,4 @@
 /** Applies the commands that create, delete, trim and expire ledgers. */
-import { unreachable } from '../../../base/assert.ts'
-import type { Millis } from '../../../base/brand.ts'
 import {
   IDS_END,
   BULK_STEP_COST_MAX,
@@ -12,7 +10,7 @@ import { allowedNames, isName, LEDGER_NAME } from '../../../base/text/request-ru
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../levels.ts'
 import {
   type CreateLedger,
-  type LedgerCommand,
+  type DeleteLedger,
   ledgerRefused,
   type LedgerReply,
   type Retention,
@@ -23,30 +21,17 @@ import type { LedgerState } from './state.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
 
-/** Applies any decoded command. Appends and moves are applied elsewhere. */
-export function applyLedgerCommand(state: LedgerState, command: LedgerCommand, now: Millis): LedgerReply {
-  switch (command.type) {
-    case 'createLedger':
-      return createLedger(state, command, now)
-    case 'deleteLedger': {
-      const ledger = state.named(command.name)
-      if (ledger === undefined) return missing(command.name)
-      state.changed.add(ledger.id)
-      if (!ledger.remove()) return { part: 'ledger', type: 'trimmed', firstIndex: ledger.firstIndex }
-      state.delete(ledger)
-      return DONE
-    }
-    case 'trimLedger':
-      return trimLedger(state, command)
-    case 'expireLedgers':
-      return expireLedgers(state)
-    default:
-      return unreachable(command)
-  }
+export function deleteLedger(state: LedgerState, command: DeleteLedger): LedgerReply {
+  const ledger = state.named(command.name)
+  if (ledger === undefined) return missing(command.name)
+  state.changed.add(ledger.id)
+  if (!ledger.remove()) return { part: 'ledger', type: 'trimmed', firstIndex: ledger.firstIndex }
+  state.delete(ledger)
+  return DONE
 }
 
 /** Stops after a bounded number of pages; the sweeper proposes the command again while any ledger is due. */
-function expireLedgers(state: LedgerState): LedgerReply {
+export function expireLedgers(state: LedgerState): LedgerReply {
   const pagesBefore = state.accounting.count
   for (const ledger of [...state.byId.values()].sort((one, other) => one.id - other.id)) {
     if (state.level >= BULK_LEVEL && pagesBefore - state.accounting.count >= BULK_STEP_COST_MAX) break
@@ -58,7 +43,7 @@ function expireLedgers(state: LedgerState): LedgerReply {
 }
 
 /** Idempotent: succeeds if the ledger already exists with the same retention. */
-function createLedger(state: LedgerState, command: CreateLedger, now: Millis): LedgerReply {
+export function createLedger(state: LedgerState, command: CreateLedger): LedgerReply {
   const { name, retention } = command
   if (!isName(LEDGER_NAME, name)) {
     const allowed = allowedNames(LEDGER_NAME)
@@ -79,14 +64,14 @@ function createLedger(state: LedgerState, command: CreateLedger, now: Millis): L
   if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= IDS_END) {
     return ledgerRefused('LIMIT_REACHED', 'all ledger ids of this broker group are used up')
   }
-  const ledger = new Ledger(state.meta.nextId++, name, retention, now, state.accounting)
+  const ledger = new Ledger(state.meta.nextId++, name, retention, state.now, state.accounting)
   state.add(ledger)
   state.rows.touch(state.meta)
   state.rows.touch(ledger)
   return { part: 'ledger', type: 'created', ledgerId: ledger.id }
 }
 
-function trimLedger(state: LedgerState, command: TrimLedger): LedgerReply {
+export function trimLedger(state: LedgerState, command: TrimLedger): LedgerReply {
   const ledger = state.named(command.name)
   if (ledger === undefined) return missing(command.name)
   if (command.firstIndex > ledger.nextIndex) {

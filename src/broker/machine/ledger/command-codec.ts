@@ -1,91 +1,104 @@
-/**
- * The log format of ledger commands. Each follows the common command header (u8 kind, u8 version, u16 0, u32 body
- * length). Kinds from 64 upward belong to ledgers, and all are at version 1:
- *
- *  64 append         see `append-codec.ts`
- *  65 createLedger   name, u64 entries max, u64 bytes max, u64 age max in ms (0: none), u8 drop oldest
- *  66 deleteLedger   name
- *  67 trimLedger     name, u64 first index
- *  68 expireLedgers  nothing
- *  69 moveEntries    see `move-codec.ts`
- */
-import { unreachable } from '../../../base/assert.ts'
-import { BytesError, type Reader, viewOf, Writer } from '../../../base/bytes.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
-import type { LedgerCommand } from './commands.ts'
-import { commandReader } from '../codec/command-reader.ts'
-import { NEWEST_LEVEL } from '../levels.ts'
+/** Declares the commands of ledgers, and encodes and decodes them. */
+import { BytesError } from '../../../base/bytes.ts'
+import { converted, REST, struct, TEXT, U64, U8 } from '../../../base/encoding/layout.ts'
+import { type EncodedCommand, FIRST_VERSION } from '../codec/command-header.ts'
+import { type Declaration, decodeAs, encodeAs, indexByKind, kindsOf } from '../codec/declaration.ts'
+import { FIRST_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL } from '../levels.ts'
+import { APPEND_KIND } from './append-codec.ts'
+import { append } from './append.ts'
+import { createLedger, deleteLedger, expireLedgers, trimLedger } from './catalog.ts'
+import type { LedgerCommand, LedgerReply, Retention } from './commands.ts'
+import { MOVE_KIND } from './move-codec.ts'
+import { moveEntries } from './move.ts'
+import { LedgerState } from './state.ts'
 
-/** The number of each kind of command in the log. Numbers are never reassigned. */
-export const LEDGER_KINDS = {
-  append: 64,
-  createLedger: 65,
-  deleteLedger: 66,
-  trimLedger: 67,
-  expireLedgers: 68,
-  moveEntries: 69,
-} as const
+/** `append-codec.ts` and `move-codec.ts` encode and parse these two bodies, without copying the entries. */
+type AnyCommand = LedgerCommand | { readonly type: 'append' | 'moveEntries'; readonly body: Uint8Array }
 
-export const LEDGER_COMMAND_VERSION = 1
+const RETENTION = struct<Retention>({
+  entriesMax: U64,
+  bytesMax: U64,
+  ageMsMax: U64,
+  dropOldest: converted<boolean, number>(U8, Number, (byte) => byte === 1),
+})
+
+const LEDGER_COMMANDS: {
+  readonly [Value in AnyCommand as Value['type']]: Declaration<Value, LedgerState, LedgerReply>
+} = {
+  append: {
+    kind: APPEND_KIND,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ body: REST }) }],
+    apply: {
+      inPlace: (state, entry, start, end, position) => {
+        const reply = append(state, entry, start, end, position, state.now)
+        state.keysMoved()
+        return reply
+      },
+    },
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  createLedger: {
+    kind: 65,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ name: TEXT, retention: RETENTION }) }],
+    apply: createLedger,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  deleteLedger: {
+    kind: 66,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ name: TEXT }) }],
+    apply: deleteLedger,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  trimLedger: {
+    kind: 67,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ name: TEXT, firstIndex: U64 }) }],
+    apply: trimLedger,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  expireLedgers: {
+    kind: 68,
+    versions: [{ level: FIRST_LEVEL, layout: struct({}) }],
+    apply: expireLedgers,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  moveEntries: {
+    kind: MOVE_KIND,
+    versions: [{ level: PART_MOVES_LEVEL, layout: struct({ body: REST }) }],
+    apply: (state, { body }, position) => moveEntries(state, body, position),
+    diskSpace: 'copies',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+}
+
+export const LEDGER_KINDS = kindsOf(LEDGER_COMMANDS)
+export const LEDGER_COMMANDS_BY_KIND = indexByKind<AnyCommand, LedgerState, LedgerReply>(LEDGER_COMMANDS)
 
 /** Encodes a command, including its header. */
 export function encodeLedgerCommand(command: LedgerCommand): EncodedCommand {
-  const into = new Writer(64)
-  into.uint8(LEDGER_KINDS[command.type]).uint8(LEDGER_COMMAND_VERSION).uint16(0).uint32(0)
-  writeBody(into, command)
-  const bytes = into.done()
-  viewOf(bytes).setUint32(4, bytes.byteLength - COMMAND_HEADER_BYTES)
-  return { size: bytes.byteLength, chunks: [bytes] }
-}
-
-function writeBody(into: Writer, command: LedgerCommand): void {
-  switch (command.type) {
-    case 'createLedger': {
-      const { entriesMax, bytesMax, ageMsMax, dropOldest } = command.retention
-      into.text16(command.name).uint64(entriesMax).uint64(bytesMax).uint64(ageMsMax)
-      into.uint8(dropOldest ? 1 : 0)
-      return
-    }
-    case 'deleteLedger':
-      into.text16(command.name)
-      return
-    case 'trimLedger':
-      into.text16(command.name).uint64(command.firstIndex)
-      return
-    case 'expireLedgers':
-      return
-    default:
-      unreachable(command)
-  }
+  return encodeAs(LEDGER_COMMANDS_BY_KIND[LEDGER_KINDS[command.type]], command)
 }
 
 /** Decodes the body of a command other than an append or a move. Throws `BytesError`. */
 export function decodeLedgerCommand(kind: number, body: Uint8Array, level = NEWEST_LEVEL): LedgerCommand {
-  const reader = commandReader(body, level)
-  const command = readBody(kind, reader)
-  reader.end()
+  const declared = LEDGER_COMMANDS_BY_KIND[kind]
+  const command = declared && decodeAs(declared, FIRST_VERSION, body, level)
+  if (command === undefined || 'body' in command) throw new BytesError('unknown command kind')
   return command
-}
-
-function readBody(kind: number, reader: Reader): LedgerCommand {
-  switch (kind) {
-    case LEDGER_KINDS.createLedger: {
-      const name = reader.text16()
-      const retention = {
-        entriesMax: reader.uint64(),
-        bytesMax: reader.uint64(),
-        ageMsMax: reader.uint64(),
-        dropOldest: reader.uint8() === 1,
-      }
-      return { type: 'createLedger', name, retention }
-    }
-    case LEDGER_KINDS.deleteLedger:
-      return { type: 'deleteLedger', name: reader.text16() }
-    case LEDGER_KINDS.trimLedger:
-      return { type: 'trimLedger', name: reader.text16(), firstIndex: reader.uint64() }
-    case LEDGER_KINDS.expireLedgers:
-      return { type: 'expireLedgers' }
-    default:
-      throw new BytesError('unknown command kind')
-  }
 }

@@ -7,13 +7,13 @@ import type { LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
 import { LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
 import type { MachinePart } from '../../../base/state-machine.ts'
+import { COMMAND_HEADER_BYTES } from '../codec/command-header.ts'
+import { decodeAs } from '../codec/declaration.ts'
 import type { RowTracker } from '../rows/rows.ts'
-import { append, isRepeat } from './append.ts'
-import { applyLedgerCommand } from './catalog.ts'
-import { decodeLedgerCommand, LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
-import { type LedgerCommand, type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
+import { isRepeat } from './append.ts'
+import { LEDGER_COMMANDS_BY_KIND } from './command-codec.ts'
+import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import { LedgerLoader } from './loader.ts'
-import { moveEntries } from './move.ts'
 import { LedgerState } from './state.ts'
 import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
 import type { LedgerCounts, LedgerPageLocation, LedgerPageView, LedgersView, LedgerView } from './view.ts'
@@ -24,8 +24,6 @@ const PAGE_MEMORY_BYTES = 300
 export class LedgerMachine implements MachinePart, LedgersView {
   readonly #state: LedgerState
   #loader: LedgerLoader | undefined
-  /** Log time of the last entry; 0 until one was applied. */
-  #now = 0 as Millis
 
   /** `rows` belongs to the enclosing broker machine. */
   constructor(rows: RowTracker, keysMax?: number) {
@@ -33,8 +31,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   knows(kind: number, version: number): boolean {
-    const isOurs = kind >= LEDGER_KINDS.append && kind <= LEDGER_KINDS.moveEntries
-    return isOurs && version === LEDGER_COMMAND_VERSION
+    return LEDGER_COMMANDS_BY_KIND[kind]?.versions[version - 1] !== undefined
   }
 
   ownsTable(table: number): boolean {
@@ -44,35 +41,27 @@ export class LedgerMachine implements MachinePart, LedgersView {
   begin(now: Millis, expiryTime: Millis, level: number): void {
     this.#state.expiryTime = expiryTime
     this.#state.level = level
-    this.#now = now
+    this.#state.now = now
     this.#state.keys.expire(now)
     this.#state.keysMoved()
   }
 
-  apply(
-    kind: number,
-    entry: DataView,
-    start: number,
-    end: number,
-    position: LogPosition,
-    now: Millis,
-  ): LedgerReply {
+  apply(kind: number, entry: DataView, start: number, end: number, position: LogPosition): LedgerReply {
     const state = this.#state
-    if (kind === LEDGER_KINDS.append) {
-      const reply = append(state, entry, start, end, position, now)
-      state.keysMoved()
-      return reply
-    }
-    let command: LedgerCommand
+    const declared = LEDGER_COMMANDS_BY_KIND[kind]
+    assert(declared !== undefined, 'an applied command is declared')
+    const { apply } = declared
+    if (typeof apply !== 'function') return apply.inPlace(state, entry, start, end, position)
+    const version = entry.getUint8(start - COMMAND_HEADER_BYTES + 1)
+    const body = new Uint8Array(entry.buffer, entry.byteOffset + start, end - start)
     try {
-      const body = new Uint8Array(entry.buffer, entry.byteOffset + start, end - start)
-      if (kind === LEDGER_KINDS.moveEntries) return moveEntries(state, body, position + start)
-      command = decodeLedgerCommand(kind, body, state.level)
+      const command = decodeAs(declared, version, body, state.level)
+      // A move parses its body in `apply`, before it changes any state.
+      return apply(state, command, position + start, position - entry.byteOffset)
     } catch (error) {
       if (error instanceof BytesError) return ledgerRefused('BAD_REQUEST', error.message)
       throw error
     }
-    return applyLedgerCommand(state, command, now)
   }
 
   drained(): void {
@@ -142,7 +131,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   isRepeat(id: LedgerId, head: Uint8Array): boolean {
-    return isRepeat(this.#state, id, viewOf(head), this.#now)
+    return isRepeat(this.#state, id, viewOf(head), this.#state.now)
   }
 
   neededFrom(): LogPosition | undefined {

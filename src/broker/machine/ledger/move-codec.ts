@@ -9,12 +9,12 @@
  *
  * Leading entries that the ledger has already deleted have a pointer but no bytes.
  */
-import { BytesError, getUint64, Reader, setUint64, viewOf, Writer } from '../../../base/bytes.ts'
+import { BytesError, getUint64, Reader, setUint64, viewOf } from '../../../base/bytes.ts'
 import { LEDGER_PAGE_POINTERS, LEDGER_POINTER_BYTES } from '../../../base/limits.ts'
-import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../codec/command-encode.ts'
-import { LEDGER_COMMAND_VERSION, LEDGER_KINDS } from './command-codec.ts'
+import { type EncodedCommand, finishCommand, FIRST_VERSION, startCommand } from '../codec/command-header.ts'
 import type { LedgerId } from './commands.ts'
 
+export const MOVE_KIND = 69
 const PAGE_HEAD_BYTES = 24
 
 /** A page whose entries were re-appended. */
@@ -34,8 +34,7 @@ export interface PageToMove extends MovedPage {
 
 /** Mutates the pointers, making them relative to the concatenated raw bytes of all pages. */
 export function encodeMove(pages: readonly PageToMove[]): EncodedCommand {
-  const into = new Writer(1024)
-  into.uint8(LEDGER_KINDS.moveEntries).uint8(LEDGER_COMMAND_VERSION).uint16(0).uint32(0).uint32(pages.length)
+  const into = startCommand(MOVE_KIND, FIRST_VERSION).uint32(pages.length)
   let rawBytes = 0
   for (const { ledgerId, firstIndex, lowestPosition, pointers, raw } of pages) {
     shift(pointers, rawBytes)
@@ -43,10 +42,10 @@ export function encodeMove(pages: readonly PageToMove[]): EncodedCommand {
     into.uint32(pointers.byteLength / LEDGER_POINTER_BYTES).raw(pointers)
     rawBytes += raw.byteLength
   }
-  const head = into.done()
-  const size = head.byteLength + rawBytes
-  viewOf(head).setUint32(4, size - COMMAND_HEADER_BYTES)
-  return { size, chunks: [head, ...pages.map(({ raw }) => raw)] }
+  return finishCommand(
+    into,
+    pages.map(({ raw }) => raw),
+  )
 }
 
 /** Decodes a body stored at log `position`, and converts its pointers to log positions. Throws `BytesError`. */

@@ -57,6 +57,8 @@ export class LedgerState {
   changed = new Set<LedgerId>()
   /** The time against which ages are measured while the current log entry is applied. */
   expiryTime = 0 as Millis
+  /** Log time of the last entry; 0 until one was applied. */
+  now = 0 as Millis
 
   /** Tests may lower `keysMax`. It must be the same on all members. */
   constructor(rows: RowTracker, keysMax?: number) {

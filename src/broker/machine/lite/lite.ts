@@ -10,9 +10,9 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import type { QueueNumber } from '../primitives.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
 import { isRoomForQueues } from '../catalog/catalog-commands.ts'
@@ -75,7 +75,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
  * its entry in `newPositions`, and without one at the end, unless its start policy is `earliest`.
  */
 export function syncLite(state: MachineState, command: SyncLite): Reply {
-  const kind = COMMAND_KINDS.syncLite
+  const kind = REQUEST_KINDS.syncLite
   if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
   const group = state.groups.byId.get(command.groupId)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.groupId} does not exist`)

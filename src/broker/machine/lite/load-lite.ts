@@ -1,7 +1,7 @@
 /** Loads the rows of lite topics and subscriptions. Each reader throws `BytesError` for an invalid row. */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
-import { CLIENT_HASH_BYTES } from '../codec/command-encode.ts'
+import { CLIENT_HASH_BYTES } from '../primitives.ts'
 import { listLitePosition } from './lite-cursors.ts'
 import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import type { FoundRow, RowSink } from '../rows/load-rows.ts'

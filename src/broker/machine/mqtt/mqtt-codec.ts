@@ -1,5 +1,4 @@
 /** The layouts of the commands 127 mqttBatch and 128 mqttMaintain, and of the results of a batch. */
-import type { Reader, Writer } from '../../../base/bytes.ts'
 import {
   BYTES,
   choice,
@@ -17,7 +16,6 @@ import {
   type Batch,
   type Cursor,
   type Delivery,
-  type MqttCommand,
   type Operation,
   type Qos,
   REFUSALS,
@@ -26,8 +24,6 @@ import {
   type StoredPublication,
   type SubscriptionOptions,
 } from './operations.ts'
-
-export const MQTT_KINDS = { mqttBatch: 127, mqttMaintain: 128 } as const
 
 export const QOS = choice<Qos>([0, 1, 2])
 
@@ -99,7 +95,7 @@ export function batchLayout<Message>(message: Layout<Message>): Layout<Batch<Mes
   return struct<Batch<Message>>({ ...BATCH_NUMBER_FIELDS, operations: list(operation) })
 }
 
-const BATCH = batchLayout(
+export const BATCH = batchLayout(
   struct<StoredPublication>({
     name: TEXT,
     isRetained: FLAG,
@@ -117,7 +113,7 @@ export const RELAY_FIELDS = {
   messages: list(struct({ offset: NUMBER, stored: BYTES })),
 }
 
-const STEPS = list(
+export const STEPS = list(
   union<Step>({
     endHolder: { holder: NUMBER, connections: list(NUMBER) },
     expireSession: { session: NUMBER },
@@ -133,18 +129,3 @@ const STEPS = list(
     denyWill: { session: NUMBER, will: NUMBER, isDenied: FLAG },
   }),
 )
-
-export function isMqttCommand(command: { readonly type: string }): command is MqttCommand {
-  return Object.hasOwn(MQTT_KINDS, command.type)
-}
-
-export function writeMqtt(into: Writer, command: MqttCommand): void {
-  if (command.type === 'mqttBatch') BATCH.write(into, command)
-  else STEPS.write(into, command.steps)
-}
-
-/** Reads the body of a command; `undefined` for a kind of another family. Throws `BytesError`. */
-export function readMqtt(kind: number, body: Reader): MqttCommand | undefined {
-  if (kind === MQTT_KINDS.mqttBatch) return { type: 'mqttBatch', ...BATCH.read(body) }
-  return kind === MQTT_KINDS.mqttMaintain ? { type: 'mqttMaintain', steps: STEPS.read(body) } : undefined
-}

@@ -2,7 +2,6 @@
  * The key-value configuration that RocketMQ keeps in its name servers. Name servers here are stateless, so each broker
  * group stores it. Nothing in the broker depends on a value.
  *
- * Command 115 setNameValue: 16 request, namespace, key, u8 is set, value.
  * Row. Key: namespace, key. Value: u8 version, value. Texts have a u16 length.
  */
 import { Reader, utf8, type Writer } from '../../../base/bytes.ts'
@@ -12,13 +11,9 @@ import {
   NAME_VALUES_BYTES_MAX,
   NAME_VALUES_MAX,
 } from '../../../base/limits.ts'
-import { BOOLEANS, readChoice } from '../access/access-codec.ts'
 import type { RequestKey } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_NAME_VALUE } from '../rows/tables.ts'
-
-export const NAME_VALUE_KINDS = { setNameValue: 115 } as const
-const REQUEST_BYTES = 16
 
 /** Sets or deletes one value. It names its request, so a repeat does not undo a later change. */
 export interface SetNameValue {
@@ -34,18 +29,6 @@ export interface NameValueView {
   get(namespace: string, key: string): string | undefined
   /** The keys and values of a namespace. */
   list(namespace: string): [key: string, value: string][]
-}
-
-export function writeSetNameValue(into: Writer, { request, namespace, key, value }: SetNameValue): void {
-  into.raw(request).text16(namespace).text16(key)
-  into.uint8(Number(value !== null)).text16(value ?? '')
-}
-
-/** Throws `BytesError`. */
-export function readSetNameValue(body: Reader): SetNameValue {
-  const [request, namespace, key] = [body.take(REQUEST_BYTES), body.text16(), body.text16()]
-  const [isSet, value] = [readChoice(body, BOOLEANS), body.text16()]
-  return { type: 'setNameValue', request, namespace, key, value: isSet ? value : null }
 }
 
 /** Why the command is invalid in any state; `undefined` if it is valid. A valid command can be encoded. */

@@ -1,8 +1,9 @@
 /** Applies `setNameValue` at most once for each request. */
 import { NAME_VALUES_BYTES_MAX, NAME_VALUES_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
-import { NAME_VALUE_KINDS, nameValueFault, type SetNameValue } from './name-values.ts'
+import { nameValueFault, type SetNameValue } from './name-values.ts'
 
 const DONE: Reply = { type: 'done' }
 
@@ -10,7 +11,7 @@ export function setNameValue(
   { requests, nameValues, timeWithLeader }: MachineState,
   command: SetNameValue,
 ): Reply {
-  const kind = NAME_VALUE_KINDS.setNameValue
+  const kind = REQUEST_KINDS.setNameValue
   if (requests.find(command.request, kind, timeWithLeader) >= 0) return DONE
   const fault = nameValueFault(command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)

@@ -2,7 +2,6 @@
  * Marks a rise of the floor as a compaction: every message below it is moved, and none expires. The mark is replicated,
  * so that a leader that finds the rise unfinished does not complete it as retention would.
  *
- * Command 102 compact, 137 passFloor: u64 position.
  * Compaction row: u8 version, u64 position, then to its end for each segment with copies: u64 position, u64 bytes.
  */
 import type { LogPosition } from '../../../base/brand.ts'

@@ -5,7 +5,7 @@
  * Expiry is suspended from the entry that reveals an outage, so no command can run ahead of the protection. The leader
  * then decides from its configuration how long the grace period lasts, and records that with `setGrace`.
  *
- * Command 58 setGrace: u64 reviewed paused ms, u64 ends at. Grace row: u8 version, then the same two fields.
+ * Grace row: u8 version, u64 reviewed paused ms, u64 ends at.
  */
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { OUTAGE_MS_MIN } from '../../../base/limits.ts'

@@ -3,7 +3,6 @@
  * the same entry switches the queue's pointer to the new copy.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
-import { MOVED_ITEM_BYTES } from '../codec/command-encode.ts'
 import type { MovedItem, MoveUp, Reply } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -11,6 +10,9 @@ import type { Consumer } from '../consume/consumer.ts'
 import { Moved } from './moved.ts'
 import type { MachineState } from '../state.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
+
+/** The size of each item in the list that precedes the stored messages of a `moveUp`. */
+const MOVED_ITEM_BYTES = 24
 
 const DONE: Reply = { type: 'done' }
 

@@ -7,8 +7,8 @@ import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { ATTEMPTS_MAX } from '../../../base/limits.ts'
 import { START_KINDS } from '../catalog/catalog-codec.ts'
-import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../codec/command-encode.ts'
 import type { QueueNumber, StartPolicy } from '../commands.ts'
+import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../primitives.ts'
 import { Queue } from '../queue/consume-queue.ts'
 import {
   Claim,

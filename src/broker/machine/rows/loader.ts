@@ -6,10 +6,11 @@ import { BytesError, Reader } from '../../../base/bytes.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { MachinePart } from '../../../base/state-machine.ts'
 import { AMQP_TABLES, amqpReaders } from '../amqp/load-amqp.ts'
-import { BulkOperation } from '../bulk/bulk-row.ts'
+import { readBulkOperation } from '../bulk/bulk-operation.ts'
 import { readAutomaticGroup } from '../catalog/automatic-groups.ts'
 import { restoreQueueMapping } from '../classic/queue-mapping.ts'
 import { restorePlacement } from '../cluster/placements.ts'
+import type { Result } from '../mqtt/operations.ts'
 import {
   finishLanes,
   type FoundRow,
@@ -245,7 +246,7 @@ export class StateLoader {
     yield* this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
     yield* this.#each(TABLE_REDRIVEN, ({ key, value }) => state.redriven.restore(key, value))
     yield* this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
-      state.bulk = BulkOperation.read(value)
+      state.bulk = readBulkOperation(value)
       state.rows.restore(state.bulk, key, value)
     })
     yield* this.#each(TABLE_GRACE, ({ key, value }) => state.grace.restore(state.rows, key, value))

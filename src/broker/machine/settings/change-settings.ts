@@ -7,15 +7,16 @@ import type { SettingChange, SettingId } from '../../../base/attributes/settings
 import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base/limits.ts'
 import { ROUTE_GRACE_LEASE } from '../cluster/route-grace.ts'
 import type { Refused, Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
-import { type ChangeSettings, SETTINGS_KINDS } from './settings-codec.ts'
+import { type ChangeSettings } from './settings-codec.ts'
 
 const DONE: Reply = { type: 'done' }
 const KEY = /^[a-zA-Z0-9.]{1,64}$/
 
 export function changeSettings(state: MachineState, { request, changes }: ChangeSettings): Reply {
-  const kind = SETTINGS_KINDS.changeSettings
+  const kind = REQUEST_KINDS.changeSettings
   if (state.requests.find(request, kind, state.timeWithLeader) >= 0) return DONE
   const refusal = refusalOf(state, changes)
   if (refusal !== undefined) return refusal

@@ -13,7 +13,7 @@ import {
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_SETTING } from '../rows/tables.ts'
-import { readSettingId, writeSettingId } from './settings-codec.ts'
+import { SETTING_ID } from './settings-codec.ts'
 
 /** Rule: the topic or user that a row names exists. */
 export class SettingsTable {
@@ -76,7 +76,7 @@ export class SettingsTable {
   /** Loads a row. Throws `BytesError`. */
   restore(key: Uint8Array, value: Uint8Array): void {
     const [keyReader, reader] = [new Reader(key, 2), new Reader(value, 1)]
-    const setting = { ...readSettingId(keyReader), value: reader.uint64() }
+    const setting = { ...SETTING_ID.read(keyReader), value: reader.uint64() }
     keyReader.end()
     reader.end()
     this.#rows.restore(this.#place(setting), key, value)
@@ -107,7 +107,7 @@ class SettingRow extends Row {
   }
 
   override writeKey(into: Writer): void {
-    writeSettingId(startKey(into, TABLE_SETTING), this.setting)
+    SETTING_ID.write(startKey(into, TABLE_SETTING), this.setting)
   }
 
   override writeValue(into: Writer): void {

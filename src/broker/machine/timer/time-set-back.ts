@@ -4,9 +4,9 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
-import type { EntryTimes } from '../codec/entry-codec.ts'
 import type { Timer } from '../commands.ts'
 import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import type { EntryTimes } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 
 /**

@@ -1,7 +1,7 @@
 /** Applies the commands that fire timers, recall them, or move their messages above the floor. */
 import type { LogPosition } from '../../../base/brand.ts'
-import { COMMAND_KINDS } from '../codec/command-encode.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isPostponedRetry } from './time-set-back.ts'
 import { timerListBytes } from './timer-codec.ts'
@@ -41,7 +41,7 @@ export function fire(state: MachineState, command: Fire): Reply {
 export function recall(state: MachineState, command: Recall): Reply {
   const { timers, requests, now, timeWithLeader } = state
   const { timer } = command
-  if (requests.find(command.request, COMMAND_KINDS.recall, timeWithLeader) >= 0) return DONE
+  if (requests.find(command.request, REQUEST_KINDS.recall, timeWithLeader) >= 0) return DONE
   if (timer.id >= timers.nextId || timer.id === 0)
     return refused('BAD_REQUEST', 'no message has this recall handle')
   if (timer.dueMs <= now) return refused('ILLEGAL_OPERATION', TOO_LATE)

@@ -14,8 +14,7 @@ import { SlotIndex } from '../dedupe/slot-index.ts'
 import { SLOT_WORDS, SlotRing } from '../dedupe/slot-ring.ts'
 import { mixWords, SlotWindow } from '../dedupe/slot-window.ts'
 import { ROW_VERSION, startKey, TABLE_ENDED_ENDS, TABLE_ENDED_TRANSACTION } from '../rows/tables.ts'
-import { resolutionNumber, resolutionOf } from './transaction-codec.ts'
-import type { Resolution, TransactionNumber } from './transaction-commands.ts'
+import { type Resolution, RESOLUTIONS, type TransactionNumber } from './transaction-commands.ts'
 
 const TWO_32 = 0x1_0000_0000
 
@@ -97,7 +96,7 @@ export class EndedTransactions extends SlotWindow {
     words[at] = Math.floor(transaction / TWO_32)
     words[at + 1] = transaction >>> 0
     words[at + 2] = topicId
-    words[at + 3] = resolutionNumber(ended.resolution)
+    words[at + 3] = RESOLUTIONS.indexOf(ended.resolution)
     words[at + 4] = ended.queueId
     words[at + 5] = Math.floor(ended.offset / TWO_32)
     words[at + 6] = ended.offset >>> 0
@@ -118,7 +117,7 @@ export class EndedTransactions extends SlotWindow {
 
   #ended(at: number): EndedTransaction | undefined {
     const { words } = this.ring
-    const resolution = resolutionOf(words[at + 3] as number)
+    const resolution = RESOLUTIONS[words[at + 3] as number]
     if (resolution === undefined) return undefined
     const offset = (words[at + 5] as number) * TWO_32 + (words[at + 6] as number)
     return { resolution, queueId: words[at + 4] as number, offset: offset as QueueOffset }

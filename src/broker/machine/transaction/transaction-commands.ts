@@ -10,6 +10,9 @@ export type TransactionNumber = LogPosition
 /** The decision of a producer or an operator. */
 export type Resolution = 'commit' | 'rollback'
 
+/** The resolutions by their numbers in commands and rows. */
+export const RESOLUTIONS: readonly (Resolution | undefined)[] = [undefined, 'commit', 'rollback']
+
 /** Ends a transaction. A retry gets the same reply while the outcome is still recorded. */
 export interface EndTransaction {
   readonly type: 'endTransaction'
@@ -32,6 +35,9 @@ export interface CheckTransactions {
   readonly type: 'checkTransactions'
   readonly items: readonly TransactionCheck[]
 }
+
+/** The size of each item in the list that precedes the stored messages of a `moveTransactions`. */
+export const MOVED_HALF_BYTES = 20
 
 /** A half message that is still needed, with its old position. */
 export interface MovedHalf {

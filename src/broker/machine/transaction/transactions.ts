@@ -13,12 +13,12 @@ import type { Pointer, Reply } from '../commands.ts'
 import { OpenTransaction } from './open-transactions.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { Topic } from '../catalog/topics.ts'
-import { MOVED_HALF_BYTES } from './transaction-codec.ts'
-import type {
-  CheckTransactions,
-  EndTransaction,
-  MovedHalf,
-  MoveTransactions,
+import {
+  type CheckTransactions,
+  type EndTransaction,
+  MOVED_HALF_BYTES,
+  type MovedHalf,
+  type MoveTransactions,
 } from './transaction-commands.ts'
 import type { DeferChecks } from '../classic/classic-commands.ts'
 

@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { InvariantError } from '../../../../src/base/assert.ts'
-import { decodeCommand } from '../../../../src/broker/machine/codec/command-decode.ts'
+import { decodeCommand, isKnownKind } from '../../../../src/broker/machine/codec/command-decode.ts'
 import {
   COMMAND_HEADER_BYTES,
   COMMAND_KINDS,
   encodeCommand,
   encodeSend,
-  isKnownKind,
 } from '../../../../src/broker/machine/codec/command-encode.ts'
 import { storedMessage } from '../support/messages.ts'
 import { SAMPLES } from '../support/samples.ts'

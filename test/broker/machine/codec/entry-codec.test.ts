@@ -7,9 +7,9 @@ import {
   ENTRY_HEADER_BYTES,
   encodeEntry,
   readEntryHeader,
-  STAMP_MS_MAX,
   timesOf,
 } from '../../../../src/broker/machine/codec/entry-codec.ts'
+import { STAMP_MS_MAX } from '../../../../src/broker/machine/primitives.ts'
 import { entryOf } from '../support/harness.ts'
 import { sendMany } from '../support/messages.ts'
 

@@ -1,0 +1,168 @@
+/** Declares the commands for topics and consumer groups. */
+import { BytesError } from '../../../base/bytes.ts'
+import {
+  type Layout,
+  list32,
+  merged,
+  nullable,
+  struct,
+  TEXT,
+  U32,
+  U64,
+  U8,
+} from '../../../base/encoding/layout.ts'
+import type { CommandTable } from '../codec/declaration.ts'
+import { MILLIS, OFFSET } from '../codec/fields.ts'
+import type { CreateGroup } from '../commands.ts'
+import {
+  ATTRIBUTES_LEVEL,
+  CLUSTER_LEVEL,
+  ECOSYSTEM_LEVEL,
+  FIRST_LEVEL,
+  INTEGRITY_LEVEL,
+  LITE_LEVEL,
+} from '../levels.ts'
+import {
+  PLAIN_POLICY,
+  policyLayout,
+  policyVersionOf,
+  START_POLICY,
+  TAGGED_TOPIC_UPDATE,
+  TOPIC_UPDATE,
+  topicUpdateVersionOf,
+} from './catalog-codec.ts'
+import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog-commands.ts'
+import { leaveTopic, updateGroup, updateTopic } from './catalog-updates.ts'
+import { isPlainPolicy } from './group-policy.ts'
+import { reclaimGroups } from './reclaim-groups.ts'
+
+const NAMED = struct({ name: TEXT })
+const NEW_TOPIC = struct({ name: TEXT, messageType: U8, queueCount: U32 })
+const LITE_EXPIRATION = struct({ liteExpirationMs: MILLIS })
+const NEW_GROUP = struct({ name: TEXT, start: START_POLICY })
+const CONTACT_FIELDS = { group: TEXT, topicId: nullable(U32, 0), timeOffsets: list32(OFFSET) }
+
+export const CATALOG_COMMANDS = {
+  createTopic: {
+    kind: 1,
+    versions: [
+      { level: FIRST_LEVEL, layout: NEW_TOPIC },
+      { level: ATTRIBUTES_LEVEL, layout: merged(NEW_TOPIC, LITE_EXPIRATION) },
+    ],
+    versionOf: ({ liteExpirationMs }) => (liteExpirationMs === undefined ? 1 : 2),
+    apply: createTopic,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  updateTopic: {
+    kind: 20,
+    versions: [
+      { level: FIRST_LEVEL, layout: TOPIC_UPDATE },
+      { level: ATTRIBUTES_LEVEL, layout: merged(TOPIC_UPDATE, LITE_EXPIRATION) },
+      { level: ECOSYSTEM_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
+    ],
+    versionOf: topicUpdateVersionOf,
+    apply: (state, command) => updateTopic(state, command),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  deleteTopic: {
+    kind: 2,
+    versions: [{ level: FIRST_LEVEL, layout: NAMED }],
+    apply: deleteTopic,
+    diskSpace: 'frees',
+    isBulk: true,
+    isLazy: false,
+    trace: null,
+  },
+  createGroup: {
+    kind: 3,
+    versions: [
+      { level: FIRST_LEVEL, layout: merged(NEW_GROUP, PLAIN_POLICY) },
+      { level: FIRST_LEVEL, layout: merged(NEW_GROUP, policyLayout('none')) },
+      { level: LITE_LEVEL, layout: merged(NEW_GROUP, policyLayout('none')) },
+      { level: ATTRIBUTES_LEVEL, layout: merged(NEW_GROUP, policyLayout('named')) },
+      { level: ECOSYSTEM_LEVEL, layout: merged(NEW_GROUP, policyLayout('tagged')) },
+    ],
+    versionOf: (policy) => (isPlainPolicy(policy) ? 1 : 1 + policyVersionOf(policy)),
+    apply: createGroup,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  updateGroup: {
+    kind: 21,
+    versions: [
+      { level: FIRST_LEVEL, layout: merged(NAMED, policyLayout('none')) },
+      { level: LITE_LEVEL, layout: merged(NAMED, policyLayout('none')) },
+      { level: ATTRIBUTES_LEVEL, layout: merged(NAMED, policyLayout('named')) },
+      { level: ECOSYSTEM_LEVEL, layout: merged(NAMED, policyLayout('tagged')) },
+    ],
+    versionOf: policyVersionOf,
+    apply: updateGroup,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  deleteGroup: {
+    kind: 4,
+    versions: [{ level: FIRST_LEVEL, layout: NAMED }],
+    apply: deleteGroup,
+    diskSpace: 'frees',
+    isBulk: true,
+    isLazy: false,
+    trace: null,
+  },
+  contact: {
+    kind: 5,
+    versions: [
+      { level: FIRST_LEVEL, layout: struct(CONTACT_FIELDS) },
+      { level: CLUSTER_LEVEL, layout: struct({ ...CONTACT_FIELDS, startedAt: MILLIS }) },
+    ],
+    versionOf: ({ startedAt }) => (startedAt === undefined ? 1 : 2),
+    apply: contact,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  leaveTopic: {
+    kind: 22,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ group: TEXT, topic: TEXT }) }],
+    apply: leaveTopic,
+    diskSpace: 'uses',
+    isBulk: true,
+    isLazy: false,
+    trace: null,
+  },
+  reclaimGroups: {
+    kind: 90,
+    versions: [{ level: INTEGRITY_LEVEL, layout: struct({ idleMs: U64, groupIds: list32(U32) }) }],
+    apply: reclaimGroups,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+} satisfies Partial<CommandTable>
+
+/** A group's definition in calls between broker groups: u8 version, then the body of `createGroup`. */
+export const VERSIONED_GROUP: Layout<CreateGroup> = {
+  write: (into, group) => {
+    const version = CATALOG_COMMANDS.createGroup.versionOf(group)
+    groupLayoutOf(version).write(into.uint8(version), group)
+  },
+  read: (from) => ({ type: 'createGroup', ...groupLayoutOf(from.uint8()).read(from) }),
+}
+
+function groupLayoutOf(version: number): Layout<Omit<CreateGroup, 'type'>> {
+  const known = CATALOG_COMMANDS.createGroup.versions[version - 1]
+  if (known === undefined) throw new BytesError(`version ${version} of a consumer group is not known`)
+  return known.layout
+}

@@ -1,0 +1,214 @@
+/** Declares the commands that deliver messages and record the progress of consumers. */
+import { implied, list32, nullable, struct, U32 } from '../../../base/encoding/layout.ts'
+import type { CommandTable } from '../codec/declaration.ts'
+import { CLIENT, MILLIS, OFFSET, POINTER_FIELDS, QUEUE_PLACES, REQUEST } from '../codec/fields.ts'
+import type { Claim, ClaimInOrder, Reply } from '../commands.ts'
+import { traceClaimInOrder } from '../fifo/fifo-trace.ts'
+import { claimInOrder } from '../fifo/ordered-claim.ts'
+import { BULK_LEVEL, FIRST_LEVEL, LITE_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
+import { MachineState } from '../state.ts'
+import { ACK, CLAIM, CLAIM_IN_ORDER, RECEIPT, RECEIPTS } from './consume-codec.ts'
+import {
+  traceAck,
+  traceChangeInvisible,
+  traceClaim,
+  traceClaimRepeat,
+  traceDeadLetter,
+  traceExpire,
+  traceForwardDead,
+  traceRelease,
+  traceReleaseClient,
+  traceRenew,
+  traceResetOffsets,
+  traceUpdateOffset,
+} from './consume-trace.ts'
+import { deadLetter, forwardDead } from './dead-letters.ts'
+import { ack, changeInvisible, claim, claimRepeat, expire, release, releaseClient, renew } from './pop.ts'
+import { updateOffset } from './pull-offset-commands.ts'
+import { redrive, redriveSelected } from './redrive.ts'
+import { resetOffsets } from './reset-offsets.ts'
+
+const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
+
+const DELIVERIES = list32(struct({ groupId: U32, queue: U32, offset: OFFSET, attempt: U32 }))
+const CHANGE_FIELDS = { request: REQUEST, receipt: RECEIPT, invisibleMs: MILLIS }
+const DEAD_ITEMS = list32(struct({ offset: OFFSET, ...POINTER_FIELDS }))
+const REDRIVEN_ITEMS = list32(struct({ ...POINTER_FIELDS, topicId: U32 }))
+const SELECTED_ITEMS = list32(struct({ offset: OFFSET, ...POINTER_FIELDS, topicId: U32 }))
+
+export const CONSUME_COMMANDS = {
+  claim: {
+    kind: 7,
+    versions: [{ level: FIRST_LEVEL, layout: CLAIM }],
+    apply: (state, command) => (isPulled(state, command) ? NOTHING_CLAIMED : claim(state, command)),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: true,
+    trace: traceClaim,
+  },
+  claimInOrder: {
+    kind: 24,
+    versions: [{ level: FIRST_LEVEL, layout: CLAIM_IN_ORDER }],
+    apply: (state, command) => (isPulled(state, command) ? NOTHING_CLAIMED : claimInOrder(state, command)),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: true,
+    trace: traceClaimInOrder,
+  },
+  claimRepeat: {
+    kind: 44,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ request: REQUEST, invisibleMs: MILLIS }) }],
+    apply: claimRepeat,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceClaimRepeat,
+  },
+  ack: {
+    kind: 8,
+    versions: [{ level: FIRST_LEVEL, layout: ACK }],
+    apply: ack,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: true,
+    trace: traceAck,
+  },
+  changeInvisible: {
+    kind: 9,
+    versions: [
+      { level: FIRST_LEVEL, layout: struct(CHANGE_FIELDS) },
+      { level: LITE_LEVEL, layout: struct({ ...CHANGE_FIELDS, suspend: implied(true) }) },
+    ],
+    versionOf: ({ suspend }) => (suspend === true ? 2 : 1),
+    apply: changeInvisible,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: true,
+    trace: traceChangeInvisible,
+  },
+  release: {
+    kind: 10,
+    versions: [
+      { level: FIRST_LEVEL, layout: struct({ deliveries: DELIVERIES }) },
+      { level: FIRST_LEVEL, layout: struct({ deliveries: RECEIPTS }) },
+      { level: BULK_LEVEL, layout: struct({ deliveries: RECEIPTS, counts: implied(true) }) },
+    ],
+    versionOf: ({ counts, deliveries }) => {
+      if (counts === true) return 3
+      return deliveries.every(({ deadline }) => deadline !== undefined) ? 2 : 1
+    },
+    apply: release,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceRelease,
+  },
+  releaseClient: {
+    kind: 11,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ client: CLIENT, groupId: nullable(U32, 0) }) }],
+    apply: releaseClient,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceReleaseClient,
+  },
+  renew: {
+    kind: 12,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ invisibleMs: MILLIS, deliveries: DELIVERIES }) }],
+    apply: renew,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceRenew,
+  },
+  expire: {
+    kind: 45,
+    versions: [{ level: LITE_LEVEL, layout: struct({ receipts: RECEIPTS }) }],
+    apply: expire,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceExpire,
+  },
+  deadLetter: {
+    kind: 13,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ groupId: U32, queue: U32, items: DEAD_ITEMS }) }],
+    apply: deadLetter,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceDeadLetter,
+  },
+  forwardDead: {
+    kind: 41,
+    versions: [
+      {
+        level: FIRST_LEVEL,
+        layout: struct({ request: REQUEST, receipt: RECEIPT, pointer: struct(POINTER_FIELDS) }),
+      },
+    ],
+    apply: forwardDead,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceForwardDead,
+  },
+  redrive: {
+    kind: 43,
+    versions: [
+      {
+        level: FIRST_LEVEL,
+        layout: struct({ groupId: U32, queue: U32, start: OFFSET, items: REDRIVEN_ITEMS }),
+      },
+    ],
+    apply: redrive,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  redriveSelected: {
+    kind: 105,
+    versions: [
+      { level: OPERATIONS_LEVEL, layout: struct({ groupId: U32, queue: U32, items: SELECTED_ITEMS }) },
+    ],
+    apply: redriveSelected,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  updateOffset: {
+    kind: 40,
+    versions: [
+      { level: FIRST_LEVEL, layout: struct({ request: REQUEST, groupId: U32, queue: U32, offset: OFFSET }) },
+    ],
+    apply: updateOffset,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceUpdateOffset,
+  },
+  resetOffsets: {
+    kind: 42,
+    versions: [
+      { level: FIRST_LEVEL, layout: struct({ request: REQUEST, groupId: U32, queues: QUEUE_PLACES }) },
+    ],
+    apply: resetOffsets,
+    diskSpace: 'uses',
+    isBulk: true,
+    isLazy: false,
+    trace: traceResetOffsets,
+  },
+} satisfies Partial<CommandTable>
+
+/** A claim that was planned before classic consumers began to pull its topic claims nothing. */
+function isPulled({ groups, topics }: MachineState, command: Claim | ClaimInOrder): boolean {
+  const group = groups.byId.get(command.groupId)
+  if (group?.classic?.isClassic !== true) return false
+  if (command.type === 'claimInOrder') return group.isPulled(command.topicId)
+  const { parts } = command
+  return (
+    parts.length === 0 || parts.some(({ queue }) => group.isPulled(topics.queues.get(queue)?.topicId ?? 0))
+  )
+}

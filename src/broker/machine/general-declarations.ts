@@ -1,0 +1,108 @@
+/** Declares the commands that are the only one of their feature. */
+import {
+  implied,
+  list,
+  list32,
+  nullable,
+  NUMBER,
+  optional,
+  struct,
+  TEXT,
+  U32,
+} from '../../base/encoding/layout.ts'
+import type { CommandTable } from './codec/declaration.ts'
+import { REQUEST } from './codec/fields.ts'
+import { traceNoteRepeats } from './dedupe/dedupe-trace.ts'
+import {
+  ECOSYSTEM_LEVEL,
+  FIRST_LEVEL,
+  INTEGRITY_LEVEL,
+  NEWEST_LEVEL,
+  OPERATIONS_LEVEL,
+  RESOURCES_LEVEL,
+} from './levels.ts'
+import { setNameValue } from './names/set-name-value.ts'
+import { changeSettings } from './settings/change-settings.ts'
+import { SETTING_CHANGE } from './settings/settings-codec.ts'
+
+export const GENERAL_COMMANDS = {
+  activate: {
+    kind: 19,
+    versions: Array.from({ length: NEWEST_LEVEL }, (_, at) => ({
+      level: FIRST_LEVEL,
+      layout: struct({ level: implied(at + 1) }),
+    })),
+    versionOf: ({ level }) => level,
+    apply: (state, command) => {
+      state.raiseLevel(command.level)
+      state.mayDangle = true
+      return { type: 'done' }
+    },
+    // Moving ledgers up requires a minimum format level.
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  advance: {
+    kind: 14,
+    versions: [{ level: FIRST_LEVEL, layout: struct({}) }],
+    apply: () => ({ type: 'done' }),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  noteRepeats: {
+    kind: 131,
+    versions: [
+      {
+        level: RESOURCES_LEVEL,
+        layout: struct({ originals: list(struct({ identityA: optional(NUMBER), identityB: NUMBER })) }),
+      },
+    ],
+    apply: () => ({ type: 'done' }),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: traceNoteRepeats,
+  },
+  setLeases: {
+    kind: 94,
+    versions: [{ level: INTEGRITY_LEVEL, layout: struct({ ttlMs: U32, names: list32(TEXT) }) }],
+    apply: (state, command) => {
+      state.leases.set(command, state.timeWithLeader)
+      return { type: 'done' }
+    },
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  changeSettings: {
+    kind: 100,
+    versions: [
+      { level: OPERATIONS_LEVEL, layout: struct({ request: REQUEST, changes: list32(SETTING_CHANGE) }) },
+    ],
+    apply: changeSettings,
+    // An operator must be able to lower the retention, and to set a quota for the topic that fills the disks.
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  setNameValue: {
+    kind: 115,
+    versions: [
+      {
+        level: ECOSYSTEM_LEVEL,
+        layout: struct({ request: REQUEST, namespace: TEXT, key: TEXT, value: nullable(TEXT, '') }),
+      },
+    ],
+    apply: setNameValue,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+} satisfies Partial<CommandTable>

@@ -1,0 +1,28 @@
+/** Declares the commands of MQTT. */
+import { struct } from '../../../base/encoding/layout.ts'
+import type { CommandTable } from '../codec/declaration.ts'
+import { MQTT_LEVEL } from '../levels.ts'
+import { applyMqtt } from './apply-mqtt.ts'
+import { BATCH, STEPS } from './mqtt-codec.ts'
+
+export const MQTT_COMMANDS = {
+  mqttBatch: {
+    kind: 127,
+    versions: [{ level: MQTT_LEVEL, layout: BATCH }],
+    apply: (state, command, _position, origin) => applyMqtt(state, command, origin),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  mqttMaintain: {
+    kind: 128,
+    versions: [{ level: MQTT_LEVEL, layout: struct({ steps: STEPS }) }],
+    apply: (state, command, _position, origin) => applyMqtt(state, command, origin),
+    // The command is large only when it moves held messages.
+    diskSpace: 'copiesIfLarge',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+} satisfies Partial<CommandTable>

@@ -1,0 +1,106 @@
+/** Declares the commands of retention and compaction. */
+import { BYTES32, list32, struct, U32, U64 } from '../../../base/encoding/layout.ts'
+import type { CommandTable } from '../codec/declaration.ts'
+import { movedMessages, OFFSET, POSITION } from '../codec/fields.ts'
+import type { MovedItem } from '../commands.ts'
+import { FIRST_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL, RETENTION_LEVEL } from '../levels.ts'
+import { compact, dropPages, floor, passFloor, trim } from './floor.ts'
+import { mergeMoved } from './merge-moved.ts'
+import { moveUp } from './move-up.ts'
+import { purge } from './purge.ts'
+
+const MIN_OFFSETS = struct({ queues: list32(struct({ queue: U32, minOffset: OFFSET })) })
+const PAGES = list32(struct({ queue: U32, page: U64, row: BYTES32 }))
+const MOVE_UP = movedMessages(
+  list32(struct({ queue: U32, offset: OFFSET, position: POSITION, size: U32 })),
+  (item: MovedItem) => ({ ...item, size: item.stored.byteLength }),
+  ({ size: _size, ...head }, stored) => ({ ...head, stored }),
+)
+
+export const RETENTION_COMMANDS = {
+  floor: {
+    kind: 15,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ rising: POSITION, position: POSITION }) }],
+    apply: floor,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  passFloor: {
+    kind: 137,
+    versions: [{ level: RESOURCES_LEVEL, layout: struct({ position: POSITION }) }],
+    apply: passFloor,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  compact: {
+    kind: 102,
+    versions: [{ level: OPERATIONS_LEVEL, layout: struct({ position: POSITION }) }],
+    apply: compact,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  trim: {
+    kind: 16,
+    versions: [{ level: FIRST_LEVEL, layout: MIN_OFFSETS }],
+    apply: trim,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  purge: {
+    kind: 103,
+    versions: [{ level: OPERATIONS_LEVEL, layout: MIN_OFFSETS }],
+    apply: purge,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  moveUp: {
+    kind: 17,
+    versions: [{ level: FIRST_LEVEL, layout: MOVE_UP }],
+    apply: moveUp,
+    diskSpace: 'copies',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  mergeMoved: {
+    kind: 140,
+    versions: [{ level: RESOURCES_LEVEL, layout: struct({ pages: PAGES }) }],
+    apply: mergeMoved,
+    diskSpace: 'copies',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  dropPages: {
+    kind: 18,
+    versions: [{ level: FIRST_LEVEL, layout: struct({ queue: U32, endPage: U64 }) }],
+    apply: dropPages,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  setGrace: {
+    kind: 58,
+    versions: [{ level: RETENTION_LEVEL, layout: struct({ reviewedPausedMs: U64, endsAt: U64 }) }],
+    apply: (state, command) => {
+      state.grace.set(state.rows, command)
+      return { type: 'done' }
+    },
+    // Deletion by age resumes only after the grace period is recorded.
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+} satisfies Partial<CommandTable>

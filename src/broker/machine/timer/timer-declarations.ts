@@ -1,0 +1,69 @@
+/** Declares the commands for delayed messages. */
+import { struct } from '../../../base/encoding/layout.ts'
+import type { CommandTable } from '../codec/declaration.ts'
+import { movedMessages, REQUEST } from '../codec/fields.ts'
+import type { MoveTimers } from '../commands.ts'
+import { CLASSIC_LEVEL, ECOSYSTEM_LEVEL, FIRST_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
+import { purgeTimers } from '../retention/purge.ts'
+import { timerLayout, timerList, timerVersionOf } from './timer-codec.ts'
+import { fire, moveTimers, recall } from './timer-commands.ts'
+
+/** The level of each version of a timer. */
+const LEVELS = [FIRST_LEVEL, CLASSIC_LEVEL, ECOSYSTEM_LEVEL]
+
+export const TIMER_COMMANDS = {
+  fire: {
+    kind: 28,
+    versions: LEVELS.map((level, at) => ({ level, layout: struct({ timers: timerList(at + 1) }) })),
+    versionOf: ({ timers }) => timerVersionOf(timers),
+    apply: fire,
+    // Retention drops the timers of deleted topics with this command.
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  recall: {
+    kind: 29,
+    versions: LEVELS.map((level, at) => ({
+      level,
+      layout: struct({ request: REQUEST, timer: timerLayout(at + 1) }),
+    })),
+    versionOf: ({ timer }) => timerVersionOf([timer]),
+    apply: recall,
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  moveTimers: {
+    kind: 30,
+    versions: LEVELS.map((level, at) => ({
+      level,
+      layout: movedMessages(
+        timerList(at + 1),
+        ({ timer }: MoveTimers['items'][number]) => timer,
+        (timer, stored) => ({ timer, stored }),
+      ),
+    })),
+    versionOf: ({ items }) => timerVersionOf(items.map(({ timer }) => timer)),
+    apply: moveTimers,
+    diskSpace: 'copies',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  purgeTimers: {
+    kind: 104,
+    versions: [OPERATIONS_LEVEL, OPERATIONS_LEVEL, ECOSYSTEM_LEVEL].map((level, at) => ({
+      level,
+      layout: struct({ timers: timerList(at + 1) }),
+    })),
+    versionOf: ({ timers }) => timerVersionOf(timers),
+    apply: purgeTimers,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+} satisfies Partial<CommandTable>
