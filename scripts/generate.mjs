@@ -1,7 +1,7 @@
 /**
  * `npm run generate`: writes all generated source, which is the proto types and the SQL filter parser. Generated files
  * are committed and live in directories named `generated`. test/generated.test.ts fails when they are stale.
- * It also rewrites the generated parts of docs/reference/configuration.md and docs/reference/cli.md.
+ * It also rewrites the generated parts of the manual.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

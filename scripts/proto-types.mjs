@@ -5,8 +5,6 @@
  * proto-loader-gen-types does not fit: it writes one file per message with separate input and output types, mutable
  * fields, service types bound to @grpc/grpc-js, and closed enum types. Here messages are readonly, `Draft` derives the
  * input type, services are independent of the transport, and an enum field is a `number`, since proto3 enums are open.
- *
- * The types omit one thing that the decoder adds: the synthetic oneof `_name` beside each `optional` field that is set.
  */
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

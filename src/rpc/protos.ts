@@ -24,7 +24,7 @@ const DECODING: protobuf.IConversionOptions = {
   defaults: true,
   arrays: true,
   objects: true,
-  oneofs: true,
+  oneofs: false,
   json: false,
 }
 
@@ -56,6 +56,7 @@ const FILES: Readonly<Record<string, readonly string[]>> = {
 }
 
 const roots = new Map<string, protobuf.Root>()
+const typesWithNamedOneofs = new Set<protobuf.Type>()
 
 /** Encodes and decodes one message type. */
 export interface MessageCodec<Message extends object> {
@@ -229,6 +230,26 @@ function rootOf(name: string): protobuf.Root {
     if (root.files.includes(join(PROTO_FOLDER, file))) continue
     if (root.lookup(name) !== null) break
     root.loadSync(file).resolveAll()
+    nameOneofs(root)
   }
   return root
+}
+
+/**
+ * Makes decoding store the name of the set field under the name of each declared oneof. The library's option `oneofs`
+ * would also add `_name` beside every `optional` field, and those keys would reach JSON output.
+ */
+function nameOneofs(parent: protobuf.NamespaceBase): void {
+  for (const child of parent.nestedArray) if (child instanceof protobuf.Namespace) nameOneofs(child)
+  if (!(parent instanceof protobuf.Type) || typesWithNamedOneofs.has(parent)) return
+  const oneofs = parent.oneofsArray.filter(({ name }) => !name.startsWith('_'))
+  if (oneofs.length === 0) return
+  typesWithNamedOneofs.add(parent)
+  const toObject = parent.setup().toObject.bind(parent)
+  parent.toObject = (...args) => {
+    const decoded = toObject(...args)
+    for (const { name, oneof } of oneofs)
+      for (const field of oneof) if (field in decoded) decoded[name] = field
+    return decoded
+  }
 }

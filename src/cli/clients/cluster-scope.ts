@@ -30,9 +30,6 @@ export interface ScopeOptions extends CommonOptions {
   readonly brokerGroup?: string
 }
 
-/** The decoder adds these to mark optional fields as present; `--json` is not to show them. */
-const MARKERS = ['_coverage', '_brokerGroup', '_heldBy', '_placement']
-
 const reported = new Set<string>()
 
 /** Adds the option to every administration command that lacks it. */
@@ -62,7 +59,6 @@ export function scopeOf({ brokerGroups, brokerGroup }: ScopeOptions): {
 export function reportCoverage<Response extends object>(response: Response): Response {
   const { coverage }: { readonly coverage?: Coverage } = response
   if (coverage === undefined) return response
-  removeMarkers(response)
   const lines = [
     ...coverage.warnings.map((warning) => `warning: ${warning}`),
     ...coverage.missing.map(
@@ -90,15 +86,6 @@ export function brokerGroupColumn<Row extends { readonly brokerGroup?: string }>
 ): Column<Row>[] {
   if (rows.every((row) => row.brokerGroup === undefined)) return []
   return [{ head: 'BROKER GROUP', worth: 9, cell: (row) => row.brokerGroup ?? '' }]
-}
-
-function removeMarkers(value: unknown): void {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return
-  // A user property can have the name of a marker.
-  for (const [key, field] of Object.entries(value)) {
-    if (MARKERS.includes(key)) Reflect.deleteProperty(value, key)
-    else if (key !== 'properties') removeMarkers(field)
-  }
 }
 
 function groupNames(text: string): string[] {

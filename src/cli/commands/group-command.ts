@@ -116,15 +116,10 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
 
 async function list(options: CommonOptions): Promise<void> {
   const { groups } = await withAdmin(options, (client) => client.call('ListGroups', {}))
-  if (options.json === true) say(jsonOf({ groups }))
+  if (options.json === true) say(JSON.stringify({ groups }))
   else if (groups.length === 0)
     say(emptyText('There is no consumer group yet. One is created when a consumer first connects.'))
   else say(groupTable([...groups].sort((a, b) => (a.name < b.name ? -1 : 1))))
-}
-
-/** Without the marks, such as `_priorityFactor`, that the decoder puts beside optional fields. */
-function jsonOf(answer: object): string {
-  return JSON.stringify(answer, (key, value: unknown) => (key.startsWith('_') ? undefined : value))
 }
 
 function groupTable(groups: readonly GroupSummary[]): string {
@@ -160,7 +155,7 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   const group = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DescribeGroup', { name })),
   )
-  say(options.json === true ? jsonOf(group) : groupText(name, group))
+  say(options.json === true ? JSON.stringify(group) : groupText(name, group))
 }
 
 function groupText(name: string, { summary, queues, losses }: GroupDescription): string {

@@ -60,9 +60,7 @@ export async function memberReport(endpoint: string): Promise<MemberReport> {
   }
 }
 
-/** Indented JSON, without the markers that the decoder adds to optional fields. */
+/** Indented JSON with a final newline. */
 export function jsonText(value: unknown): string {
-  const withoutMarkers = (key: string, field: unknown): unknown =>
-    key === `_${typeof field === 'string' ? field : ''}` ? undefined : field
-  return `${JSON.stringify(value, withoutMarkers, 2)}\n`
+  return `${JSON.stringify(value, undefined, 2)}\n`
 }

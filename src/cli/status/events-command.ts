@@ -42,7 +42,7 @@ export function addEventsCommand(program: Command): void {
     .addHelpText('before', EXAMPLES)
     .action(async (options: EventsOptions) => {
       const found = selectEvents(await fetchEvents(options), options)
-      say(options.json === true ? eventsJson(found) : eventsText(found.events))
+      say(options.json === true ? JSON.stringify(found) : eventsText(found.events))
       if (found.truncated && options.json !== true) note('There are older events: raise --limit.')
       for (const { group, id, error } of found.missing) {
         note(`warning: events of member ${id} of group ${group} may be missing: ${error}`)
@@ -78,11 +78,6 @@ export function selectEvents(
     terms: all.terms.filter(isOfGroup),
     missing: all.missing.filter(isOfGroup),
   }
-}
-
-/** The response without the marker that the decoder adds to an optional field. */
-export function eventsJson(found: ClusterEvents): string {
-  return JSON.stringify(found, (key, value: unknown) => (key === '_endMs' ? undefined : value))
 }
 
 /** A table with the newest event last, as in a log. */

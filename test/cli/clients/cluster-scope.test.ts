@@ -7,16 +7,6 @@ afterEach(() => {
   process.exitCode = undefined
 })
 
-test('the markers of optional fields are removed at any depth, but not from user properties', () => {
-  const message = { brokerGroup: 'a', properties: { _placement: 'top' } }
-  const response = {
-    coverage,
-    _coverage: 'coverage',
-    messages: [{ ...message, _brokerGroup: 'brokerGroup' }],
-  }
-  expect(reportCoverage(response)).toEqual({ coverage, messages: [message] })
-})
-
 test('a result that lacks a broker group fails the command and claims no absence', () => {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => write.mockRestore())

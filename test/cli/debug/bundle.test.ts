@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { bundleFiles } from '../../../src/cli/debug/bundle.ts'
-import { jsonText } from '../../../src/cli/debug/member-report.ts'
 import { tarArchive } from '../../../src/cli/debug/tar.ts'
 
 const TIME = new Date('2026-01-31T12:00:00.123Z')
@@ -32,11 +31,4 @@ test('each member gets its own directory inside the bundle, whatever its endpoin
       (directory) => `dledger-debug-20260131T120000Z/${directory}/metrics.txt`,
     ),
   )
-})
-
-test('JSON files omit the markers of optional fields', () => {
-  expect(JSON.parse(jsonText({ endMs: 1, _endMs: 'endMs', _own: 'kept' }))).toEqual({
-    endMs: 1,
-    _own: 'kept',
-  })
 })

@@ -1,6 +1,6 @@
 /** The options and the table of `events`. */
 import { expect, test } from 'vitest'
-import { eventsJson, eventsText, selectEvents } from '../../../src/cli/status/events-command.ts'
+import { eventsText, selectEvents } from '../../../src/cli/status/events-command.ts'
 import type { ClusterEvent, ClusterEvents } from '../../../src/rpc/generated/monitor-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 
@@ -31,7 +31,7 @@ test('the options select by group, by age on the clock of the member, and by cou
 test('the JSON has the fields of the response and no others', () => {
   const codec = codecOf<ClusterEvents>('dledger.v1.ClusterEvents')
   const sent = { ...ALL, terms: [{ group: 'a', term: 1, leaderId: 1, startMs: 1, endMs: 2, cause: '' }] }
-  expect(JSON.parse(eventsJson(codec.decode(codec.encode(sent))))).toEqual(sent)
+  expect(JSON.parse(JSON.stringify(codec.decode(codec.encode(sent))))).toEqual(sent)
 })
 
 test('the newest event is the last row', () => {

@@ -1,0 +1,111 @@
+/** Renders the `dledger.v1` tables of the manual from the declarations of the methods and from their .proto files. */
+import { readdirSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import protobuf from 'protobufjs'
+import type { Permission } from '../../../src/auth/permission.ts'
+import { encodeTransactionId } from '../../../src/broker/machine/index.ts'
+import type { TransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
+import type { Declaration } from '../../../src/core/admin-method.ts'
+import { type CallDefinition, callsOf, PROTO_FOLDER } from '../../../src/rpc/protos.ts'
+import { ADMIN_SERVICES, TOPIC_ID } from '../../support/admin-services.ts'
+
+type Declared = Declaration<object, object>
+
+const START = '<!-- Generated from the declarations of the methods by `npm run generate`. -->'
+const END = '<!-- End of the generated part. -->'
+
+/** The function that brings each page up to date, by its path. */
+export const PAGES = {
+  'docs/reference/permissions.md': (page: string) => withPart(page, permissionTables()),
+  'docs/reference/api.md': (page: string) => withPart(page, apiTables()),
+}
+
+function withPart(page: string, sections: readonly string[]): string {
+  const [start, end] = [page.indexOf(START), page.indexOf(END)]
+  if (start < 0 || end < start) throw new Error('the page lacks the markers of its generated part')
+  return [page.slice(0, start) + START, ...sections, page.slice(end)].join('\n\n')
+}
+
+function permissionTables(): string[] {
+  return ADMIN_SERVICES.map(({ name: service, methods }) => {
+    const byText = new Map<string, string[]>()
+    for (const [name, call] of Object.entries(callsOf(service))) {
+      const method = methods[name] as Declared
+      const text = [...requirements(call, method), method.note ?? ''].join(' ').trim()
+      byText.set(text, [...(byText.get(text) ?? []), `\`${name}\`${method.audit === null ? '' : ' ●'}`])
+    }
+    const rows = [...byText].map(([text, names]) => [names.join(', '), text])
+    return `### ${service}\n\n${table(['Method', 'Requires'], rows)}`
+  })
+}
+
+/** Runs the rule on a request whose strings are their field names, then without each string and with each flag. */
+function requirements(call: CallDefinition, { requires, limits }: Declared): string[] {
+  if (requires === 'superUser') return ['Super user.']
+  const { fields } = call.requestShape()
+  const strings = fields.filter(({ type, isMap }) => type === 'string' && !isMap)
+  const full = {
+    ...Object.fromEntries(strings.map(({ name, isRepeated }) => [name, isRepeated ? [name] : name])),
+    transactionId: encodeTransactionId({ topicId: TOPIC_ID, transaction: 1 } as TransactionId),
+    ...(limits === 'undecoded' && { entries: [Buffer.from('entry')] }),
+  }
+  const needs = (changes: object): readonly Permission[] => {
+    const bytes = call.request.encode({ ...full, ...changes })
+    return requires(limits === 'undecoded' ? bytes : call.request.decode(bytes))
+  }
+  const usual = permissionsText(needs({}))
+  const variants = [
+    ...strings
+      .filter(({ name, isRepeated }) => !isRepeated && name !== 'transactionId')
+      .map(({ name }) => [`Without \`${name}\``, needs({ [name]: '' })] as const),
+    ...fields
+      .filter(({ type }) => type === 'bool')
+      .map(({ name }) => [`With \`${name}\``, needs({ [name]: true })] as const),
+  ]
+  const others = variants.filter(
+    ([, needed]) => permissionsText(needed) !== usual && needed.every(({ resource }) => resource.name !== ''),
+  )
+  return [`${usual}.`, ...others.map(([condition, needed]) => `${condition}: ${permissionsText(needed)}.`)]
+}
+
+function permissionsText(permissions: readonly Permission[]): string {
+  const texts = permissions.map((one) => `${one.actions.join('/')} on ${resourceText(one)}`)
+  return new Intl.ListFormat('en-GB').format(texts)
+}
+
+function resourceText({ resource: { type, name, isSome }, isLookedUp }: Permission): string {
+  const kind = type.toLowerCase()
+  if (isLookedUp === true) return `the ${kind} of the id`
+  if (name === `${kind}s`) return `each ${kind}`
+  if (type === 'Cluster' || name === kind || name === 'name') return `the ${kind}`
+  return name === undefined ? `${isSome ? 'any' : 'every'} ${kind}` : `the ${kind} in \`${name}\``
+}
+
+function apiTables(): string[] {
+  const root = new protobuf.Root()
+  root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
+  const files = readdirSync(join(PROTO_FOLDER, 'dledger/v1')).map((file) => `dledger/v1/${file}`)
+  root.loadSync(files, { keepCase: true }).resolveAll()
+  return ADMIN_SERVICES.map(({ name, methods }) => {
+    const service = root.lookupService(name)
+    const file = basename(service.filename ?? '')
+    const rows = service.methodsArray.map((call) => {
+      const { target, merge, audit, console } = methods[call.name] as Declared
+      const fields = call.resolvedRequestType?.fieldsArray.map((field) => `\`${field.name}\``) ?? []
+      return [
+        `\`${call.name}\`${audit === null ? '' : ' ●'}`,
+        `${call.requestStream ? 'A stream of ' : ''}${fields.join(', ')}`,
+        `${call.responseStream ? 'A stream of ' : ''}\`${call.responseType}\``,
+        `${target}${merge === null ? '' : ', merged'}`,
+        console === 'hidden' ? 'no' : 'yes',
+      ]
+    })
+    const links = `[\`${file}\`](../../proto/dledger/v1/${file}), [permissions](permissions.md#dledgerv1${service.name.toLowerCase()})`
+    return `## ${service.name}\n\n${links}\n\n${table(['Method', 'Request fields', 'Response', 'Target', 'Console'], rows)}`
+  })
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
+  return [line(head), `${'|---'.repeat(head.length)}|`, ...rows.map(line)].join('\n')
+}
