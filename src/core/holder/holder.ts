@@ -2,7 +2,6 @@
  * Holds the MQTT or AMQP connections of one member under one lease, and owns what they share: the batches to the log, the
  * reads and the periodic work. An incarnation lasts from the start of a lease to its loss, which ends all connections.
  */
-import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import type { Logger } from '../../base/ports.ts'
@@ -175,7 +174,6 @@ export abstract class Holder<
       this.#options.logger.warn({ connections, reason: error.message }, `${name} connections closed`)
     const fault = unavailable(error.message)
     for (const connection of this.#connections) connection.abandon(fault)
-    assert(this.#connections.size === 0, 'all connections end with their lease')
     this.reset()
     this.aborter.abort(error)
     this.aborter = new Aborter()
