@@ -5,6 +5,7 @@ import { callsOf } from '../../src/rpc/protos.ts'
 import { AmqpWorld, type Consumer, settleOf, takeOf } from '../broker/support/amqp-world.ts'
 import { type SimAdmin, simAdmin } from '../support/sim-admin.ts'
 import { SimFacade } from '../support/sim-facade.ts'
+import { SimMqtt } from '../support/sim-mqtt.ts'
 
 const QUEUE = 'JMS_QUEUE_q'
 let world: AmqpWorld
@@ -125,3 +126,8 @@ test.each(['topic', 'browser'] as const)(
     expect(await trace()).toMatchObject({ eventsComplete: false, truncated: false, unloggedReaders: ['jms'] })
   },
 )
+
+test('a trace of an MQTT message is incomplete', async () => {
+  await (await new SimMqtt(world.sim).connect()).publish('q/1', 'one')
+  expect(await trace()).toMatchObject({ eventsComplete: false, unloggedReaders: ['mqtt'] })
+})

@@ -19,8 +19,8 @@ export const AMQP_MUTANTS = [
   ...mutantsOf('broker/amqp/take-plan.ts', null, [
     [
       'lets a message overtake a waiting one of its JMS group',
-      'return claim.isVisible && claim.offset < offset',
-      'return claim.isVisible && claim.offset > offset',
+      'return (claim.isVisible || claim.isBackingOff) && claim.offset < offset',
+      'return (claim.isVisible || claim.isBackingOff) && claim.offset > offset',
     ],
   ]),
   ...mutantsOf('broker/amqp/link-scan.ts', null, [

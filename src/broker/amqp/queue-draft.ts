@@ -18,6 +18,7 @@ export interface DraftClaim {
   /** The id of the connection that holds the claim, or 0. */
   connection: number
   isVisible: boolean
+  readonly isBackingOff: boolean
 }
 
 export class QueueDraft {
@@ -55,17 +56,21 @@ export class QueueDraft {
 
   /** The applied and the planned claims, by ascending offset. */
   claims(): readonly DraftClaim[] {
-    this.#applied ??= Array.from(this.position.claims(), ({ offset, connection, isVisible }) => ({
-      offset,
-      connection,
-      isVisible,
-    }))
+    this.#applied ??= Array.from(
+      this.position.claims(),
+      ({ offset, connection, isVisible, isBackingOff }) => ({
+        offset,
+        connection,
+        isVisible,
+        isBackingOff,
+      }),
+    )
     return this.#applied.concat(this.#added)
   }
 
   /** Plans a claim on a new message. With `connection` 0, the message stays visible for other links. */
   add(offset: number, orderHash: number, connection: number): DraftClaim {
-    const claim = { offset, connection, isVisible: connection === 0 }
+    const claim = { offset, connection, isVisible: connection === 0, isBackingOff: false }
     this.#added.push(claim)
     this.room--
     this.hasVisible ||= claim.isVisible

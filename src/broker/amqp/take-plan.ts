@@ -191,7 +191,7 @@ export class TakePlan {
    * another link holds it.
    */
   #blocks(draft: QueueDraft, claim: DraftClaim, offset: number): boolean {
-    if (claim.connection === 0) return claim.isVisible && claim.offset < offset
+    if (claim.connection === 0) return (claim.isVisible || claim.isBackingOff) && claim.offset < offset
     const { link } = this.#options
     if (claim.connection !== link.connection.id) return true
     const holder = draft.linkOf(claim.offset)

@@ -1,8 +1,9 @@
 /** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
 import { type LogPosition, millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { backoffMs } from '../machine/catalog/group-policy.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
-import { MESSAGE_TYPE_DELAY, type RetryBackoff } from '../machine/index.ts'
+import { MESSAGE_TYPE_DELAY } from '../machine/index.ts'
 import type { GroupView } from '../machine/view.ts'
 import { topicOf } from '../queue/stored-field.ts'
 import { type ClassicContext, proposeRequeue } from './classic-context.ts'
@@ -88,14 +89,6 @@ async function store(context: ClassicContext, sent: SentBack, target: Target): P
 
 function retriesMax(group: GroupView, requested: number | undefined): number {
   return requested === undefined || requested < 0 ? group.attemptsMax - 1 : requested
-}
-
-/** The delay of a group's own back-off after so many retries; `undefined` if the delay levels apply. */
-function backoffMs(backoff: RetryBackoff, retries: number): number | undefined {
-  if (backoff.kind === 'default') return undefined
-  if (backoff.kind === 'list') return backoff.delaysMs[Math.min(retries, backoff.delaysMs.length - 1)]
-  const { initialMs, maxMs, multiplierThousandths } = backoff
-  return Math.round(Math.min(initialMs * (multiplierThousandths / 1000) ** retries, maxMs))
 }
 
 function requireWithin(what: string, value: number, max: number): void {

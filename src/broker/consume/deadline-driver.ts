@@ -113,8 +113,11 @@ export class DeadlineDriver {
     if (!log.leading || space.isReserveExhausted) return
     pump()
     const proposed = await Promise.all([this.#deadLetterExhausted(), this.#renewLive()])
-    const held = view.nextDeadline(view.now) !== undefined
-    if (!proposed.includes(true) && held && now() - view.now >= ADVANCE_EVERY_MS / 2) {
+    const deadline = view.nextDeadline(view.now)
+    if (proposed.includes(true) || deadline === undefined) return
+    // Only an applied entry wakes the AMQP links that wait for the end of a back-off.
+    const wakesLinks = deadline <= now() && view.amqp.links.size > 0
+    if (wakesLinks || now() - view.now >= ADVANCE_EVERY_MS / 2) {
       await log.propose(encodeCommand({ type: 'advance' }))
     }
   }

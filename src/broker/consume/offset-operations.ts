@@ -20,6 +20,7 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
+import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
 import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
@@ -142,6 +143,9 @@ export class QueueReads implements OffsetOperations {
     await readBarrier(log)
     const found = await this.#find(request)
     requireReadable(found.topic)
+    // Tools read every topic with detached pulls.
+    if (found.topic.messageType === MESSAGE_TYPE_LITE && request.isDetached !== true)
+      throw new BrokerError('ILLEGAL_TOPIC', `topic ${request.topic} is of type LITE, which cannot be pulled`)
     // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     if (request.isDetached !== true) await names.contact(request.group, null)

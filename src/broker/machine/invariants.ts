@@ -1,4 +1,5 @@
 /** The invariants that hold between any two entries. Scans the whole state: for tests and for diagnosing a node. */
+import { isJmsGroup } from '../../base/amqp/names.ts'
 import { ATTEMPTS_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { amqpFaults } from './amqp/amqp-invariants.ts'
 import { pageOf, type Queue } from './queue/consume-queue.ts'
@@ -201,7 +202,13 @@ function claimFaults(state: MachineState, claim: Claim, faults: string[]): void 
   rule(faults, batch === undefined || batch.claims.has(claim), 'a batch knows its claims')
   const listed = batch === undefined || state.batches.get(keyText(batch.request))?.includes(batch) === true
   rule(faults, listed, 'a batch that holds claims is listed')
-  rule(faults, batch !== undefined || claim.visibleAt <= state.timeWithLeader, 'what nobody holds is visible')
+  const mayBackOff =
+    isJmsGroup(state.groups.byId.get(consumer.groupId)?.name ?? '') && hasDeadline(claim.visibleAt)
+  rule(
+    faults,
+    batch !== undefined || mayBackOff || claim.visibleAt <= state.timeWithLeader,
+    'what nobody holds is visible',
+  )
   rule(faults, claim.firstClaimedAt <= state.timeWithLeader, 'a delivery began before now')
   rule(faults, (claim.lane === undefined) === (consumer.laneSet === undefined), 'fifo groups have lanes')
   if (!hasDeadline(claim.visibleAt)) return

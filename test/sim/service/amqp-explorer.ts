@@ -4,6 +4,7 @@
  */
 import type { Outcome, Source } from '../../../src/amqp/codec/performatives.ts'
 import { isTemporaryAddress, queueGroupName, topicOfAddress } from '../../../src/base/amqp/names.ts'
+import { groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import { proposeSteps } from '../../../src/broker/amqp/amqp-maintenance.ts'
 import {
   ACCEPTED,
@@ -205,6 +206,7 @@ export class AmqpExplorer {
           to: prng.pick(['earliest', 'latest']),
           value: 0,
         }),
+      () => admin.updateGroup({ name: group, ...groupSettingsIn({ backoffDelaysMs: [200, 1_000] }) }),
       () => broker.retention.purge.run(topic),
       () => admin.deleteGroup(group),
       () => admin.deleteTopic(topic),

@@ -13,6 +13,8 @@ export interface PositionClaim {
   readonly connection: number
   /** Whether the message is available, so that a grant can deliver it or drop it as expired. */
   readonly isVisible: boolean
+  /** Whether the message has failed and waits for its group's back-off. */
+  readonly isBackingOff: boolean
 }
 
 /** A view of the progress of a consumer group or a temporary in one queue, valid until the next entry is applied. */

@@ -51,6 +51,7 @@ function positionOfGroup(state: MachineState, consumer: Consumer): Position {
     attempt: claim.delivery,
     connection: connectionOf(claim),
     isVisible: isVisible(state, claim),
+    isBackingOff: claim.batch === undefined && claim.visibleAt > state.timeWithLeader && !claim.exhausted,
   })
   return {
     group: consumer.groupId,
@@ -72,6 +73,7 @@ function positionOfTemporary({ id, fields, connection, queue, hasVisible }: Temp
     attempt,
     connection: isHeld ? connection.id : 0,
     isVisible: !isHeld,
+    isBackingOff: false,
   })
   return {
     group: id,

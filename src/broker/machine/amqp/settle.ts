@@ -1,9 +1,10 @@
 /** Ends or returns the deliveries that a connection holds. */
 import { assert } from '../../../base/assert.ts'
 import { CLAIMS_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
-import { queueOffset } from '../../../base/brand.ts'
+import { millis, queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
-import { endClaim, releaseClaim } from '../consume/claim-ownership.ts'
+import { backoffMs } from '../catalog/group-policy.ts'
+import { endClaim, moveTo, releaseClaim } from '../consume/claim-ownership.ts'
 import { type Claim, UNCOUNTED_MAX } from '../consume/consumer.ts'
 import { isHolderLost } from '../lease/holders.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
@@ -73,6 +74,7 @@ function settleOfGroup(state: MachineState, connection: Connection, settlement: 
   if (isExcused && claim.uncounted < UNCOUNTED_MAX) claim.uncounted++
   else if (isExcused || outcome === 'release') claim.attempt--
   claim.rejected = outcome === 'reject'
+  if (outcome === 'fail') return retry(state, claim)
   if (outcome !== 'accept') return releaseClaim(state, claim)
   const { groupId, waiting, queue } = claim.consumer
   state.groups.byId.get(groupId)?.consumed.add(state.now, 1, 0)
@@ -97,6 +99,15 @@ function settleOfTemporary(connection: Connection, temporary: Temporary, settlem
   else if (outcome !== 'fail' || claim.attempt >= DELIVERY_ATTEMPTS_DEFAULT)
     temporary.fields.claims.delete(claim.offset)
   return true
+}
+
+/** Returns a failed message after its group's own back-off, or at once if the group has none or no attempt is left. */
+function retry(state: MachineState, claim: Claim): void {
+  releaseClaim(state, claim)
+  const policy = state.groups.byId.get(claim.consumer.groupId)?.policy
+  if (state.level < RESOURCES_LEVEL || claim.exhausted || policy === undefined) return
+  const delayMs = backoffMs(policy.backoff, Math.max(0, claim.attempt - claim.uncounted - 1)) ?? 0
+  if (delayMs > 0) moveTo(state, claim, millis(state.timeWithLeader + delayMs))
 }
 
 function heldOf(

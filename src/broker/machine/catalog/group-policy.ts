@@ -53,6 +53,20 @@ export function plainPolicy(attemptsMax: number): GroupPolicy {
   return { attemptsMax, fifo: false, backoff: DEFAULT_BACKOFF }
 }
 
+/** The delay of a group's own back-off after this many retries; `undefined` if the group has none. */
+export function backoffMs(backoff: RetryBackoff, retries: number): number | undefined {
+  if (backoff.kind === 'default') return undefined
+  if (backoff.kind === 'list') return backoff.delaysMs[Math.min(retries, backoff.delaysMs.length - 1)]
+  // `apply` depends on the result, and the rounding of `**` can differ between versions of Node.
+  let delayMs: number = backoff.initialMs
+  let factor = backoff.multiplierThousandths / 1000
+  for (let exponent = retries; exponent > 0; exponent >>>= 1) {
+    if (exponent % 2 === 1) delayMs *= factor
+    factor = Math.min(factor * factor, BACKOFF_MS_MAX)
+  }
+  return Math.round(Math.min(delayMs, backoff.maxMs))
+}
+
 /** The effective attributes, including defaults. */
 export function attributesOf(attributes?: GroupAttributes): Required<GroupAttributes> {
   return withDefaults(GROUP_OPTIONS, attributes)

@@ -30,7 +30,7 @@ test.each(KINDS)(
     expect(scene.shown(receipts)).toEqual(['b#1'])
     expect(scene.changed()).toEqual([scene.amqp.links.get(link)?.feed])
     scene.check()
-    expect([...scene.position(link).claims()]).toEqual([
+    expect([...scene.position(link).claims()]).toMatchObject([
       { offset: 0, attempt: 0, connection: 0, isVisible: true },
       { offset: 1, attempt: 1, connection, isVisible: false },
       { offset: 3, attempt: 0, connection: 0, isVisible: true },
