@@ -1,0 +1,106 @@
+/** What each attribute does in each protocol. `matrix.test.ts` observes every cell, and `npm run generate` writes the page. */
+import type { Attribute } from '../../../src/base/attributes/attribute.ts'
+import { GROUP_ATTRIBUTES } from '../../../src/base/attributes/group.ts'
+import { TOPIC_ATTRIBUTES } from '../../../src/base/attributes/topic.ts'
+import { table, withGenerated } from '../../support/generated-tables.ts'
+
+export const REFERENCE_PATH = 'docs/reference/features-by-protocol.md'
+
+export const PROTOCOLS = [
+  'gRPC receive',
+  'gRPC pull',
+  'Classic pull',
+  'Classic pop',
+  'MQTT',
+  'JMS queue',
+  'JMS subscription',
+  'JMS topic',
+] as const
+
+/** Why an attribute has no effect on a protocol. */
+const REASONS = {
+  noGroup: 'The consumer has no consumer group.',
+  ownOffsets: 'The client chooses its queues and offsets, so it decides this itself.',
+  classicOnly: 'The attribute exists only for classic consumers that pull.',
+  toolsOnly: "The attribute is only stored, and reported to RocketMQ's tools.",
+  noLite: 'An MQTT name that begins with a LITE topic is stored in the topic `MQTT`.',
+  ownDelay: 'The client sets the delay of each retry, and its protocol cannot send it that of the group.',
+  oldest: 'A JMS queue always starts at its oldest message.',
+  logOrder:
+    'MQTT delivers in the order of publication. Other consumers get its messages with the lowest priority.',
+  byName:
+    'MQTT subscribers read by name and not from a topic. Their backlog has the retention of the log, and only [access control](permissions.md#mqtt) stops their deliveries.',
+}
+
+export type Cell = 'applies' | 'refused' | keyof typeof REASONS
+
+/** A row's name is an attribute's key, optionally with a value. Its cells are in the order of `PROTOCOLS`. */
+export const TOPIC_ROWS = rowsOf(`
+  messageType=PRIORITY  applies      ownOffsets   ownOffsets  applies      logOrder     applies      applies      applies
+  messageType=LITE      applies      refused      refused     refused      noLite       refused      refused      refused
+  queueCount            applies      applies      applies     applies      applies      applies      applies      applies
+  permission=read       applies      applies      applies     applies      applies      applies      applies      applies
+  permission=write      applies      applies      applies     applies      byName       applies      applies      applies
+  retentionMs           applies      applies      applies     applies      byName       applies      applies      applies
+  liteExpirationMs      applies      applies      refused     refused      noLite       refused      refused      refused
+  writeQueueCount       applies      applies      applies     applies      applies      applies      applies      applies
+  readQueueCount        classicOnly  classicOnly  applies     classicOnly  classicOnly  classicOnly  classicOnly  classicOnly
+  order                 toolsOnly    toolsOnly    toolsOnly   toolsOnly    toolsOnly    toolsOnly    toolsOnly    toolsOnly
+`)
+
+export const GROUP_ROWS = rowsOf(`
+  start                         applies      ownOffsets   applies     applies      noGroup  oldest       applies      noGroup
+  attemptsMax                   applies      ownOffsets   applies     applies      noGroup  applies      applies      noGroup
+  backoff                       applies      ownOffsets   applies     ownDelay     noGroup  applies      applies      noGroup
+  fifo                          applies      ownOffsets   ownOffsets  applies      noGroup  refused      refused      noGroup
+  liteExclusive                 applies      refused      refused     refused      noGroup  refused      refused      refused
+  priorityFactor                applies      ownOffsets   ownOffsets  applies      noGroup  applies      applies      noGroup
+  liteSubscriptionQuota         applies      refused      refused     refused      noGroup  refused      refused      refused
+  paused                        applies      applies      applies     applies      noGroup  applies      applies      noGroup
+  denyBroadcast                 classicOnly  classicOnly  applies     classicOnly  noGroup  classicOnly  classicOnly  noGroup
+  retryQueueCount               classicOnly  classicOnly  applies     classicOnly  noGroup  classicOnly  classicOnly  noGroup
+  consumeFromMinDisabled        toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
+  consumeTimeoutMinute          toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
+  whichBrokerWhenConsumeSlowly  toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
+`)
+
+/** The start and the back-off span several fields, so `GROUP_ATTRIBUTES` lacks them. */
+export const ATTRIBUTES: Readonly<Record<string, Partial<Attribute>>> = {
+  ...TOPIC_ATTRIBUTES,
+  ...GROUP_ATTRIBUTES,
+  start: { flag: '--from' },
+  backoff: { flag: '--backoff' },
+}
+
+/** The page with current tables between its `generated` markers. */
+export function withCurrentTables(page: string): string {
+  const reasons = Object.values(REASONS).map((text, at) => `${at + 1}. ${text}`)
+  return withGenerated(page, {
+    topics: tableOf(TOPIC_ROWS),
+    groups: tableOf(GROUP_ROWS),
+    reasons: reasons.join('\n'),
+  })
+}
+
+function rowsOf(text: string): [string, Cell[]][] {
+  const lines = text
+    .trim()
+    .split('\n')
+    .map((line) => line.trim().split(/ +/))
+  return lines.map(([name, ...cells]) => [name, cells as Cell[]])
+}
+
+function tableOf(rows: readonly [string, Cell[]][]): string {
+  const lines = rows.map(([name, cells]) => {
+    const [key, ...value] = name.split('=')
+    const label = [ATTRIBUTES[key].flag?.split(' ')[0] ?? ATTRIBUTES[key].label?.en, ...value].join(' ')
+    return [`\`${label}\``, ...cells.map(cellText)]
+  })
+  return table(['Attribute', ...PROTOCOLS], lines)
+}
+
+function cellText(cell: Cell): string {
+  if (cell === 'applies' || cell === 'refused') return cell
+  if (!(cell in REASONS)) throw new Error(`the cell ${cell} names no reason`)
+  return `no (${Object.keys(REASONS).indexOf(cell) + 1})`
+}
