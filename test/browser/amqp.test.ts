@@ -30,6 +30,7 @@ test('queues, a subscription and a connection are shown as text, deleted and dis
   await expect.poll(() => links.allInnerTexts(), WAIT).toEqual(['orders.in', '<b>idle'])
   await links.first().click()
   await page.getByRole('heading', { name: 'JMS_QUEUE_orders.in' }).waitFor()
+  await page.getByRole('link', { name: 'orders.in', exact: true }).waitFor()
   await page.goBack()
 
   await page.getByRole('link', { name: 'Subscriptions', exact: true }).click()

@@ -35,6 +35,11 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(JSON.parse(json).clients).toMatchObject([{ group: 'JMS_QUEUE_orders|2Ein' }])
   expect(messages).toMatch(/reports\.out\[.* a\|2Eb$/m)
 
+  await cluster.call('dledger.v1.Access/CreateUser', {
+    name: 'root',
+    secretKey: 'secret-of-root',
+    type: 'Super',
+  })
   await cluster.call('dledger.v1.Access/CreateUser', { name: 'ann', secretKey: 'secret-of-ann' })
   expect(await cli('acl', 'set', 'ann', 'Topic:orders.*', '-a', 'Sub')).toContain('Topic:orders.* (MQTT)')
   expect(await cli('acl', 'check', 'ann', 'Topic:orders|2Ein', '-a', 'Sub')).toContain('is allowed')
