@@ -24,7 +24,7 @@ test.each([
 test('an address of any length and its shown name lead to the same topic and group', () => {
   fc.assert(
     fc.property(
-      fc.string({ unit: fc.constantFrom(...'a./订'), minLength: 1, maxLength: 120, size: 'max' }),
+      fc.string({ unit: fc.constantFrom('a', '.', '/', '订'), minLength: 1, maxLength: 120, size: 'max' }),
       (address) => {
         const topic = topicOfAddress(address)
         const stored = [topic, queueGroupName(topic)]

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { isListed } from '../../../src/admin/client-list.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Rpc, View, ViewRequest, ViewResponse } from '../../../src/http/api.ts'
 import { CATALOG_VIEWS } from '../../../src/http/views/catalog.ts'
@@ -207,8 +208,9 @@ test('clients are filtered by role and protocol, and searched by topic', async (
     { ...base, clientId: 'c', kind: 'simple', protocol: 'grpc' },
   ]
   const members = {
-    call: async (_name: string, _request: object): Promise<unknown> => ({
-      clients,
+    call: async (_name: string, request: never): Promise<unknown> => ({
+      clients: clients.filter((one) => isListed(one as never, request)),
+      omitted: [],
       warnings: [],
       unreachable: [2],
     }),
