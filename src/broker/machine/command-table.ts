@@ -19,7 +19,7 @@ import { LITE_COMMANDS } from './lite/lite-declarations.ts'
 import { MQTT_COMMANDS } from './mqtt/mqtt-declarations.ts'
 import { QUEUE_COMMANDS } from './queue/queue-declarations.ts'
 import { RETENTION_COMMANDS } from './retention/retention-declarations.ts'
-import { MachineState } from './state.ts'
+import type { MachineState } from './state.ts'
 import { TIMER_COMMANDS } from './timer/timer-declarations.ts'
 import { TRANSACTION_COMMANDS } from './transaction/transaction-declarations.ts'
 

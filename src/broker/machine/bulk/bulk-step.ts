@@ -2,10 +2,10 @@
 import { assert } from '../../../base/assert.ts'
 import type { Reply } from '../commands.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
-import { MachineState } from '../state.ts'
+import type { MachineState } from '../state.ts'
 import type { BulkStep, InProgress } from './bulk-commands.ts'
 import { exceedsOneStep, removeItem } from './bulk-items.ts'
-import { type BulkCommand, BulkOperation } from './bulk-row.ts'
+import type { BulkCommand, BulkOperation } from './bulk-row.ts'
 
 const DONE: Reply = { type: 'done' }
 

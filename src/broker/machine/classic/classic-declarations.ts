@@ -1,11 +1,11 @@
 /** Declares the commands for classic consumer groups and static topics. */
 import { choice, FLAG, list32, struct, TEXT, U32 } from '../../../base/encoding/layout.ts'
-import { Group } from '../catalog/groups.ts'
+import type { Group } from '../catalog/groups.ts'
 import type { Apply, CommandTable } from '../codec/declaration.ts'
 import { OFFSET, REQUEST } from '../codec/fields.ts'
 import type { Reply } from '../commands.ts'
 import { CLASSIC_LEVEL, ECOSYSTEM_LEVEL } from '../levels.ts'
-import { MachineState, refused } from '../state.ts'
+import { type MachineState, refused } from '../state.ts'
 import { MEMBER, QUEUE_MAPPING, REQUEUE, SUBSCRIPTIONS } from './classic-codec.ts'
 import type { ClassicGroupCommand } from './classic-commands.ts'
 import { traceCommitOffset, traceRequeue } from './classic-trace.ts'

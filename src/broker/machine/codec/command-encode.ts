@@ -3,7 +3,7 @@ import { putUint32 } from '../../../base/bytes.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { COMMANDS, COMMANDS_BY_KIND } from '../command-table.ts'
 import type { Command } from '../commands.ts'
-import { REQUEST_KEY_BYTES, type TopicId } from '../primitives.ts'
+import type { TopicId } from '../primitives.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand, FIRST_VERSION } from './command-header.ts'
 import { encodeAs, kindsOf } from './declaration.ts'
 

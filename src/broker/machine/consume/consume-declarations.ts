@@ -6,7 +6,7 @@ import type { Claim, ClaimInOrder, Reply } from '../commands.ts'
 import { traceClaimInOrder } from '../fifo/fifo-trace.ts'
 import { claimInOrder } from '../fifo/ordered-claim.ts'
 import { BULK_LEVEL, FIRST_LEVEL, LITE_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
-import { MachineState } from '../state.ts'
+import type { MachineState } from '../state.ts'
 import { ACK, CLAIM, CLAIM_IN_ORDER, RECEIPT, RECEIPTS } from './consume-codec.ts'
 import {
   traceAck,

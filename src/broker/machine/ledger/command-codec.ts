@@ -10,7 +10,7 @@ import { createLedger, deleteLedger, expireLedgers, trimLedger } from './catalog
 import type { LedgerCommand, LedgerReply, Retention } from './commands.ts'
 import { MOVE_KIND } from './move-codec.ts'
 import { moveEntries } from './move.ts'
-import { LedgerState } from './state.ts'
+import type { LedgerState } from './state.ts'
 
 /** `append-codec.ts` and `move-codec.ts` encode and parse these two bodies, without copying the entries. */
 type AnyCommand = LedgerCommand | { readonly type: 'append' | 'moveEntries'; readonly body: Uint8Array }

@@ -10,7 +10,6 @@ import { readBulkOperation } from '../bulk/bulk-operation.ts'
 import { readAutomaticGroup } from '../catalog/automatic-groups.ts'
 import { restoreQueueMapping } from '../classic/queue-mapping.ts'
 import { restorePlacement } from '../cluster/placements.ts'
-import type { Result } from '../mqtt/operations.ts'
 import {
   finishLanes,
   type FoundRow,
