@@ -14,7 +14,7 @@ const EXPRESSION_LENGTH_MAX = 256
 export interface ReplicatedClients {
   readonly type: 'replicated'
   readonly protocol: string
-  /** Lazy. It may leave out clients that do not match the request. */
+  /** Yields the clients lazily. The caller filters them, so an implementation may ignore the request. */
   list(request: ListClientsRequest): Iterable<ConnectedClient>
   has(clientId: string): boolean
 }

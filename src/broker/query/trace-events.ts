@@ -53,7 +53,7 @@ type Step<Type extends TimedStep['type']> = TimedStep & { readonly type: Type }
 /** A delivery, as reconstructed from the log. */
 interface Held {
   attempt: number
-  /** In time with a leader, like the deadline of a receipt. Infinite while an AMQP connection holds the message. */
+  /** When the message becomes visible, on the `timeWithLeader` clock; infinite while an AMQP connection holds the message. */
   visibleAtMs: number
   readonly client: string
   readonly request: string
