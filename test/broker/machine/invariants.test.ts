@@ -27,6 +27,10 @@ test('each kind of damage is a fault', () => {
     (state) => {
       state.nextGroupId = 1
     },
+    (state) => {
+      state.neededByPart = () => 1 as never
+      state.rising = 2 as never
+    },
     (state) => state.topics.queues.clear(),
     (state) => state.batches.clear(),
     (state) => state.clients.clear(),
