@@ -6,8 +6,8 @@ export class Mutex {
   async run<Result>(task: () => Promise<Result> | Result): Promise<Result> {
     const result = this.#tail.then(task)
     this.#tail = result.then(ignore, ignore)
-    // The caller gets a promise of its own, so a failure that it does not handle still ends the process.
-    return await result
+    // `async` gives the caller a promise of its own, so an unhandled failure still ends the process.
+    return result
   }
 
   /** Resolves when the tasks submitted so far have ended. Never rejects. */

@@ -60,7 +60,7 @@ export class Rates {
     this.#samples = repeat(
       clock,
       () => (this.#caughtUp === undefined ? SAMPLE_MS : RETRY_MS),
-      (isCurrent) => this.#round(isCurrent),
+      () => (this.#caughtUp === undefined ? this.#tick() : this.#catchUp()),
     )
   }
 
@@ -89,12 +89,14 @@ export class Rates {
     return { now: this.#counts.get(key) ?? 0, today: today.get(key) ?? 0, yesterday: yesterday.get(key) ?? 0 }
   }
 
-  #round(isCurrent: () => boolean): Promise<void> | void {
-    if (this.#caughtUp === undefined) return this.#tick()
-    return this.#caughtUp().then(() => {
-      this.#caughtUp = undefined
-      if (isCurrent()) this.#tick()
-    }, rethrowInvariant)
+  async #catchUp(): Promise<void> {
+    try {
+      await this.#caughtUp?.()
+    } catch (error) {
+      return rethrowInvariant(error)
+    }
+    this.#caughtUp = undefined
+    if (this.#samples.isRunning) this.#tick()
   }
 
   #tick(): void {
