@@ -3,18 +3,17 @@
  * busy loops and long turns.
  */
 import { assert, InvariantError } from '../../../src/base/assert.ts'
-import { Reader, viewOf } from '../../../src/base/bytes.ts'
+import { viewOf } from '../../../src/base/bytes.ts'
 import { BrokerError, messageOf } from '../../../src/base/errors.ts'
 import type { JobHealth } from '../../../src/base/health/job-health.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
-import { readAmqp } from '../../../src/broker/machine/amqp/amqp-codec.ts'
+import { decodeCommand } from '../../../src/broker/machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
 import { commandEnd, timesOf } from '../../../src/broker/machine/codec/entry-codec.ts'
 import type { Reply } from '../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../src/broker/machine/index.ts'
 import { LEDGER_KINDS } from '../../../src/broker/machine/ledger/command-codec.ts'
 import { isLedgerReply } from '../../../src/broker/machine/ledger/commands.ts'
-import { readMqtt } from '../../../src/broker/machine/mqtt/mqtt-codec.ts'
 import type { MemberClock } from '../member-clock.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
@@ -111,8 +110,7 @@ export class Watchdog {
       const { type } = reply.type === 'part' && isLedgerReply(reply.reply) ? reply.reply : reply
       if (type !== 'refused') this.#cluster.tally.add(`committed: ${KIND_NAMES.get(view.getUint8(at))}`)
       const end = commandEnd(view, at)
-      for (const part of partsOf(view.getUint8(at), data.subarray(at + COMMAND_HEADER_BYTES, end)))
-        this.#cluster.tally.add(`committed: ${part}`)
+      for (const part of partsOf(data.subarray(at, end))) this.#cluster.tally.add(`committed: ${part}`)
       at = end
     }
   }
@@ -154,9 +152,11 @@ export class Watchdog {
 }
 
 /** The protocol and the type of each operation or step in a command of MQTT or AMQP. */
-function partsOf(kind: number, body: Uint8Array): readonly string[] {
-  const command = readMqtt(kind, new Reader(body)) ?? readAmqp(kind, new Reader(body))
-  if (command === undefined) return []
+function partsOf(encoded: Uint8Array): readonly string[] {
+  const [kind = 0, version = 0] = encoded
+  if (!/^(mqtt|amqp)/.test(KIND_NAMES.get(kind) ?? '')) return []
+  const command = decodeCommand(kind, version, encoded.subarray(COMMAND_HEADER_BYTES))
+  if (!('operations' in command || 'steps' in command)) return []
   const protocol = command.type.startsWith('mqtt') ? 'MQTT' : 'AMQP'
   return ('operations' in command ? command.operations : command.steps).map(
     ({ type }) => `${protocol} ${type}`,
