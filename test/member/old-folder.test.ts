@@ -364,12 +364,18 @@ test('a directory of format level 14 opens with its AMQP state, and its log give
   const [queue, temporary] = [...amqp.links.values()].flatMap((link) => machine.amqpPositions(link))
   // Held again after a lost connection, rejected, passed, and held.
   expect([...(queue?.claims() ?? [])]).toEqual([
-    { offset: 1, attempt: 2, connection: 2, isVisible: false },
-    { offset: 2, attempt: 1, connection: 0, isVisible: false },
-    { offset: 3, attempt: 0, connection: 0, isVisible: true },
-    { offset: 4, attempt: 1, connection: 2, isVisible: false },
+    { offset: 1, attempt: 2, connection: 2, isVisible: false, isBackingOff: false },
+    { offset: 2, attempt: 1, connection: 0, isVisible: false, isBackingOff: false },
+    { offset: 3, attempt: 0, connection: 0, isVisible: true, isBackingOff: false },
+    { offset: 4, attempt: 1, connection: 2, isVisible: false, isBackingOff: false },
   ])
-  expect(temporary?.claimAt(0)).toEqual({ offset: 0, attempt: 1, connection: 2, isVisible: false })
+  expect(temporary?.claimAt(0)).toEqual({
+    offset: 0,
+    attempt: 1,
+    connection: 2,
+    isVisible: false,
+    isBackingOff: false,
+  })
   const written = { index: 219, digest: 'b59df4f33e8acde5' }
   expect(machine.digests().applied).toEqual(written)
   await expectReplay(storage, written)
