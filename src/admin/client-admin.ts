@@ -10,7 +10,8 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import { clientHash } from '../broker/consume/client-liveness.ts'
-import type { LiteTaken, MachineView } from '../broker/machine/view.ts'
+import type { MachineView } from '../broker/machine/machine-view.ts'
+import type { LiteTaken } from '../broker/machine/view.ts'
 import type {
   ClientList,
   ConnectedClient,

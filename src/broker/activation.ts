@@ -4,10 +4,9 @@
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { Clock, Logger } from '../base/ports.ts'
+import type { BrokerContext } from './context.ts'
 import { LeaderJob } from './leader-job.ts'
 import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
-import type { MachineView } from './machine/view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
 const CHECK_INTERVAL_MS = 1_000
@@ -20,12 +19,9 @@ export interface PeerLevels {
   levelOf(peer: NodeId): number | undefined
 }
 
-export interface ActivationOptions {
-  readonly view: MachineView
+export interface ActivationOptions extends Pick<BrokerContext, 'view' | 'clock' | 'logger'> {
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
   readonly levels: PeerLevels
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 export class Activation extends LeaderJob {

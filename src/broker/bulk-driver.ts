@@ -11,7 +11,7 @@ import { LeaderJob } from './leader-job.ts'
 import type { Command, Floor, Purge, ReleaseClient, Reply, Trim } from './machine/commands.ts'
 import { encodeCommand } from './machine/index.ts'
 import { BULK_LEVEL } from './machine/levels.ts'
-import type { MachineView } from './machine/view.ts'
+import type { MachineView } from './machine/machine-view.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
 const CHECK_INTERVAL_MS = 1_000

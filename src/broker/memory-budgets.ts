@@ -4,7 +4,8 @@ import { BrokerError } from '../base/errors.ts'
 import { LIMIT_WARNING_SHARE } from '../base/limits.ts'
 import { MQTT_DEFAULT_TOPIC } from '../base/mqtt/names.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, type EncodedCommand } from './machine/codec/command-encode.ts'
-import type { EstimatedBudget, MachineView, PendingOwner } from './machine/view.ts'
+import type { MachineView } from './machine/machine-view.ts'
+import type { EstimatedBudget, PendingOwner } from './machine/view.ts'
 
 const TEXTS: Readonly<Record<EstimatedBudget, { readonly holders: string; readonly remedy: string }>> = {
   catalogBytes: { holders: 'topics, lite topics and consumer groups', remedy: 'delete unused ones' },

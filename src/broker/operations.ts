@@ -3,7 +3,7 @@ import { millis } from '../base/brand.ts'
 import { viewOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
 import { RENEW_MS } from '../base/limits.ts'
-import type { Clock } from '../base/ports.ts'
+import type { BrokerContext } from './context.ts'
 import { releaseClientInSteps } from './bulk-driver.ts'
 import { type ClientLiveness, clientHash } from './consume/client-liveness.ts'
 import type { MessageRecall } from './timer/recall.ts'
@@ -33,18 +33,15 @@ import {
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
 import type { DirectoryWatch } from './groups/directory-watch.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
-import type { MachineView, TopicView } from './machine/view.ts'
+import type { TopicView } from './machine/view.ts'
 import type { Receivers } from './consume/receivers.ts'
-import type { ReplicatedLog } from './replicated-log.ts'
 import { isGroupClosed } from './machine/cluster/route-grace.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
 import type { GroupProtocols } from './classic/group-protocols.ts'
 
-export interface OperationsOptions {
-  readonly view: MachineView
+export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock'> {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
-  readonly log: ReplicatedLog
   readonly names: NameResolver
   /** Moves a half message up when it is too far back for its commit. */
   readonly mover: TransactionMover
@@ -52,7 +49,6 @@ export interface OperationsOptions {
   readonly receivers: Receivers
   readonly liveness: ClientLiveness
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
-  readonly clock: Clock
   readonly delays: MessageRecall
   readonly room: RetainedBudget
   readonly protocols: GroupProtocols

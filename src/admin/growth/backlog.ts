@@ -5,7 +5,7 @@ import { drainProgress } from '../../broker/groups/drain-progress.ts'
 import { groupGraceMs } from '../../broker/machine/cluster/route-grace.ts'
 import { isDeadLetterTopic } from '../../broker/machine/index.ts'
 import { relayBacklog } from '../../broker/machine/mqtt/addressed-sends.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { GroupBacklog, TopicBacklog } from '../../rpc/generated/cluster-types.ts'
 import type { TopicReaders } from './steps.ts'
 

@@ -26,7 +26,8 @@ import {
   PERMISSION_READ,
 } from '../../broker/machine/index.ts'
 import { missingOwner } from '../../broker/machine/settings/change-settings.ts'
-import type { MachineView, TopicView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { TopicView } from '../../broker/machine/view.ts'
 import { readBarrier, type ReplicatedLog } from '../../broker/replicated-log.ts'
 import type { SettingsOperations } from '../../broker/settings/settings-operations.ts'
 import type {

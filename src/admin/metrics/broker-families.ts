@@ -2,7 +2,7 @@
 import type { Broker } from '../../broker/broker.ts'
 import { isGroupClosed } from '../../broker/machine/cluster/route-grace.ts'
 import type { TopicId } from '../../broker/machine/commands.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { CreationTimes } from '../../broker/traffic/creation-times.ts'
 import type { Family, Sample } from '../../observe/prometheus.ts'
 import { OTHER } from './labels.ts'

@@ -11,7 +11,7 @@ import {
   messageTypeName,
   TOPIC_TYPE_MIXED,
 } from '../../broker/machine/catalog/topics.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import { SubscriptionCounts, TopicCounts, type Volume } from '../../broker/traffic/counts.ts'
 import { subscribedTopic, type Traffic } from '../../broker/traffic/traffic.ts'
 import type { Family, Labels, Sample } from '../../observe/prometheus.ts'

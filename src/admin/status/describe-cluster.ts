@@ -1,7 +1,7 @@
 /** What a member of a joined group reports about the cluster: its directory, its links and its part of the catalog. */
 import { createHash } from 'node:crypto'
 import type { Setting } from '../../base/attributes/settings.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import type { CatalogSummary, RecordedGroup } from '../../rpc/generated/admin-types.ts'

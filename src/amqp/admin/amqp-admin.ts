@@ -12,7 +12,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { proposeSteps } from '../../broker/amqp/amqp-maintenance.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Connection, Link, Subscription } from '../../broker/machine/amqp/amqp-rows.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type {
   AmqpCalls,
   AmqpConnection,

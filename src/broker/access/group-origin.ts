@@ -3,7 +3,7 @@ import type { Origin } from '../../base/access/access.ts'
 import { topicOfQueueGroup } from '../../base/amqp/names.ts'
 import { topicsReadBy } from '../consume/group-lags.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 /** The dead letters of a subscription that ended below `RESOURCES_LEVEL`. */
 const UNKNOWN: Origin = { isJms: true, topics: [undefined], owner: '' }

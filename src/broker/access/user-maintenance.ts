@@ -7,7 +7,7 @@ import { LeaderJob } from '../leader-job.ts'
 import type { AccessCommand } from '../machine/access/access-commands.ts'
 import { REQUEST_KEY_BYTES } from '../machine/codec/command-encode.ts'
 import { ACCESS_LEVEL, accessCommandFault, encodeCommand } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const ROUND_EVERY_MS = 1_000

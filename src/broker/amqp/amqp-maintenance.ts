@@ -1,24 +1,20 @@
 /** The leader's job for AMQP, which ends the connections of lost members, and the steps of operators. */
 import { CLAIMS_PER_CONNECTION_MAX } from '../../base/amqp/amqp-limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { endLostHolders } from '../lease/lost-holders.ts'
 import type { Connection, Holder } from '../machine/amqp/amqp-rows.ts'
 import type { Step } from '../machine/amqp/operations.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const ROUND_EVERY_MS = 500
 /** A command ends no further connections once it changes this many rows. */
 export const ENDED_ROWS_TARGET = CLAIMS_PER_CONNECTION_MAX
 
-export interface AmqpMaintenanceOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface AmqpMaintenanceOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'logger'> {
   readonly timeWithLeader: () => number
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 export function amqpMaintenanceJob({

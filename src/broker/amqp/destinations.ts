@@ -19,7 +19,8 @@ import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/am
 import type { Request, Source } from '../machine/amqp/operations.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../machine/index.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 

@@ -1,14 +1,14 @@
 /** Reads the next page for a link that copies messages: a topic subscriber or a browser. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
-import { type Millis, queueOffset } from '../../base/brand.ts'
+import { queueOffset } from '../../base/brand.ts'
 import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { QueueOrder } from '../delivery/queue-order.ts'
 import { canExpireIn, type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
 import { selectionOf } from './link-filter.ts'
@@ -20,13 +20,9 @@ import { type PointerLookup, SCAN_MAX } from '../delivery/scanner.ts'
 /** The selection for a message that the link's selector has already matched. */
 const MATCHED: Selection = { matches: () => true, mismatch: 'filtered' }
 
-export interface LinkScanOptions {
-  readonly view: MachineView
-  readonly reader: MessageReader
+export interface LinkScanOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
   readonly matcher: Matcher
   readonly traffic: Pick<Traffic, 'delivered' | 'dropped'>
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 /** What remains to be read of one queue: the `claims`, then `[start, end)`. */

@@ -9,7 +9,7 @@ import type { Deduplicator, MixedSend } from '../dedupe/deduplicator.ts'
 import type { Connection } from '../machine/amqp/amqp-rows.ts'
 import type { Send, StoredTransfer } from '../machine/amqp/operations.ts'
 import { keyAt, type MessageKey } from '../machine/dedupe/message-key.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import { amqpPartOf } from '../message/amqp-part.ts'
 
 /** Resends are not detected for a container id with more open connections than this. */

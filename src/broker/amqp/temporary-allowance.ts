@@ -8,7 +8,7 @@
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
 import type { Connection, Temporary } from '../machine/amqp/amqp-rows.ts'
 import { type Refused, refusedAs } from '../machine/amqp/operations.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 import type { May } from './destinations.ts'
 

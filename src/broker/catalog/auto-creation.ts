@@ -8,7 +8,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
 import { TRACE_TOPIC } from '../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import { groupMissing, topicMissing } from './name-resolver.ts'
 
 const NO_CREATE = 'this user has no Create permission, or has used its share of automatic creation'

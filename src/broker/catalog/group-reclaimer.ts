@@ -1,20 +1,16 @@
 /** Reclaims abandoned automatic consumer groups on the leader: after a day, and sooner the fuller the catalog is. */
 import { GROUP_IDLE_TIMES, GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
 const CHECK_MS = 1_000
 /** Deleting a topic visits every group, so a command names only a few. */
 const GROUPS_PER_COMMAND = 16
 
-export interface GroupReclaimerOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface GroupReclaimerOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'logger'> {
   /** Without it a consumer that returns could not create its group again, so nothing is reclaimed. */
   readonly settings: Pick<GroupSettings, 'isOn'>
   readonly canWrite: () => boolean
@@ -22,8 +18,6 @@ export interface GroupReclaimerOptions {
   readonly timeWithLeader: () => number
   /** Replaces the idle time of a catalog that has room. */
   readonly idleMs?: number | undefined
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 export class GroupReclaimer extends LeaderJob {

@@ -8,7 +8,7 @@ import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 /** Throws NOT_IMPLEMENTED. */
 export function requireTopicLevel(

@@ -2,9 +2,10 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
-import { millis, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
+import type { BrokerContext } from '../context.ts'
 import {
   type ConsumerGroupPeers,
   clusterStart,
@@ -15,19 +16,13 @@ import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { CLUSTER_LEVEL } from '../machine/levels.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
-export interface NameResolverOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
   /** Creates an unknown group at its first contact. */
   readonly settings: Pick<GroupSettings, 'isOn'>
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 export class NameResolver {

@@ -1,7 +1,8 @@
 /** Looks up the queues of a topic, including the hidden queues of its lite topics. */
 import type { QueueNumber } from '../machine/commands.ts'
 import { liteQueueNumber } from '../machine/lite/lite-topics.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 
 /** The queues that clients see, then those of lite topics. */
 export function* allQueuesOf(view: MachineView, topic: TopicView): Generator<QueueNumber> {

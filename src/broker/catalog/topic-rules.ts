@@ -11,7 +11,8 @@ import {
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,
 } from '../machine/index.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 
 /** Whether a topic is open for receiving. */
 export function isReadable(topic: Pick<TopicView, 'permission'>): boolean {

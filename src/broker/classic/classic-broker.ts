@@ -1,4 +1,4 @@
-/** `ClassicOperations` on one member, and the leader's job that expires leases and transfers retries. */
+/** The operations for classic clients, and the leader's job that expires leases and transfers retries. */
 import { BrokerError } from '../../base/errors.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
@@ -18,7 +18,6 @@ import type {
   ClassicConsumers,
   ClassicMember,
   ClassicMessage,
-  ClassicOperations,
   ClassicPopRequest,
   ClassicPullRequest,
   ClassicPullResult,
@@ -51,7 +50,11 @@ const ROUND_EVERY_MS = 1_000
 const TRANSFER_BATCHES_MAX = 16
 const DELAYED_PAGE_MESSAGES = 256
 
-export class ClassicBroker extends LeaderJob implements ClassicOperations {
+/**
+ * Runs on the leader only. Every method may throw `BrokerError` as those of `LeaderOperations`, and NOT_IMPLEMENTED until all
+ * members are upgraded. `pull`, `commitOffset` and `lock` throw FORBIDDEN while gRPC consumers receive for the group.
+ */
+export class ClassicBroker extends LeaderJob {
   readonly #context: ClassicContext
   readonly #modes: ConsumeModes
   readonly #offsets: ClassicOffsets
@@ -94,21 +97,28 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     for (const group of new Set(groups)) for (const listener of this.#listeners) listener(group)
   }
 
+  /**
+   * Stores the messages, all or none, in a topic of any type but LITE. Repeats are recognised by the identity in the
+   * stored headers. Throws WRONG_BROKER_GROUP while this broker group drains.
+   */
   async send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]> {
     this.#requireReady()
     return sendClassic(this.#context, request)
   }
 
+  /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */
   async sendStaged(request: StagedSendRequest): Promise<StagedSendResult> {
     this.#requireReady()
     return sendStaged(this.#context, request)
   }
 
+  /** As `LeaderOperations.recall`, in a topic of any type. */
   async recall(request: RecallRequest): Promise<void> {
     this.#requireReady()
     await this.#context.delays.recallInAnyTopic(await this.#context.names.topic(request.topic), request)
   }
 
+  /** Ends the transaction of a half message's token. Throws INVALID_TRANSACTION_ID unless it is open. */
   async endTransaction(token: bigint, resolution: Resolution): Promise<void> {
     this.#requireReady()
     const { view, names, operations } = this.#context
@@ -125,21 +135,31 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     await operations.endTransaction({ topic, id, resolution })
   }
 
+  /** The topic that a token leads to, for the permission check; `undefined` if none. Reads this member's state, on any member. */
   topicOfToken(token: bigint): string | undefined {
     return topicOfToken(this.#context.view, token)?.name
   }
 
+  /** The message of a token, in a queue or half; `undefined` if there is none. */
   async message(token: bigint): Promise<ClassicMessage | undefined> {
     this.#requireReady()
     await this.#context.names.confirm()
     return messageOfToken(this.#context, token)
   }
 
+  /**
+   * Messages from an offset on; below the minimum it continues at the minimum. A message in `%RETRY%group` or `%DLQ%group`
+   * names its first topic, and `reconsumeTimesOf` (`retry-message.ts`) gives its count.
+   */
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
     this.#requireReady()
     return this.#offsets.pull(request)
   }
 
+  /**
+   * As `LeaderOperations.receive`, whose `ack` and `changeInvisible` take the receipts. Throws FORBIDDEN while gRPC
+   * consumers receive for the group, or classic ones pull the topic (`consume-modes.ts`).
+   */
   async pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]> {
     this.#requireReady()
     const { view, names, protocols, operations, reader } = this.#context
@@ -165,56 +185,70 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     )
   }
 
+  /** Stores the mode that assignments name. Creates the group. */
   async setMode(request: ModeRequest): Promise<void> {
     this.#requireReady()
     await this.#modes.set(request)
   }
 
+  /** Makes an existing topic static, or adds logical queues to it. It gets a queue for each. */
   async setQueueMapping(topic: string, mapping: QueueMapping): Promise<void> {
     this.#requireReady()
     const { id: topicId } = await this.#context.names.topic(topic)
     await proposeClassic(this.#context, { type: 'setQueueMapping', topicId, mapping })
   }
 
+  /** Where a group without an offset starts. `undefined` leaves the choice to the client's `consumeFromWhere`. */
   async startOffset(group: string, queue: QueueName): Promise<number | undefined> {
     this.#requireReady()
     return this.#offsets.start(group, queue)
   }
 
+  /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
   async getOffset(group: string, queue: QueueName): Promise<number | undefined> {
     this.#requireReady()
     return this.#offsets.get(group, queue)
   }
 
+  /**
+   * Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet.
+   * Throws ILLEGAL_OFFSET for an offset that does not belong to the queue (`offset-fences.ts`).
+   */
   async commitOffset(request: CommitRequest): Promise<void> {
     this.#requireReady()
     await this.#offsets.commit(request)
   }
 
+  /** Returns each once, a few seconds after the reset. Empty on a follower. */
   takeStalledResets(): StalledReset[] {
     return this.#offsets.takeStalledResets()
   }
 
+  /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
   async sendBack(request: SendBackRequest): Promise<SendBackResult> {
     this.#requireReady()
     return sendBack(this.#context, request)
   }
 
+  /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
   async sendRetry(request: SendRetryRequest): Promise<SendBackResult> {
     this.#requireReady()
     return sendRetry(this.#context, request)
   }
 
+  /** Ends the topic's previous copy session, and resolves when no copy of an earlier session can be stored any more. */
   async openCopy(topic: string, session: string): Promise<void> {
     this.#requireReady()
     await this.#copies.open(topic, session)
   }
 
+  /** Stores all messages or, in a retry or dead letter topic, a prefix. Throws BUSY if the session has ended. */
   async copy(request: CopyRequest): Promise<void> {
     this.#requireReady()
     await this.#copies.copy(request)
   }
 
+  /** A page of the topic's pending delayed messages. Throws TOPIC_NOT_FOUND. */
   async delayed(topic: string, start: TimerPosition): Promise<DelayedPage> {
     this.#requireReady()
     await this.#context.names.confirm()
@@ -222,6 +256,7 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     return waiting.listDelayed(topic, start, DELAYED_PAGE_MESSAGES, new AbortController().signal)
   }
 
+  /** Takes or renews locks for 60 s and returns the granted part of `queues`. */
   async lock(request: LockRequest): Promise<readonly QueueName[]> {
     this.#requireReady()
     return this.#locks.lock(request)
@@ -232,6 +267,10 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     await this.#locks.unlock(request)
   }
 
+  /**
+   * A consumer's heartbeat. Creates the group and `%RETRY%group`, and writes only what changed. A member that is silent
+   * for 120 s is removed.
+   */
   async register(
     group: string,
     member: ClassicMember,
@@ -241,20 +280,24 @@ export class ClassicBroker extends LeaderJob implements ClassicOperations {
     await this.#members.register(group, member, subscriptions)
   }
 
+  /** Removes a member. Its locks stay until they are released or expire. */
   async unregister(group: string, clientId: string): Promise<void> {
     this.#requireReady()
     await this.#members.unregister(group, clientId)
   }
 
+  /** A lower bound on the time since a member's last heartbeat. Time without a leader does not count. */
   silentMs(group: string, clientId: string): number {
     const id = this.#context.view.group(group)?.id
     return id === undefined ? 0 : this.#members.silentMs(id, clientId)
   }
 
+  /** Reads this member's applied state, on any member. `undefined` for a group that never had a classic client. */
   consumers(group: string): ClassicConsumers | undefined {
     return this.#context.view.group(group)?.classic
   }
 
+  /** Calls `listener`, on any member, when a group's members or subscriptions change. Returns an unsubscriber. */
   watchConsumers(listener: (group: string) => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

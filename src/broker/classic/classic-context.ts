@@ -1,8 +1,7 @@
 /** The leader's services and the helpers that the parts of `ClassicBroker` share. */
-import type { LogPosition, Millis } from '../../base/brand.ts'
+import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
-import type { Scheduler } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { OffsetOperations } from '../consume/offset-operations.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
@@ -12,9 +11,7 @@ import type { Leases } from '../lease/leases.ts'
 import type { ClassicCommand, Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { TopicView } from '../machine/view.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { MessageRecall } from '../timer/recall.ts'
@@ -22,11 +19,7 @@ import type { GroupProtocols } from './group-protocols.ts'
 import type { RecentResets } from './recent-resets.ts'
 import type { RestorePoint } from './restore-point.ts'
 
-export interface ClassicContext {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
-  readonly scheduler: Scheduler
+export interface ClassicContext extends BrokerContext {
   readonly names: NameResolver
   readonly protocols: GroupProtocols
   readonly leases: Leases
@@ -38,10 +31,6 @@ export interface ClassicContext {
   readonly delays: MessageRecall
   readonly room: RetainedBudget
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
-  readonly clock: Clock
-  readonly logger: Logger
-  /** The current log time. */
-  readonly now: () => Millis
   /** The current log time, counting only periods with a leader. */
   readonly timeWithLeader: () => number
   readonly restorePoint: () => Promise<RestorePoint | undefined>

@@ -1,19 +1,11 @@
 /**
- * What a leader does for clients of the classic Remoting protocol: `broker.classic`. Nothing here knows the wire format.
+ * The requests and results of `ClassicBroker`, which serves Remoting clients. Nothing here knows the wire format.
  * Minimum, maximum and by-time offsets are `broker.queueReads.queryOffset`, and a reset is `broker.offsetReset.reset`.
  */
 import type { PullRequest, PulledMessage, QueueName } from '../consume/offset-operations.ts'
-import type {
-  RecallRequest,
-  ReceivedMessage,
-  ReceiveRequest,
-  SendRequest,
-  SendResult,
-} from '../leader-port.ts'
+import type { ReceivedMessage, ReceiveRequest, SendRequest, SendResult } from '../leader-port.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import type { ClassicMember, ClassicSubscription, QueueMapping } from '../machine/classic/classic-commands.ts'
-import type { Resolution } from '../machine/transaction/transaction-commands.ts'
-import type { DelayedPage, TimerPosition } from '../query/waiting-messages.ts'
+import type { ClassicMember, ClassicSubscription } from '../machine/classic/classic-commands.ts'
 
 export type { ClassicMember, ClassicSubscription }
 
@@ -162,77 +154,4 @@ export interface ClassicConsumers {
   readonly members: readonly ClassicMember[]
   /** For each topic the one with the highest version. They stay when the last member leaves. */
   readonly subscriptions: readonly ClassicSubscription[]
-}
-
-/**
- * Runs on the leader only. Every method may throw `BrokerError` as those of `LeaderOperations`, and NOT_IMPLEMENTED until all
- * members are upgraded. `pull`, `commitOffset` and `lock` throw FORBIDDEN while gRPC consumers receive for the group.
- */
-export interface ClassicOperations {
-  /**
-   * Stores the messages, all or none, in a topic of any type but LITE. Repeats are recognised by the identity in the
-   * stored headers. Throws WRONG_BROKER_GROUP while this broker group drains.
-   */
-  send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]>
-  /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */
-  sendStaged(request: StagedSendRequest): Promise<StagedSendResult>
-  /** As `LeaderOperations.recall`, in a topic of any type. */
-  recall(request: RecallRequest): Promise<void>
-  /** Ends the transaction of a half message's token. Throws INVALID_TRANSACTION_ID unless it is open. */
-  endTransaction(token: bigint, resolution: Resolution): Promise<void>
-  /** The topic that a token leads to, for the permission check; `undefined` if none. Reads this member's state, on any member. */
-  topicOfToken(token: bigint): string | undefined
-  /** The message of a token, in a queue or half; `undefined` if there is none. */
-  message(token: bigint): Promise<ClassicMessage | undefined>
-  /**
-   * Messages from an offset on; below the minimum it continues at the minimum. A message in `%RETRY%group` or `%DLQ%group`
-   * names its first topic, and `reconsumeTimesOf` (`retry-message.ts`) gives its count.
-   */
-  pull(request: ClassicPullRequest): Promise<ClassicPullResult>
-  /**
-   * As `LeaderOperations.receive`, whose `ack` and `changeInvisible` take the receipts. Throws FORBIDDEN while gRPC
-   * consumers receive for the group, or classic ones pull the topic (`consume-modes.ts`).
-   */
-  pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]>
-  /** Stores the mode that assignments name. Creates the group. */
-  setMode(request: ModeRequest): Promise<void>
-  /** Makes an existing topic static, or adds logical queues to it. It gets a queue for each. */
-  setQueueMapping(topic: string, mapping: QueueMapping): Promise<void>
-  /** Where the group continues, whichever protocol it used before; `undefined` if it has no offset or does not exist. */
-  getOffset(group: string, queue: QueueName): Promise<number | undefined>
-  /** Where a group without an offset starts. `undefined` leaves the choice to the client's `consumeFromWhere`. */
-  startOffset(group: string, queue: QueueName): Promise<number | undefined>
-  /**
-   * Writes nothing if the offset is unchanged, or if the group was reset and its client has not pulled from there yet.
-   * Throws ILLEGAL_OFFSET for an offset that does not belong to the queue (`offset-fences.ts`).
-   */
-  commitOffset(request: CommitRequest): Promise<void>
-  /** Returns each once, a few seconds after the reset. Empty on a follower. */
-  takeStalledResets(): StalledReset[]
-  /** Schedules a retry in `%RETRY%group` or stores a dead letter. Throws OFFSET_NOT_FOUND if the message is gone. */
-  sendBack(request: SendBackRequest): Promise<SendBackResult>
-  /** As `sendBack`. It is also a dead letter if the group holds a queue lock, because an orderly consumer gave up. */
-  sendRetry(request: SendRetryRequest): Promise<SendBackResult>
-  /** Ends the topic's previous copy session, and resolves when no copy of an earlier session can be stored any more. */
-  openCopy(topic: string, session: string): Promise<void>
-  /** Stores all messages or, in a retry or dead letter topic, a prefix. Throws BUSY if the session has ended. */
-  copy(request: CopyRequest): Promise<void>
-  /** A page of the topic's pending delayed messages. Throws TOPIC_NOT_FOUND. */
-  delayed(topic: string, start: TimerPosition): Promise<DelayedPage>
-  /** Takes or renews locks for 60 s and returns the granted part of `queues`. */
-  lock(request: LockRequest): Promise<readonly QueueName[]>
-  unlock(request: LockRequest): Promise<void>
-  /**
-   * A consumer's heartbeat. Creates the group and `%RETRY%group`, and writes only what changed. A member that is silent
-   * for 120 s is removed.
-   */
-  register(group: string, member: ClassicMember, subscriptions: readonly ClassicSubscription[]): Promise<void>
-  /** A lower bound on the time since a member's last heartbeat. Time without a leader does not count. */
-  silentMs(group: string, clientId: string): number
-  /** Removes a member. Its locks stay until they are released or expire. */
-  unregister(group: string, clientId: string): Promise<void>
-  /** Reads this member's applied state, on any member. `undefined` for a group that never had a classic client. */
-  consumers(group: string): ClassicConsumers | undefined
-  /** Calls `listener`, on any member, when a group's members or subscriptions change. Returns an unsubscriber. */
-  watchConsumers(listener: (group: string) => void): () => void
 }

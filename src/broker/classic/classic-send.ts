@@ -18,7 +18,8 @@ import { MQTT_LEVEL } from '../machine/levels.ts'
 import { nameInTopic } from '../machine/mqtt/addressed-sends.ts'
 import { stagedPointers } from '../machine/queue/staged-pointers.ts'
 import { STORED_HEADER_BYTES } from '../machine/queue/stored-message.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 import { type ClassicContext, queueNumberOf } from './classic-context.ts'
 import type {
   ClassicSendRequest,
@@ -28,7 +29,7 @@ import type {
 } from './classic-operations.ts'
 import { positionToken, queueToken, requireTokenRange } from './message-token.ts'
 
-/** See `ClassicOperations.send`. */
+/** See `ClassicBroker.send`. */
 export async function sendClassic(
   { view, log, names, space, delays, room, writePermission }: ClassicContext,
   request: ClassicSendRequest,
@@ -51,7 +52,7 @@ export async function sendClassic(
   return messages.map((sent) => resultOf(topic, queueId, sent, original?.position ?? position))
 }
 
-/** See `ClassicOperations.sendStaged`. Other commands enter the log between the parts. */
+/** See `ClassicBroker.sendStaged`. Other commands enter the log between the parts. */
 export async function sendStaged(
   { view, log, names, space, writePermission, repeats }: ClassicContext,
   request: StagedSendRequest,

@@ -31,7 +31,7 @@ export class ConsumeModes {
     for (const [key, until] of this.#usedUntilMono) if (until < now) this.#usedUntilMono.delete(key)
   }
 
-  /** See `ClassicOperations.setMode`. */
+  /** See `ClassicBroker.setMode`. */
   async set({ group: name, topic: topicName, mode, shareCount }: ModeRequest): Promise<void> {
     const { names, clock } = this.#context
     const topic = await names.topic(topicName)

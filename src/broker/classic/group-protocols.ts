@@ -3,21 +3,16 @@
  * consumers share them, so both at once would each get every message. The owner keeps the group until its consumers are gone.
  */
 import { BrokerError } from '../../base/errors.ts'
-import type { Clock } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { GroupId } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { GroupView, MachineView } from '../machine/view.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { GroupView } from '../machine/view.ts'
 
 /** gRPC consumers count as gone when none has been receiving for this long. */
 export const GRPC_IDLE_MS = 10_000
 
-export interface GroupProtocolsOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly clock: Clock
-}
+export type GroupProtocolsOptions = Pick<BrokerContext, 'view' | 'log' | 'clock'>
 
 interface Receives {
   running: number

@@ -31,7 +31,7 @@ export class MessageCopies {
     this.#sessions.clear()
   }
 
-  /** See `ClassicOperations.openCopy`. */
+  /** See `ClassicBroker.openCopy`. */
   async open(topic: string, session: string): Promise<void> {
     const { names, log } = this.#context
     await (holdsOldMessages(topic) ? names.group(ownerOf(topic)) : names.topic(topic))
@@ -40,7 +40,7 @@ export class MessageCopies {
     await readBarrier(log)
   }
 
-  /** See `ClassicOperations.copy`. */
+  /** See `ClassicBroker.copy`. */
   async copy(request: CopyRequest): Promise<void> {
     const { topic, session } = request
     if (this.#sessions.get(topic) !== session) {

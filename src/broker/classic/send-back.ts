@@ -21,7 +21,7 @@ const DELAYED: ReadonlySet<number> = new Set([MESSAGE_TYPE_DELAY])
 
 type Target = SendBackResult['target']
 
-/** See `ClassicOperations.sendBack`. */
+/** See `ClassicBroker.sendBack`. */
 export async function sendBack(context: ClassicContext, request: SendBackRequest): Promise<SendBackResult> {
   const { token, delayLevel, delayLevelsMs, maxReconsumeTimes, requestKey } = request
   const message = parseToken(token)?.kind === 'queue' ? await messageOfToken(context, token) : undefined
@@ -40,7 +40,7 @@ export async function sendBack(context: ClassicContext, request: SendBackRequest
   return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
 }
 
-/** See `ClassicOperations.sendRetry`. */
+/** See `ClassicBroker.sendRetry`. */
 export async function sendRetry(context: ClassicContext, request: SendRetryRequest): Promise<SendBackResult> {
   const { requestKey, reconsumeTimes, delayMs } = request
   requireWithin('the reconsume count', reconsumeTimes, RECONSUME_TIMES_MAX)

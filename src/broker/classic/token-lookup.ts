@@ -1,7 +1,8 @@
 /** Resolves a message token to its topic, transaction or message. */
 import { queueOffset } from '../../base/brand.ts'
 import { isDeadLetterTopic } from '../machine/index.ts'
-import type { MachineView, TopicView, TransactionView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView, TransactionView } from '../machine/view.ts'
 import type { ClassicContext } from './classic-context.ts'
 import type { ClassicMessage } from './classic-operations.ts'
 import { offsetOfToken, parseToken } from './message-token.ts'

@@ -3,7 +3,7 @@
  * coming early while it is not (docs/decisions/time.md).
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { CLOCKS_AGREE_MS } from './agreed-time.ts'
 import type { ClockMonitor } from './clock-monitor.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -12,7 +12,6 @@ import { type EncodedEntry, encodeEntry } from '../machine/codec/entry-codec.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { PAUSES_LEVEL, SET_BACK_LEVEL } from '../machine/levels.ts'
 import type { EncodedCommand } from '../machine/codec/command-encode.ts'
-import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const CHECK_EVERY_MS = 500
@@ -21,12 +20,9 @@ const MEASUREMENT_AGE_MS_MAX = 1_000
 /** 2020-01-01. Clocks that show an earlier time were never set, as after a boot without a real-time clock. */
 const PLAUSIBLE_MS_MIN = 1_577_836_800_000
 
-export interface LeaderClockOptions {
-  readonly view: MachineView
+export interface LeaderClockOptions extends Pick<BrokerContext, 'view' | 'clock' | 'logger'> {
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
   readonly clocks: ClockMonitor
-  readonly clock: Clock
-  readonly logger: Logger
   /** Log time stepped forward or back, so sleeping drivers must recompute their deadlines. */
   readonly stepped: () => void
 }

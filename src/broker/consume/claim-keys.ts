@@ -4,7 +4,7 @@
  */
 import { hash, randomBytes } from 'node:crypto'
 import type { RequestKey } from '../machine/commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 /** Bounds the search for a client that reuses one attempt id. Claims under later keys are not found, and expire. */
 const KEYS_MAX = 8

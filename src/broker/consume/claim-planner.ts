@@ -8,7 +8,8 @@ import { QueueOrder } from '../delivery/queue-order.ts'
 import { type PointerLookup, Scanner, type ScannerOptions } from '../delivery/scanner.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
-import type { ClaimView, ConsumerView, GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { ClaimView, ConsumerView, GroupView, TopicView } from '../machine/view.ts'
 
 /** The state of a queue after the earlier plans of this round. */
 interface Tentative {

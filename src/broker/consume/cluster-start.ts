@@ -7,7 +7,8 @@
 import { millis, type Millis } from '../../base/brand.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CreateGroup } from '../machine/commands.ts'
-import type { GroupView, MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView } from '../machine/view.ts'
 import type { GroupStart } from './group-start.ts'
 
 /** One broker group's copy of a consumer group. */

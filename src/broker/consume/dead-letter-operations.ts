@@ -2,6 +2,7 @@
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { REDRIVE_SELECTED_MAX, REDRIVEN_AHEAD_MAX } from '../../base/limits.ts'
+import type { BrokerContext } from '../context.ts'
 import { clientHash } from './client-liveness.ts'
 import { NO_POINTER, trimUnreadable } from './skip-unreadable.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
@@ -9,9 +10,8 @@ import type { QueueNumber, Receipt, RedriveItem } from '../machine/commands.ts'
 import type { RedriveSelected } from '../machine/consume/consume-commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
-import type { GroupView, MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import type { GroupView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
 import { messageIdOf, topicOf } from '../queue/stored-field.ts'
 
 /** How many of a client's claims, and of the newest dead letters, are searched for a message id. */
@@ -50,10 +50,7 @@ export interface Redriven {
   readonly reason: string
 }
 
-export interface DeadLetterOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface DeadLetterOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
   readonly names: NameResolver
 }
 

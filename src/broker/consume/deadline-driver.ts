@@ -6,15 +6,13 @@
 import { millis, type Millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { RENEW_BELOW_MS, RENEW_MS } from '../../base/limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { ClientLiveness } from './client-liveness.ts'
 import { dropUnreadableClaims } from './skip-unreadable.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { DeadLetter, GroupId, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { ClaimView, MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { ClaimView } from '../machine/view.ts'
 
 /** If a leader dies, the time since its last timestamp counts as leaderless and delays redeliveries by as much. */
 const ADVANCE_EVERY_MS = 500
@@ -22,15 +20,10 @@ const ITEMS_PER_TURN_MAX = 512
 /** A timer that fires a little early must not turn into a busy loop. */
 const SLEEP_MS_MIN = 2
 
-export interface DeadlineDriverOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
-  readonly clock: Clock
-  readonly logger: Logger
+export interface DeadlineDriverOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly liveness: ClientLiveness
   readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
-  readonly now: () => Millis
   /** Messages may have become visible. */
   readonly pump: () => void
 }

@@ -7,7 +7,8 @@
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { ClaimPart, GroupId, QueueNumber } from '../machine/commands.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 
 export interface EarlyClaimOptions {
   readonly view: MachineView

@@ -4,7 +4,8 @@ import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
-import type { GroupView, MachineView, QueueView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 
 /** Messages of a queue that a group has not consumed; `undefined` when it does not read the queue. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {

@@ -6,18 +6,17 @@ import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { BrokerContext } from '../context.ts'
 import type { Arrivals } from './arrivals.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { isDeadLetterTopic } from '../machine/catalog/topics.ts'
-import type { GroupView, MachineView, QueueView, TopicView } from '../machine/view.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import { readBarrier } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
@@ -95,19 +94,13 @@ export interface OffsetOperations {
   queryOffset(name: QueueName, policy: OffsetPolicy): Promise<number>
 }
 
-export interface OffsetOperationsOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface OffsetOperationsOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly matcher: Matcher
   readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
   readonly traffic: Traffic
-  readonly clock: Clock
-  readonly logger: Logger
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 /** A queue that was looked up. */

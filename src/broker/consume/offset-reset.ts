@@ -2,14 +2,14 @@
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { BrokerContext } from '../context.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { RecentResets } from '../classic/recent-resets.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
 
@@ -26,10 +26,7 @@ export interface OffsetResetRequest {
   readonly queueId: number | undefined
 }
 
-export interface ResetOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface ResetOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
   readonly names: NameResolver
   readonly resets: RecentResets
   readonly arrivals: Pick<Arrivals, 'arrived'>

@@ -12,7 +12,7 @@ import { rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
-import type { Clock } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { claimKeyOf } from './claim-keys.ts'
 import { type Chosen, Draft, type Missing } from '../delivery/draft.ts'
 import { EarlyClaimPlanner } from './early-claims.ts'
@@ -38,9 +38,6 @@ import type {
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
 import { DROP_REASONS, type DropReason, type Selection, verdictOf } from '../delivery/verdict.ts'
@@ -70,16 +67,10 @@ interface Planned {
   readonly isCut?: boolean
 }
 
-export interface ReceiversOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface ReceiversOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now'> {
   readonly matcher: Matcher
   readonly protocols: WatchersOptions['protocols']
   readonly traffic: Traffic
-  readonly clock: Clock
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 export class Receivers {

@@ -4,7 +4,7 @@ import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { Delivery, Pointer, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** The placeholder in a command for the pointer of an unreadable message. It is below every floor. */

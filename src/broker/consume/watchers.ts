@@ -5,11 +5,10 @@
  * An answer is a hint: another receiver can win the message. Watchers are planned like receivers, so one message wakes one
  * watcher. If that one does not claim, the next one is woken shortly afterwards.
  */
-import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
-import type { Clock } from '../../base/ports.ts'
 import type { Owner } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { MessageLookup } from '../delivery/scanner.ts'
@@ -19,8 +18,6 @@ import { LiteTurns } from '../lite/lite-planner.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { claimKeyOf } from './claim-keys.ts'
 import { type Receiver, receiverOf, roundPlanner } from './receive-round.ts'
@@ -38,15 +35,10 @@ const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
  */
 export type Readiness = 'idle' | 'ready' | 'held'
 
-export interface WatchersOptions {
-  readonly view: MachineView
+export interface WatchersOptions extends Pick<BrokerContext, 'view' | 'reader' | 'clock' | 'now'> {
   readonly log: Pick<ReplicatedLog, 'leading'>
-  readonly reader: MessageReader
   readonly matcher: Matcher
   readonly protocols: Pick<GroupProtocols, 'receiveStarted' | 'receiveEnded'>
-  readonly clock: Clock
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 interface Watcher {

@@ -2,7 +2,7 @@
 import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 const CHECK_EVERY_MS = 30_000

@@ -5,7 +5,7 @@
  */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'

@@ -2,7 +2,7 @@
 import { expiresAtOf } from '../consume/time-to-live.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 export const NEVER = Number.POSITIVE_INFINITY
 

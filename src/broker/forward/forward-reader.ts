@@ -4,7 +4,8 @@ import { BATCH_MESSAGES_MAX, MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { forwardedMessage } from './forwarded-message.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { ForwardedPart } from '../machine/forward/forward-commands.ts'
-import type { ForwardView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { ForwardView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 
 /** The content of one command. If `parts` is empty, there is nothing to propose. */

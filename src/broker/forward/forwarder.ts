@@ -2,30 +2,21 @@
  * Copies messages from the source to the target topic of each forward, on the leader, one batch at a time. Each batch
  * also advances the forward's offsets, so a new leader resumes from the log and no message is copied twice.
  */
-import type { Millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import { readForwardBatch } from './forward-reader.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { Effects, ForwardView, MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { Effects, ForwardView } from '../machine/view.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
 /** The retry delay after a failure. */
 const RETRY_MS = 1_000
 
-export interface ForwarderOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
+export interface ForwarderOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
-  readonly clock: Clock
-  readonly logger: Logger
-  /** The current log time. */
-  readonly now: () => Millis
 }
 
 export class Forwarder {

@@ -3,7 +3,8 @@ import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 
 /** For each queue, the offset up to which the backlog is counted. A queue that is not in the map is not counted. */
 export type QueueEnds = ReadonlyMap<QueueNumber, number>

@@ -1,7 +1,8 @@
 /** Counts the data that would be lost if this broker group were removed. */
 import type { TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { isDeadLetterTopic, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 import { endsOf, largest, liteBacklogs, readersByTopic, topicBacklogs } from './backlog.ts'
 
 export interface DrainProgress {

@@ -9,7 +9,8 @@ import type { Placement, ShardProgress, TopicBacklog } from '../../base/cluster/
 import { ownerOf } from '../../base/cluster/placement.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { acceptedTypes, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 import { endsOf, largest, liteBacklogs, type QueueEnds, readersByTopic, topicBacklogs } from './backlog.ts'
 
 /** The queue ends that the leader noted, keyed by `DEPTH/TOPIC_ID`. The depth is the number of forwards from the placed topic. */

@@ -5,16 +5,13 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable, requireWritable } from '../catalog/topic-rules.ts'
-import {
-  isGroupClosed,
-  isWriteWiped,
-  ROUTE_GRACE_LEASE,
-  topicGraceLease,
-} from '../machine/cluster/route-grace.ts'
+import { ROUTE_GRACE_LEASE } from '../machine/lease/leases.ts'
+import { isGroupClosed, isWriteWiped, topicGraceLease } from '../machine/cluster/route-grace.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
 import type { RequestKey } from '../machine/primitives.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 

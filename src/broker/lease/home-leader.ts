@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import { isHomeGroup } from '../machine/lease/home-group.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** The leader's view of the memory of all members. */

@@ -5,13 +5,12 @@
  *
  * Log traffic: at most one command per lease and `slackMs`, and an `advance` while the log is otherwise idle.
  */
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { Command } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
-import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** A lease expires between `ttlMs` and `ttlMs + slackMs` after its last renewal. */
@@ -21,15 +20,12 @@ export interface LeaseTerms {
   readonly slackMs: number
 }
 
-export interface LeasesOptions {
-  readonly view: MachineView
+export interface LeasesOptions extends Pick<BrokerContext, 'view' | 'clock' | 'logger'> {
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
   /** The leader's reading of `MachineView.timeWithLeader`. */
   readonly timeWithLeader: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 const ROUND_EVERY_MS = 1_000

@@ -4,28 +4,20 @@
  */
 import type { Millis } from '../../base/brand.ts'
 import { BULK_STEP_COST_MAX, LITE_CHECK_MS, LITE_LEASE_MS } from '../../base/limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { ClientLiveness } from '../consume/client-liveness.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { LiteLease } from '../machine/lite/lite-commands.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** Lite topics that one command deletes. */
 const ITEMS_MAX = 1024
 
-export interface LiteCleanupOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface LiteCleanupOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'now' | 'logger'> {
   readonly liveness: ClientLiveness
   readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
-  readonly clock: Clock
-  readonly logger: Logger
-  /** The current log time. */
-  readonly now: () => Millis
   /** The time against which idleness is measured: log time, or 0 during a grace period. */
   readonly expiryTime: () => Millis
 }

@@ -5,7 +5,8 @@
 import type { Millis } from '../../base/brand.ts'
 import type { ClientHash, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 
 export interface LiteWaitList {
   readonly view: MachineView

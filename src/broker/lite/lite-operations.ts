@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { millis, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LITE_SUBSCRIPTION_SLACK } from '../../base/limits.ts'
+import type { BrokerContext } from '../context.ts'
 import { clientHash } from '../consume/client-liveness.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import { type GroupStart, startOffset } from '../consume/group-start.ts'
@@ -18,11 +19,9 @@ import type {
 import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from '../machine/index.ts'
 import type { LiteAction, LiteStart, SyncLite } from '../machine/lite/lite-commands.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
-import type { GroupView, MachineView, TopicView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
 const TRIES_MAX = 4
@@ -42,11 +41,8 @@ export interface SyncLiteRequest {
   readonly start: LiteStart | { readonly from: 'time'; readonly time: Millis } | null
 }
 
-export interface LiteOperationsOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface LiteOperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
   readonly names: NameResolver
-  readonly reader: MessageReader
   readonly receivers: Pick<Receivers, 'subscribed'>
 }
 

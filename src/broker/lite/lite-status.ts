@@ -1,5 +1,6 @@
 /** The status of lite topics for operators: a bounded list, largest first. Pure. */
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 
 /** Lite topics in one response. */
 export const LITE_TOPICS_LISTED_MAX = 1_000

@@ -29,7 +29,7 @@ import { PageSummaries, type PageSummary } from './queue/page-summaries.ts'
 import type { RowTracker } from './rows/rows.ts'
 import { MachineState, refused, type WindowSizes } from './state.ts'
 import type { Effects } from './view.ts'
-import { StateView } from './state-view.ts'
+import { MachineView } from './machine-view.ts'
 import { noteGroupUse } from './catalog/automatic-groups.ts'
 
 /** Rebuilds a machine from its table rows. */
@@ -43,7 +43,7 @@ export interface MachineLoader {
 }
 
 /** The broker as a state machine, and the view of it that the shell reads. */
-export class BrokerMachine extends StateView implements StateMachine<Reply> {
+export class BrokerMachine extends MachineView implements StateMachine<Reply> {
   readonly audit: MachineAudit
   readonly pageSummaries: PageSummaries
   readonly headSizes: HeadSizes

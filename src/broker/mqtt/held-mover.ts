@@ -1,17 +1,11 @@
 /** Re-appends wills and retained messages before the floor rises past them. Admission limits their size, so no budget applies. */
 import type { LogPosition } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
+import type { BrokerContext } from '../context.ts'
 import type { Step } from '../machine/mqtt/operations.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import { proposeSteps } from './mqtt-maintenance.ts'
 
-export interface HeldMoverOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
-}
+export type HeldMoverOptions = Pick<BrokerContext, 'view' | 'log' | 'reader'>
 
 /**
  * Moves up every held message below `target`. The search repeats until it finds none, because a will that is published

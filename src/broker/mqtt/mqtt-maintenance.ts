@@ -3,7 +3,7 @@
  * that their subscriptions still need.
  */
 import { queueOffset } from '../../base/brand.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { endLostHolders } from '../lease/lost-holders.ts'
@@ -13,7 +13,6 @@ import { neededFrom } from '../machine/mqtt/backlog.ts'
 import type { Session } from '../machine/mqtt/mqtt-rows.ts'
 import type { Step } from '../machine/mqtt/operations.ts'
 import { dueOf } from '../machine/mqtt/sessions.ts'
-import type { MachineView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { QUEUES_PER_COMMAND } from '../retention/queue-trimmer.ts'
 
@@ -31,15 +30,11 @@ const TRIMMED_MIN = 128
  */
 const UNSTAMPED_MS_MAX = 60_000
 
-export interface MqttMaintenanceOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface MqttMaintenanceOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'logger'> {
   readonly timeWithLeader: () => number
   readonly expiryTime: () => number
   /** False while the disks are too full for anything but freeing space. */
   readonly canWrite: () => boolean
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {

@@ -2,21 +2,16 @@
  * Lists the retained messages that match a new subscription. A long search belongs to its subscription and not to a call: it
  * keeps its cursor when the call times out, and the repeated call waits for the same search.
  */
-import type { Clock } from '../../base/ports.ts'
 import { CONNECTIONS, type Owner, type Scheduler } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import type { Filter, HeldMessage, Subscription } from '../machine/mqtt/mqtt-rows.ts'
-import type { MachineView } from '../machine/view.ts'
 import type { RetainedRange } from './mqtt-store.ts'
 
 const STEP_NODES = 256
 /** A search that took this long may have outlasted its call, so its result is kept as long for the repeated call. */
 const SLOW_MS = 2_000
 
-export interface RetainedSearchesOptions {
-  readonly view: MachineView
-  readonly scheduler: Scheduler
-  readonly clock: Clock
-}
+export type RetainedSearchesOptions = Pick<BrokerContext, 'view' | 'clock' | 'scheduler'>
 
 export class RetainedSearches {
   readonly #options: RetainedSearchesOptions

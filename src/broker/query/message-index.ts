@@ -14,13 +14,13 @@ import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
-import type { Clock, Kv, Logger } from '../../base/ports.ts'
-import { QUERIES, type Scheduler } from '../../base/scheduler.ts'
+import type { Kv } from '../../base/ports.ts'
+import { QUERIES } from '../../base/scheduler.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
+import type { BrokerContext } from '../context.ts'
 import type { Pointer, QueueNumber, TopicId } from '../machine/commands.ts'
 import { isLightQueue } from '../machine/queue/light-queues.ts'
-import type { MachineView, QueueView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
+import type { QueueView } from '../machine/view.ts'
 import { backfillRound } from './backfill.ts'
 import { placesIn } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
@@ -47,19 +47,15 @@ const RUN_MS = 5_000
 const REBUILD_PAUSE_MS_MIN = 1_000
 const REBUILD_PAUSE_MS_MAX = 3_600_000
 
-export interface MessageIndexOptions {
+export interface MessageIndexOptions
+  extends Pick<BrokerContext, 'view' | 'reader' | 'clock' | 'logger' | 'scheduler'> {
   readonly kv: Kv
   /** Closes and deletes the store in use, and opens an empty one. */
   readonly recreate: (reason: string) => Promise<Kv>
-  readonly view: MachineView
-  readonly reader: MessageReader
-  readonly scheduler: Scheduler
   /** This member's applied index. */
   readonly applied: () => LogIndex
   /** The backfill waits while this is true. */
   readonly isDiskScarce?: () => boolean
-  readonly clock: Clock
-  readonly logger: Logger
   /** Overrides `RUN_WORDS`. Must be at least the maximum number of words of one message. */
   readonly runWords?: number
 }

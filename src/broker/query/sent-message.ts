@@ -6,7 +6,7 @@ import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import { commandEnd, timesOf } from '../machine/codec/entry-codec.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 export interface SentMessage {
   readonly topic: string

@@ -2,7 +2,7 @@
 import { isJmsGroup } from '../../base/amqp/names.ts'
 import type { GroupId } from '../machine/commands.ts'
 import type { TraceStep } from '../machine/tracer.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageLocation } from './message-location.ts'
 
 type LinkStep = Extract<TraceStep, { readonly link: number }>

@@ -5,12 +5,11 @@
 import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_SCANNED_MAX } from '../../base/limits.ts'
-import { messageUnits, QUERIES, type Scheduler } from '../../base/scheduler.ts'
+import { messageUnits, QUERIES } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import { topicMissing } from '../catalog/name-resolver.ts'
 import type { Pointer, Timer, TopicId } from '../machine/commands.ts'
 import { encodeTransactionId, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { hasId } from './message-words.ts'
 
@@ -59,11 +58,8 @@ export interface DelayedPage {
   readonly next: TimerPosition | undefined
 }
 
-export interface WaitingMessagesOptions {
-  readonly view: MachineView
+export interface WaitingMessagesOptions extends Pick<BrokerContext, 'view' | 'reader' | 'scheduler'> {
   readonly log: Pick<ReplicatedLog, 'scanRows'>
-  readonly reader: MessageReader
-  readonly scheduler: Scheduler
   /** The timers that one count or list examines. The default is `WAITING_SCANNED_MAX`. */
   readonly timersScannedMax?: number
 }

@@ -3,7 +3,7 @@ import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { jobOwner, type Scheduler } from '../../base/scheduler.ts'
 import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { UnreadableMessages } from './unreadable-messages.ts'
 

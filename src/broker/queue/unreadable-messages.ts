@@ -6,7 +6,7 @@ import type { QueueOffset } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { INTEGRITY_LEVEL } from '../machine/levels.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 const WORD_BITS = 32
 /** How long a newly found message degrades the verdict. Nothing can repair it, so that must end by itself. */

@@ -5,7 +5,7 @@
 import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 
 export class LatePointers {

@@ -1,14 +1,12 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
 import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
-import type { Clock } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
 import type { QueuePlace } from '../machine/commands.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
 import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
-import type { MachineView, QueueView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { QueueView } from '../machine/view.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import { LatePointers } from './late-pointers.ts'
 import { mustMove } from './message-mover.ts'
@@ -20,12 +18,7 @@ const MOVE_OVERHEAD_BYTES = 64
 /** The part of that estimate that a page in the log replaces. */
 const MOVED_ROW_BYTES = 32
 
-export interface LiveDataOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
-  readonly clock: Clock
-}
+export type LiveDataOptions = Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock'>
 
 export interface Survey {
   /** The start of the first segment. */

@@ -5,7 +5,7 @@ import type { MergeMoved, QueueNumber, QueuePlace } from '../machine/commands.ts
 import { encodeCommand } from '../machine/index.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 

@@ -9,7 +9,7 @@ import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '.
 import type { SendRequest } from '../leader-port.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.ts'
 import type { TopicId } from '../machine/primitives.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import { requirePendingMemory } from '../memory-budgets.ts'
 
 type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>

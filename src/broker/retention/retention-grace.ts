@@ -1,14 +1,12 @@
 /** The leader's side of the grace period (`machine/grace.ts`): decides its length, and gives the time that expiry uses. */
 import { millis, type Millis } from '../../base/brand.ts'
+import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { type Grace, isExpirySuspended, unreviewedOutageMs } from '../machine/retention/grace.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { RETENTION_LEVEL } from '../machine/levels.ts'
-import type { MachineView } from '../machine/view.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 
 const HOUR_MS = 3_600_000
 const REVIEW_EVERY_MS = 1_000
@@ -18,14 +16,9 @@ const REVIEW_EVERY_MS = 1_000
  */
 const STAMP_EVERY_MS = 2_000
 
-export interface RetentionGraceOptions {
+export interface RetentionGraceOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'now' | 'logger'> {
   readonly config: RetentionConfig
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly clock: Clock
-  readonly logger: Logger
-  /** The current log time. */
-  readonly now: () => Millis
   /** The leaderless time included in the latest `now()`. A new leader knows it before the log records it. */
   readonly pausedMs: () => number
   /** The sum of all steps back of log time. They neither shorten nor prolong a grace period. */

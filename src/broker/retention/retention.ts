@@ -6,9 +6,9 @@
  * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
+import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/index.ts'
@@ -20,13 +20,11 @@ import { floorTarget } from './floor-target.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import { positionByTime } from '../query/position-by-time.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
 import { PageMerger } from './page-merger.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
 
@@ -37,14 +35,10 @@ const RISES_MAX = 3
 const AGED_SLACK_SHARE = 1 / 100
 const AGED_SLACK_MS_MAX = 600_000
 
-export interface RetentionOptions {
+export interface RetentionOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'logger'> {
   readonly config: RetentionConfig
-  readonly view: MachineView
-  readonly log: ReplicatedLog
   readonly retained: RetainedLog
-  readonly reader: MessageReader
-  readonly clock: Clock
-  readonly logger: Logger
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   readonly expiryTime: () => Millis
   /** Called after the floor has risen, to resume work that waited for it. */

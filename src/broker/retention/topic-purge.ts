@@ -1,13 +1,13 @@
 /** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
 import { BrokerError } from '../../base/errors.ts'
-import type { Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import { topicMissing } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { Purge, Timer } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { MachineView, QueueView, TopicView } from '../machine/view.ts'
-import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import type { QueueView, TopicView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
 import { QUEUES_PER_COMMAND } from './queue-trimmer.ts'
 
@@ -22,10 +22,7 @@ export interface PurgeCounts {
   readonly openTransactions: number
 }
 
-export interface TopicPurgeOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly logger: Logger
+export interface TopicPurgeOptions extends Pick<BrokerContext, 'view' | 'log' | 'logger'> {
   /** Runs work while nothing moves messages. */
   readonly exclusively: <T>(work: () => Promise<T>) => Promise<T>
 }

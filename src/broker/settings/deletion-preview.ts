@@ -5,7 +5,8 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { owedBelow } from '../machine/mqtt/backlog.ts'
-import type { MachineView, TopicView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
 import type { GroupSettings } from './group-settings.ts'
 
 const HOUR_MS = 3_600_000

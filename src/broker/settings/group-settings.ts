@@ -9,7 +9,7 @@ import {
   type RemotingConfig,
   type RetentionConfig,
 } from '../../config/config.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 
 /** The part of a member's configuration that the log can override. */
 export interface GroupConfig

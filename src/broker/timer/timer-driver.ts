@@ -5,13 +5,12 @@
  */
 import { millis } from '../../base/brand.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { Timer } from '../machine/commands.ts'
 import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
-import type { Effects, MachineView } from '../machine/view.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { Effects } from '../machine/view.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 import { TimerWindow, WINDOW_TIMERS } from './timer-window.ts'
 
@@ -27,12 +26,8 @@ const RETRY_MS = 50
 const ADVANCE_MS = 1_000
 const ADVANCE_FAR_MS = 60_000
 
-export interface TimerDriverOptions {
-  readonly view: MachineView
-  readonly log: ReplicatedLog
+export interface TimerDriverOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'logger'> {
   readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
-  readonly clock: Clock
-  readonly logger: Logger
   readonly metrics: TimerMetrics
   readonly time: Pick<LeaderClock, 'dueTime' | 'verify'>
 }

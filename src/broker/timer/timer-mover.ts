@@ -6,7 +6,7 @@ import type { LogPosition } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import type { MoveTimers, Timer } from '../machine/commands.ts'
 import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
-import type { MachineView } from '../machine/view.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 

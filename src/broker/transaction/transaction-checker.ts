@@ -5,15 +5,14 @@
  * group, so if that is unreachable, only that transaction is deferred.
  */
 import { millis, type Millis } from '../../base/brand.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { BrokerContext } from '../context.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { encodeCommand, encodeTransactionId } from '../machine/index.ts'
 import type { TransactionCheck, TransactionNumber } from '../machine/transaction/transaction-commands.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { MachineView, TransactionView } from '../machine/view.ts'
-import type { MessageReader } from '../queue/message-reader.ts'
-import type { ReplicatedLog } from '../replicated-log.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TransactionView } from '../machine/view.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
 const CHECK_INTERVAL_MS = 500
@@ -49,16 +48,11 @@ export interface CheckRelay {
   check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean>
 }
 
-export interface TransactionCheckerOptions {
+export interface TransactionCheckerOptions
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly settings: Pick<GroupSettings, 'value'>
-  readonly view: MachineView
-  readonly log: ReplicatedLog
-  readonly reader: MessageReader
   readonly relay: CheckRelay
   readonly space: Pick<GroupDiskSpace, 'isReserveExhausted'>
-  readonly clock: Clock
-  readonly logger: Logger
-  readonly now: () => Millis
 }
 
 export class TransactionChecker extends LeaderJob {

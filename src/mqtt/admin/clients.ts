@@ -2,7 +2,7 @@
 import { type ReplicatedClients, replicatedClient } from '../../admin/replicated-clients.ts'
 import { firstLevelOf, mayNameTopic } from '../../base/mqtt/names.ts'
 import type { Subscription } from '../../broker/machine/mqtt/mqtt-rows.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { ClientSubscription } from '../../rpc/generated/clients-types.ts'
 
 export function mqttClients(view: MachineView, ownGroup: string): ReplicatedClients {

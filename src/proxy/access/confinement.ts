@@ -5,7 +5,7 @@
 import { confirmGroup } from '../../broker/catalog/auto-creation.ts'
 import { isRetryTopic } from '../../broker/machine/catalog/topics.ts'
 import type { Receipt } from '../../broker/machine/commands.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { CallHead } from '../../routing/call-head.ts'
 import type { LeaderContext } from '../leader-context.ts'
 

@@ -3,7 +3,8 @@
  * groups read, from the replicated state, with the settings that consumers report over telemetry. Pure.
  */
 import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
-import type { GroupView, MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { GroupView } from '../../broker/machine/view.ts'
 import type {
   ClientInfo,
   DescribeSubscriptionResponse,

@@ -8,7 +8,8 @@ import type { Clock } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import type { QueueNumber } from '../../broker/machine/commands.ts'
-import type { GroupView, MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { GroupView } from '../../broker/machine/view.ts'
 
 const SAMPLE_MS = 10_000
 const RETRY_MS = 1_000

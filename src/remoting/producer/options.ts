@@ -2,8 +2,8 @@
 import type { GroupClients } from '../../admin/cluster/group-client.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { NameResolver } from '../../broker/catalog/name-resolver.ts'
-import type { ClassicOperations } from '../../broker/classic/classic-operations.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { ClassicBroker } from '../../broker/classic/classic-broker.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { ReplicatedLog } from '../../broker/replicated-log.ts'
 import type { WriteQuotas } from '../../core/quotas/quotas.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
@@ -13,7 +13,7 @@ import type { ClassicClients } from '../session/classic-clients.ts'
 export interface ProducerOptions {
   /** A `Broker` has all of these. */
   readonly broker: {
-    readonly classic: ClassicOperations
+    readonly classic: ClassicBroker
     readonly machine: MachineView
     readonly log: Pick<ReplicatedLog, 'propose'>
     readonly names: Pick<NameResolver, 'topic' | 'confirm'>

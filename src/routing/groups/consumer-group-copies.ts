@@ -20,7 +20,7 @@ import {
 } from '../../broker/consume/cluster-start.ts'
 import { VERSIONED_GROUP } from '../../broker/machine/catalog/catalog-declarations.ts'
 import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
-import type { MachineView } from '../../broker/machine/view.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
 

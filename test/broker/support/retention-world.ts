@@ -6,7 +6,7 @@ import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
 import { encodeCommand, parseTransactionId } from '../../../src/broker/machine/index.ts'
-import type { MachineView } from '../../../src/broker/machine/view.ts'
+import type { MachineView } from '../../../src/broker/machine/machine-view.ts'
 import {
   bodyText,
   delayed,

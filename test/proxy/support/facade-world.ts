@@ -25,7 +25,8 @@ import type {
   UpdateOffsetRequest,
 } from '../../../src/broker/consume/offset-operations.ts'
 import type { ClaimedMessage, Receipt } from '../../../src/broker/machine/commands.ts'
-import type { GroupView, MachineView, TopicView } from '../../../src/broker/machine/view.ts'
+import type { MachineView } from '../../../src/broker/machine/machine-view.ts'
+import type { GroupView, TopicView } from '../../../src/broker/machine/view.ts'
 import type { CallHead, LeaderMethod } from '../../../src/routing/call-head.ts'
 import type { Cluster, LeaderPlace } from '../../../src/routing/cluster.ts'
 import type { LeaderContext } from '../../../src/proxy/leader-context.ts'

@@ -3,11 +3,9 @@
  * while after queues have left the writable route. A period is a lease, which the leader takes before the change.
  */
 import { SENDS_CLOSED_KEY } from '../../../base/attributes/settings.ts'
+import { ROUTE_GRACE_LEASE } from '../lease/leases.ts'
 import type { TopicId } from '../primitives.ts'
-import type { MachineView } from '../view.ts'
-
-/** The lease of the whole broker group, and the prefix of those of topics. */
-export const ROUTE_GRACE_LEASE = 'route-grace'
+import type { MachineView } from '../machine-view.ts'
 
 export function topicGraceLease(topicId: TopicId): string {
   return `${ROUTE_GRACE_LEASE}/${topicId}`

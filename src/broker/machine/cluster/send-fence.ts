@@ -12,7 +12,7 @@ import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from '../queue/stored-message.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { TopicView } from '../view.ts'
-import { ROUTE_GRACE_LEASE } from './route-grace.ts'
+import { ROUTE_GRACE_LEASE } from '../lease/leases.ts'
 
 /**
  * Why the stored messages in `[start, end)` are refused; `undefined` if they pass. A duplicate of a stored message

@@ -9,6 +9,9 @@ import { Reader, type Writer } from '../../../base/bytes.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LEASE } from '../rows/tables.ts'
 
+/** The lease of a broker group's route grace period, and the prefix of those of topics (`route-grace.ts`). */
+export const ROUTE_GRACE_LEASE = 'route-grace'
+
 /** Extends the named leases to at least `ttlMs` from now. A `ttlMs` of 0 instead deletes the named leases that have expired. */
 export interface SetLeases {
   readonly type: 'setLeases'

@@ -5,7 +5,7 @@
 import type { UserDirectory } from '../../../base/access/access.ts'
 import type { SettingChange, SettingId } from '../../../base/attributes/settings.ts'
 import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base/limits.ts'
-import { ROUTE_GRACE_LEASE } from '../cluster/route-grace.ts'
+import { ROUTE_GRACE_LEASE } from '../lease/leases.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'

@@ -13,7 +13,7 @@ import {
   type SubscriptionKey,
 } from '../../../../src/broker/machine/amqp/operations.ts'
 import type { Position } from '../../../../src/broker/machine/amqp/positions.ts'
-import type { MachineView } from '../../../../src/broker/machine/view.ts'
+import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
 import { partOf, sourceOf, transferOf } from './amqp-scene.ts'
 import { delayedMessage } from './messages.ts'
 

@@ -9,7 +9,7 @@ import type {
   Step,
   StoredPublication,
 } from '../../../../src/broker/machine/mqtt/operations.ts'
-import type { MachineView } from '../../../../src/broker/machine/view.ts'
+import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
 import { storedMessage } from './messages.ts'
 import { connectOf, publication, subscribeOf } from './mqtt-scene.ts'
 

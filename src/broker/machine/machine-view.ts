@@ -70,7 +70,6 @@ import type {
   LiteSubscriptionView,
   LiteTopicView,
   MachineCounts,
-  MachineView,
   PinName,
   MessageState,
   OrderLoad,
@@ -84,34 +83,40 @@ import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
-/** `MachineView` over a state. */
-export class StateView implements MachineView {
+/** Read-only and synchronous. The results belong to the machine and must not be changed or kept across an `await`. */
+export class MachineView {
   protected readonly state: MachineState
 
   constructor(state: MachineState) {
     this.state = state
   }
 
+  /** Log time: the timestamp of the last entry. */
   get now(): Millis {
     return this.state.now
   }
 
+  /** The total by which log time has been set back. */
   get setBackMs(): number {
     return this.state.setBackMs
   }
 
+  /** The total log time without a leader. Claims do not count it, but this view still reports times in log time. */
   get pausedMs(): number {
     return this.state.pausedMs
   }
 
+  /** Messages in flight or waiting for a retry, of all groups. */
   get inFlightInAll(): number {
     return this.state.inFlight
   }
 
+  /** The in-flight count at which a queue stops delivering new messages to the group. Only planners enforce it. */
   inFlightMax(groupId: GroupId): number {
     return this.state.inFlightMax(this.state.groups.byId.get(groupId)?.inFlight ?? 0)
   }
 
+  /** How many more messages a group may park across all its topics. Planners enforce it. */
   parkedRoom(groupId: GroupId): number {
     let own = 0
     for (const laneSet of this.state.groups.byId.get(groupId)?.laneSets() ?? []) own += laneSet.parked
@@ -150,6 +155,7 @@ export class StateView implements MachineView {
     }
   }
 
+  /** At most `max` groups that can be reclaimed and were last used by `usedBy`, on the `timeWithLeader` clock. */
   abandonedGroups(usedBy: number, max: number): readonly GroupView[] {
     const found: GroupView[] = []
     for (const group of this.state.groups.byId.values()) {
@@ -158,79 +164,98 @@ export class StateView implements MachineView {
     return found
   }
 
+  /** The users, with their secrets. */
   get users(): UserTable {
     return this.state.users
   }
 
+  /** The broker groups of the cluster. */
   get brokerGroups(): DirectoryView {
     return this.state.brokerGroups
   }
 
+  /** Why a send of these stored messages would be refused now (`send-fence.ts`); `undefined` if it would pass. */
   fenceOf(topic: TopicView, messages: DataView): Refused | undefined {
     return fenceOf(this.state, topic, messages, 0, messages.byteLength, mayBeStored)
   }
 
+  /** A clock that stops during outages: log time minus the time without a leader. It is monotonic. */
   get timeWithLeader(): number {
     return this.state.timeWithLeader
   }
 
+  /** The recorded leases, with their deadlines in `timeWithLeader`. */
   get leases(): LeaseView {
     return this.state.leases.byName
   }
 
+  /** The value that was set through the log; `undefined` if none is. `name` is empty in the scope `group`. */
   setting(scope: SettingScope, name: string, key: string): number | undefined {
     return this.state.settings.get(scope, name, key)
   }
 
+  /** Every setting that is set, ordered by scope, name and key. */
   settings(): readonly Setting[] {
     return this.state.settings.list().filter(({ key }) => key !== LAST_BACKUP_KEY && key !== SENDS_CLOSED_KEY)
   }
 
+  /** The key-value configuration of the name servers. */
   get nameValues(): NameValueView {
     return this.state.nameValues
   }
 
+  /** Changes whenever a setting does. It is comparable only within one machine. */
   get settingsVersion(): number {
     return this.state.settings.version
   }
 
+  /** The recorded grace period. */
   get grace(): Grace {
     return this.state.grace
   }
 
+  /** A copy of the counts of what retention removed unconsumed, by group id, and in total under `ALL_GROUPS`. */
   losses(): ReadonlyMap<GroupId, Losses> {
     return new Map([...this.state.losses].map(([id, { losses }]) => [id, losses]))
   }
 
+  /** The format level that the members have agreed on (`levels.ts`). */
   get level(): number {
     return this.state.level
   }
 
+  /** The log is never read below `position`, and no new pointer refers to a position below `rising`. */
   get floors(): { readonly position: LogPosition; readonly rising: LogPosition } {
     return { position: this.state.floor, rising: this.state.rising }
   }
 
+  /** The target of the latest compaction; 0 without one. */
   get compactedTo(): LogPosition {
     return this.state.compaction.position
   }
 
+  /** The floor is rising for a compaction, so no message below it expires. */
   get isCompacting(): boolean {
     return this.state.isCompacting
   }
 
+  /** What compactions copied into the segments from `position` on, whether or not it is still needed. */
   copiedBytesFrom(position: number): number {
     return this.state.compaction.copiedBytesFrom(position)
   }
 
+  /** The number of moved rows, which are in memory. */
   get movedCount(): number {
     return this.state.movedRows
   }
 
+  /** The estimated use of a budget as a share of its size under the smallest memory limit; 0 without a limit. */
   memoryShare(budget: EstimatedBudget): number {
     const bytesMax = this.state.plan[budget]
     return Number.isFinite(bytesMax) ? estimateUse(this.state, budget) / bytesMax : 0
   }
 
+  /** Whether an owner may use more of `pendingBytes` (`fair-share.ts`). */
   hasPendingMemory(owner: PendingOwner): boolean {
     const { state } = this
     const capacity = state.plan.pendingBytes
@@ -241,6 +266,7 @@ export class StateView implements MachineView {
     )
   }
 
+  /** How many more moved rows fit the memory plan. Infinity from level 15, where they are merged into pages. */
   get movedRoom(): number {
     const { level, plan, movedRows } = this.state
     return level >= RESOURCES_LEVEL ? Number.POSITIVE_INFINITY : Math.max(0, plan.movedRows - movedRows)
@@ -254,34 +280,45 @@ export class StateView implements MachineView {
     return this.state.amqp
   }
 
+  /**
+   * The queues in which a link claims or browses, those of the group's retry topic first. There are none for the mode
+   * `topic`, and while a bulk operation or classic consumers keep the group from claiming.
+   */
   amqpPositions(link: Link): readonly Position[] {
     return positionsOf(this.state, link)
   }
 
+  /** How many claims of consumer groups a connection holds. A grant keeps it within `CLAIMS_PER_CONNECTION_MAX`. */
   amqpClaimCount(connection: Connection): number {
     return claimsOf(this.state, connection).size
   }
 
+  /** The position at which a pin stops its floor; infinite if there is none. */
   lowestPinned(pin: PinName): number {
     return PINS[pin].lowest(this.state) ?? Number.POSITIVE_INFINITY
   }
 
+  /** The approximate size of the data of all pins. Admission limits it, and retention never deletes it. */
   get pinnedBytes(): number {
     return pinnedBytes(this.state)
   }
 
+  /** Keyed by the owner's name in `status`. Visits every topic. */
   pinnedBytesByOwner(): ReadonlyMap<string, number> {
     return pinnedBytesByOwner(this.state)
   }
 
+  /** Bytes of all messages that were moved up, interpolated in the first page of each queue. */
   get movedBytes(): number {
     return this.state.movedBytes
   }
 
+  /** The number of pending delayed messages, and their bytes in the log. */
   get timers(): { readonly count: number; readonly bytes: number } {
     return { count: this.state.timers.count, bytes: this.state.timers.bytes }
   }
 
+  /** How many are open in each topic that has any. */
   get transactionsByTopic(): ReadonlyMap<TopicId, number> {
     return this.state.transactions.topicCounts
   }
@@ -290,6 +327,7 @@ export class StateView implements MachineView {
     return this.state.transactions.topicBytes
   }
 
+  /** What a consumer group holds of the limits that all groups share. */
   groupHoldings(groupId: GroupId): Pick<MachineCounts, 'litePositions' | 'liteSubscriptions' | 'parked'> {
     const consumers = [...(this.state.groups.byId.get(groupId)?.consumers.values() ?? [])]
     return {
@@ -303,14 +341,17 @@ export class StateView implements MachineView {
     return this.state.timers.topicBytes
   }
 
+  /** The number of pending delayed messages by topic. It may include deleted topics. */
   get timersByTopic(): ReadonlyMap<TopicId, number> {
     return this.state.timers.topicCounts
   }
 
+  /** The offsets in a dead letter queue that were redriven ahead of older ones, and are no dead letters any more. */
   redriven(queue: QueueNumber): ReadonlySet<number> {
     return this.state.redriven.of(queue)
   }
 
+  /** See `Usage.storedBytes`. */
   storedBytes(topicId: TopicId): number {
     const { topics, timers, transactions } = this.state
     const queued = topics.byId.get(topicId)?.queued.bytes
@@ -318,18 +359,22 @@ export class StateView implements MachineView {
     return queued + (timers.topicBytes.get(topicId) ?? 0) + (transactions.topicBytes.get(topicId) ?? 0)
   }
 
+  /** A timer whose row has changed since the last drain. */
   timerInMemory(id: number): Timer | undefined {
     return this.state.timers.inMemory(id)
   }
 
+  /** Whether a timer is a classic retry that is due because log time was set back (`time-set-back.ts`). */
   isPostponedRetry(timer: Timer): boolean {
     return isPostponedRetry(this.state, timer)
   }
 
+  /** The latest due time of such a timer; 0 if there can be none. */
   get postponedUntil(): number {
     return postponedUntil(this.state)
   }
 
+  /** Whether a pending timer has exactly these values. */
   isWaiting(timer: Timer): boolean {
     return this.state.timers.holds(timer)
   }
@@ -358,6 +403,7 @@ export class StateView implements MachineView {
     return this.state.groups.byId.values()
   }
 
+  /** The group's retry topic for redriven dead letters of a topic; `undefined` before the first redrive. */
   retryTopic(groupId: GroupId, topicId: TopicId): TopicView | undefined {
     const id = this.state.groups.byId.get(groupId)?.retryTopics.get(topicId)
     return id === undefined ? undefined : this.state.topics.byId.get(id)
@@ -367,10 +413,12 @@ export class StateView implements MachineView {
     return this.state.topics.queues.get(queue)
   }
 
+  /** Every queue that `queue` finds, including those of lite topics. */
   queues(): Iterable<QueueView> {
     return this.state.topics.queues.values()
   }
 
+  /** Sets the one listener, until the returned function is called. */
   watchAppends(listener: AppendListener): () => void {
     const { rows } = this.state
     rows.onAppend = listener
@@ -383,6 +431,7 @@ export class StateView implements MachineView {
     return this.state.groups.consumer(groupId, queue)?.view()
   }
 
+  /** Whether the queue has messages that were never delivered to the group or that are visible again at `now`. */
   hasWork(groupId: GroupId, queue: QueueNumber, now: Millis): boolean {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return false
@@ -391,10 +440,12 @@ export class StateView implements MachineView {
     return first !== undefined && first.visibleAt <= this.#withLeader(now)
   }
 
+  /** The number of messages that retention removed from a queue before they were delivered to the group. */
   missed(groupId: GroupId, queue: QueueNumber): number {
     return this.state.groups.consumer(groupId, queue)?.missed ?? 0
   }
 
+  /** The sum of `missed` over all groups and queues. Scans them all. */
   get missedInAll(): number {
     let missed = 0
     for (const group of this.state.groups.byId.values()) {
@@ -403,19 +454,23 @@ export class StateView implements MachineView {
     return missed
   }
 
+  /** `undefined` when the group never stored one for the queue. */
   pullOffset(groupId: GroupId, queue: QueueNumber): PullOffsetView | undefined {
     return this.state.groups.byId.get(groupId)?.pullOffsets.get(queue)
   }
 
+  /** The queues for which a group has stored offsets. */
   pullQueues(groupId: GroupId): Iterable<QueueNumber> {
     return this.state.groups.byId.get(groupId)?.pullOffsets.keys() ?? []
   }
 
+  /** A group's claim on a message, held or not; `undefined` if the message is not in flight. */
   claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined {
     const claim = this.state.groups.consumer(groupId, queue)?.inFlight.get(offset)?.view()
     return claim && { ...claim, visibleAt: this.#inLog(claim.visibleAt) }
   }
 
+  /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */
   claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[] {
     const claims: ClaimView[] = []
     for (const claim of this.state.groups.consumer(groupId, queue)?.inFlight.values() ?? []) {
@@ -425,14 +480,17 @@ export class StateView implements MachineView {
     return claims
   }
 
+  /** The state of a message for a group; `undefined` if the group does not read the queue. */
   stateOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageState | undefined {
     return messageState(this.state, groupId, { queue, offset })
   }
 
+  /** The claims that a request created and still holds. */
   claimsOfRequest(request: RequestKey): readonly ClaimedMessage[] {
     return heldUnder(this.state, request)
   }
 
+  /** Whether a claim with this key was applied and holds nothing, so that another one would get no messages. */
   isClaimKeyUsedUp(request: RequestKey): boolean {
     const { requests, timeWithLeader } = this.state
     return (
@@ -441,6 +499,10 @@ export class StateView implements MachineView {
     )
   }
 
+  /**
+   * Claims of a group in a queue that are visible at `now` and have attempts left, oldest deadline first, at
+   * most `max`.
+   */
   visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[] {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return []
@@ -449,11 +511,13 @@ export class StateView implements MachineView {
     return claims.map((claim) => claim.view())
   }
 
+  /** The lane of a FIFO group with this key (`laneKeyOf`); `undefined` if it has no open or parked messages. */
   lane(groupId: GroupId, topicId: TopicId, key: number): LaneView | undefined {
     const lane = this.state.groups.byId.get(groupId)?.laneSet(topicId)?.lanes.get(key)
     return lane && this.#laneView(lane)
   }
 
+  /** Lanes with a deliverable message at `now`, longest waiting first, at most `max`. */
   readyLanes(groupId: GroupId, topicId: TopicId, now: Millis, max: number): readonly LaneView[] {
     const ready = this.state.groups.byId.get(groupId)?.laneSet(topicId)?.ready
     if (ready === undefined) return []
@@ -462,6 +526,7 @@ export class StateView implements MachineView {
     return lanes.map((lane) => this.#laneView(lane))
   }
 
+  /** How many lanes and parked messages a FIFO group has in a topic, and how many are parked in total. */
   orderLoad(groupId: GroupId, topicId: TopicId): OrderLoad {
     const laneSet = this.state.groups.byId.get(groupId)?.laneSet(topicId)
     return { lanes: laneSet?.lanes.size ?? 0, parked: laneSet?.parked ?? 0, parkedInAll: this.state.parked }
@@ -480,6 +545,7 @@ export class StateView implements MachineView {
     return this.state.lite.of(topicId).values()
   }
 
+  /** The number of lite topics in a topic, and in total. */
   liteCounts(topicId: TopicId): { readonly mine: number; readonly all: number } {
     return { mine: this.state.lite.of(topicId).size, all: this.state.lite.byQueue.size }
   }
@@ -492,15 +558,18 @@ export class StateView implements MachineView {
     for (const ofGroup of this.state.lite.subscriptions.values()) yield* ofGroup.values()
   }
 
+  /** Whether a lite topic is empty, has no subscribers and may be deleted at this time. */
   isLiteUnused(queue: QueueNumber, now: Millis): boolean {
     const lite = this.state.lite.byQueue.get(queue)
     return lite !== undefined && isUnused(this.state, lite, now)
   }
 
+  /** The lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
   liteWork(groupId: GroupId, topicId: TopicId): ReadonlySet<QueueNumber> {
     return this.state.groups.byId.get(groupId)?.laneSet(topicId)?.work ?? NO_QUEUES
   }
 
+  /** At most `max` claims that a client currently holds in a group, or in all groups if `ofGroup` is `null`. */
   heldBy(client: ClientHash, ofGroup: GroupId | null, max: number): readonly Receipt[] {
     const held: Receipt[] = []
     for (const batch of this.state.clients.get(keyText(client))?.batches ?? []) {
@@ -515,11 +584,18 @@ export class StateView implements MachineView {
     return held
   }
 
+  /** The earliest `visibleAt` among all claims in flight that is after `after`; `undefined` without one. */
   nextDeadline(after: Millis): Millis | undefined {
     const next = this.state.deadlines.next(this.#withLeader(after))
     return next && this.#inLog(next)
   }
 
+  /**
+   * At most `max` unexpired claims with `autoRenew` whose `visibleAt` is before `time` and can still be extended.
+   * `isAlive` filters by client, so that a dead client's claims do not crowd out those of live ones. A claim qualifies
+   * only after its first renewal, which its node requests on passing it to the client. A claim whose reply was lost
+   * therefore expires and is redelivered.
+   */
   renewable(
     time: Millis,
     max: number,
@@ -553,10 +629,12 @@ export class StateView implements MachineView {
     for (const claim of found) renewals.push(claim)
   }
 
+  /** Whether the delivery still holds its message and is renewed automatically. */
   isRenewed(delivery: Delivery): boolean {
     return heldDelivery(this.state, delivery)?.autoRenew === true
   }
 
+  /** Claims that have exhausted their attempts and are visible at `now`, at most `max`. */
   exhausted(now: Millis, max: number): readonly ClaimView[] {
     const { exhausted } = this.state
     const claims = exhausted.popUntil(this.#withLeader(now), max)
@@ -564,50 +642,65 @@ export class StateView implements MachineView {
     return claims.map((claim) => claim.view())
   }
 
+  /** Whether `exhausted` would return any claim. */
   hasExhausted(now: Millis): boolean {
     const first = this.state.exhausted.peek()
     return first !== undefined && first.visibleAt <= this.#withLeader(now)
   }
 
+  /**
+   * The messages below their queue's minimum offset that groups still need: first those in flight, then parked ones.
+   * Their pages will soon be dropped. A message appears once for each group that needs it. Messages that no consumer
+   * has asked for since `since` are omitted.
+   */
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
     return neededMessages(this.state, this.#withLeader(since), groupId)
   }
 
+  /** The new location of a message that has a moved row. */
   movedPointer(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {
     return this.state.topics.queues.get(queue)?.moved.get(offset)?.pointer()
   }
 
+  /** The moved rows of a queue. The iteration follows changes. */
   movedRows(queue: QueueNumber): Iterable<{ readonly offset: QueueOffset; readonly position: LogPosition }> {
     return this.state.topics.queues.get(queue)?.moved.values() ?? []
   }
 
+  /** Whether a message was moved up, or lies between two moved messages of its page. */
   isAmongMoved(number: QueueNumber, offset: QueueOffset): boolean {
     const queue = this.state.topics.queues.get(number)
     if (queue === undefined) return false
     return queue.moved.has(offset) || (queue.late?.movedBytes(offset, offset + 1) ?? 0) > 0
   }
 
+  /** The row value of the page that holds an offset, if the page is in memory. */
   pageInMemory(queue: QueueNumber, offset: QueueOffset): Uint8Array | undefined {
     return this.state.topics.queues.get(queue)?.pageAt(offset)?.encode()
   }
 
+  /** The pages from the queue's minimum on with a late or moved pointer below `position`, ignoring moved rows. */
   latePages(number: QueueNumber, position: LogPosition): Iterable<LatePage> {
     const queue = this.state.topics.queues.get(number)
     return queue?.late?.find(pageOf(queue.minOffset), Number.POSITIVE_INFINITY, position) ?? []
   }
 
+  /** The pointer of a message that has a moved row or whose page is in memory (the newest page always is). */
   pointerInMemory(queue: QueueNumber, offset: QueueOffset): Pointer | undefined {
     return this.state.topics.queues.get(queue)?.pointerInMemory(offset)
   }
 
+  /** The table key of the page that holds this pointer. */
   pageKey(queue: QueueNumber, offset: QueueOffset): Uint8Array {
     return pageRowKey(queue, pageOf(offset))
   }
 
+  /** The pointer inside a page read from the table, or `undefined` when the page does not hold it. */
   pointerInPage(page: Uint8Array, offset: QueueOffset): Pointer | undefined {
     return pointerInPage(page, offset)
   }
 
+  /** Like `pointerInMemory`, but returns the whole page entry and ignores moves. */
   entryInMemory(queue: QueueNumber, offset: QueueOffset): QueueEntry | undefined {
     return this.state.topics.queues.get(queue)?.entryInMemory(offset)
   }
@@ -616,15 +709,18 @@ export class StateView implements MachineView {
     return entryInPage(page, offset)
   }
 
+  /** The index of the entry that started the running bulk operation; `undefined` when none is running. */
   get bulkOperation(): LogIndex | undefined {
     return this.state.bulk?.index
   }
 
+  /** The items that the next step of that operation should remove. */
   bulkItems(): readonly BulkItem[] {
     const { bulk } = this.state
     return bulk === undefined ? [] : nextItems(this.state, bulk.command)
   }
 
+  /** All topics that are forwarded. */
   forwards(): Iterable<ForwardView> {
     return this.state.forwards.all
   }
@@ -633,18 +729,22 @@ export class StateView implements MachineView {
     return this.state.transactions.byNumber.get(transaction)
   }
 
+  /** All open transactions, including parked ones. */
   transactions(): Iterable<TransactionView> {
     return this.state.transactions.byNumber.values()
   }
 
+  /** The topics that have transactions to check, each with the time of its earliest check. */
   checkTimes(): Iterable<readonly [topicId: TopicId, dueAt: Millis]> {
     return this.state.transactions.topics()
   }
 
+  /** Transactions of a topic whose check is due at `time`, earliest first, at most `max`. */
   dueTransactions(topicId: TopicId, time: Millis, max: number): readonly TransactionView[] {
     return this.state.transactions.dueAt(topicId, time, max)
   }
 
+  /** How many are open, how many of them are parked, and the bytes of their half messages. */
   get transactionCounts(): { readonly open: number; readonly parked: number; readonly bytes: number } {
     const { count, parked, bytes } = this.state.transactions
     return { open: count, parked, bytes }
@@ -661,18 +761,22 @@ export class StateView implements MachineView {
     }
   }
 
+  /** False if the message was certainly not stored within the deduplication window. */
   mayBeStored(key: MessageKey): boolean {
     return mayBeStored(this.state, key)
   }
 
+  /** The pages of the send window that hold a message with the fingerprint of this key. */
   sendPagesOf(key: MessageKey): readonly number[] {
     return this.state.sends.fingerprints.pagesOf(key)
   }
 
+  /** The slots of a page of the send window; `undefined` if it must be read from the tables. */
   sendSlotsInMemory(page: number): readonly SendSlot[] | undefined {
     return this.state.sends.slotsInMemory(page)
   }
 
+  /** An equal message that was stored below `SPEED_LEVEL` and is in the window when `timeWithLeader` is `now`. */
   originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined {
     const isLite = this.state.topics.byId.get(key.topicId)?.messageType === MESSAGE_TYPE_LITE
     const sent = this.state.dedupe.originalOf(key, isLite, now as Millis)
