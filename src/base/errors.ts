@@ -68,6 +68,11 @@ export class BrokerError extends Error {
   }
 }
 
+/** The refusal of a request that only the leader serves. */
+export function notLeader(): BrokerError {
+  return new BrokerError('NOT_LEADER', 'this member does not lead')
+}
+
 const OUTCOME_UNKNOWN = 'outcome unknown: '
 
 /** The error message for a client of any protocol, with a prefix if the outcome is unknown. */

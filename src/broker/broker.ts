@@ -282,7 +282,6 @@ export class Broker {
     )
     this.clocks = jobs.add('member', new ClockMonitor(options.peerClocks, clock, logger))
     const log = this.log
-    const shared = { view: machine, log, clock, logger }
     this.usage = jobs.add('member', new Usage({ machine, log, clock, logger }))
     this.clusterChanges = new ClusterChanges(log)
     this.placementProgress = new PlacementProgress(machine, () => readBarrier(log))
@@ -290,11 +289,15 @@ export class Broker {
       this.#driver.poke()
       this.#timers.poke()
     }
-    this.time = jobs.add('leader', new LeaderClock({ ...shared, clocks: this.clocks, stepped }))
+    this.time = jobs.add(
+      'leader',
+      new LeaderClock({ view: machine, log, clock, logger, clocks: this.clocks, stepped }),
+    )
     this.unreadable = new UnreadableMessages(machine, options.clock, logger)
     const reader = new MessageReader(machine, log, this.unreadable, scheduler)
     this.reader = reader
     const now = (): Millis => this.now()
+    const context = { view: machine, log, reader, clock, now, logger, scheduler }
     this.groupSpace = jobs.add(
       'leader',
       new GroupDiskSpace({
@@ -316,38 +319,26 @@ export class Broker {
         clock,
       }),
     )
-    const protocols = new GroupProtocols({ view: machine, log, clock })
-    this.receivers = new Receivers({
-      view: machine,
-      log,
-      reader,
-      matcher,
-      protocols,
-      traffic,
-      clock: this.clientClock,
-      now,
-    })
+    const protocols = new GroupProtocols(context)
+    this.receivers = new Receivers({ ...context, matcher, protocols, traffic, clock: this.clientClock })
     this.#driver = jobs.add(
       'leader',
       new DeadlineDriver({
-        ...shared,
-        reader,
+        ...context,
         liveness: this.#liveness,
         space: groupSpace,
-        now,
         pump: () => this.receivers.pumpAll(),
       }),
     )
     this.#timers = jobs.add(
       'leader',
-      new TimerDriver({ ...shared, space: groupSpace, metrics: this.timerMetrics, time: this.time }),
+      new TimerDriver({ ...context, space: groupSpace, metrics: this.timerMetrics, time: this.time }),
     )
     this.grace = jobs.add(
       'leader',
       new RetentionGrace({
-        ...shared,
+        ...context,
         config: settings.retention,
-        now,
         pausedMs: () => this.time.pausedMs,
         setBackMs: () => this.time.setBackMs,
       }),
@@ -356,10 +347,9 @@ export class Broker {
     this.retention = jobs.add(
       'leader',
       new Retention({
-        ...shared,
+        ...context,
         config: settings.retention,
         retained: log.retained,
-        reader,
         expiryTime,
         passed: () => this.#driver.poke(),
         room: () => groupSpace.room(),
@@ -368,65 +358,57 @@ export class Broker {
     )
     jobs.add(
       'leader',
-      new TransactionChecker({ ...shared, settings, reader, relay: options.relay, space: groupSpace, now }),
+      new TransactionChecker({ ...context, settings, relay: options.relay, space: groupSpace }),
     )
     jobs.add(
       'leader',
-      new LiteCleanup({ ...shared, liveness: this.#liveness, space: groupSpace, now, expiryTime }),
+      new LiteCleanup({ ...context, liveness: this.#liveness, space: groupSpace, expiryTime }),
     )
-    jobs.add('leader', new Forwarder({ ...shared, reader, space: groupSpace, now }))
-    jobs.add('leader', new BulkDriver(shared))
-    this.activation = jobs.add('leader', new Activation({ ...shared, levels: options.peerLevels }))
+    jobs.add('leader', new Forwarder({ ...context, space: groupSpace }))
+    jobs.add('leader', new BulkDriver(context))
+    this.activation = jobs.add('leader', new Activation({ ...context, levels: options.peerLevels }))
     const { firstUser = () => undefined } = options
-    jobs.add('leader', new UserMaintenance({ ...shared, firstUser, now }))
-    const names = new NameResolver({ view: machine, log, reader, settings, now })
+    jobs.add('leader', new UserMaintenance({ ...context, firstUser }))
+    const names = new NameResolver({ ...context, settings })
     this.names = names
     this.arrivals = new Arrivals(clock)
     this.queueReads = new QueueReads({
-      view: machine,
-      log,
-      reader,
+      ...context,
       matcher,
       names,
       arrivals: this.arrivals,
       traffic,
       protocols,
-      clock,
-      logger,
-      now,
     })
-    this.deadLetters = new DeadLetters({ view: machine, log, reader, names })
+    this.deadLetters = new DeadLetters({ ...context, names })
     const resets = new RecentResets(clock)
-    this.offsetReset = new OffsetReset({ view: machine, log, reader, names, resets, arrivals: this.arrivals })
-    this.lite = new LiteOperations({ view: machine, log, reader, names, receivers: this.receivers })
+    this.offsetReset = new OffsetReset({ ...context, names, resets, arrivals: this.arrivals })
+    this.lite = new LiteOperations({ ...context, names, receivers: this.receivers })
     this.room = new RetainedBudget(machine, () => (settings.retention.bytes ?? this.diskGuard.totalBytes) / 2)
-    const delays = new MessageRecall({ view: machine, log, metrics: this.timerMetrics, time: this.time })
+    const delays = new MessageRecall({ ...context, metrics: this.timerMetrics, time: this.time })
     this.operations = new Operations({
+      ...context,
       directory: this.brokerGroups,
-      view: machine,
-      log,
       names,
       mover: new TransactionMover(machine, log, reader),
       lite: this.lite,
       receivers: this.receivers,
       liveness: this.#liveness,
       space: groupSpace,
-      clock,
       delays,
       room: this.room,
       protocols,
     })
     const timeWithLeader = (): number => this.time.timeWithLeader()
     this.repeats = new DroppedRepeats(log)
-    this.#deduplicator = new Deduplicator({ view: machine, log, timeWithLeader, repeats: this.repeats })
+    this.#deduplicator = new Deduplicator({ ...context, timeWithLeader, repeats: this.repeats })
     const canWrite = (): boolean => !groupSpace.isReserveExhausted
-    jobs.add('leader', windowExpiryJob({ ...shared, timeWithLeader, canWrite }))
-    this.leases = jobs.add('leader', new Leases({ ...shared, timeWithLeader, canWrite }))
+    jobs.add('leader', windowExpiryJob({ ...context, timeWithLeader, canWrite }))
+    this.leases = jobs.add('leader', new Leases({ ...context, timeWithLeader, canWrite }))
     this.#mqttChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    jobs.add('leader', mqttMaintenanceJob({ ...shared, timeWithLeader, expiryTime, canWrite }))
+    jobs.add('leader', mqttMaintenanceJob({ ...context, timeWithLeader, expiryTime, canWrite }))
     const mqttLeader = new MqttLeader({
-      view: machine,
-      log,
+      ...context,
       directory: this.brokerGroups,
       hasSpace: () => groupSpace.hasSpace,
       room: this.room,
@@ -436,14 +418,12 @@ export class Broker {
     })
     this.mqtt = {
       submit: (batch) => mqttLeader.submit(batch),
-      ...mqttReads({ view: machine, log, reader, scheduler, journal: this.#mqttChanges, clock }),
+      ...mqttReads({ ...context, journal: this.#mqttChanges }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    jobs.add('leader', amqpMaintenanceJob({ ...shared, timeWithLeader }))
+    jobs.add('leader', amqpMaintenanceJob({ ...context, timeWithLeader }))
     this.#amqpLeader = new AmqpLeader({
-      view: machine,
-      log,
-      reader,
+      ...context,
       matcher,
       traffic,
       names,
@@ -458,37 +438,33 @@ export class Broker {
       may: (client, action, topic) => this.amqpMay(client, action, topic),
       retentionBytes: () => settings.retention.bytes ?? this.diskGuard.totalBytes,
       storeTime: () => this.storeTime(),
-      now,
     })
     this.amqp = {
       submit: (batch, signal) => this.#amqpLeader.submit(batch, signal),
-      ...amqpReads({ view: machine, log, reader, matcher, traffic, journal: this.#amqpChanges, clock, now }),
+      ...amqpReads({ ...context, matcher, traffic, journal: this.#amqpChanges }),
     }
-    this.writePermission = new WritePermission({ view: machine, log, settings, timeWithLeader, logger })
+    this.writePermission = new WritePermission({ ...context, settings, timeWithLeader })
     jobs.add(
       'leader',
-      new GroupReclaimer({ ...shared, settings, canWrite, timeWithLeader, idleMs: options.groupIdleMs }),
+      new GroupReclaimer({ ...context, settings, canWrite, timeWithLeader, idleMs: options.groupIdleMs }),
     )
     this.classic = jobs.add(
       'leader',
       new ClassicBroker({
-        ...shared,
+        ...context,
         repeats: this.repeats,
         resets,
         leases: this.leases,
         writePermission: this.writePermission,
         timeWithLeader,
         restorePoint: () => readRestorePoint(options.log, options.foundedAt ?? 0),
-        reader,
         names,
         protocols,
         operations: this.operations,
         reads: this.queueReads,
-        scheduler,
         delays,
         room: this.room,
         space: groupSpace,
-        now,
       }),
     )
   }

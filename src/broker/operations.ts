@@ -1,7 +1,7 @@
 /** Implements `LeaderOperations`: each call validates its request, then proposes a command. */
 import { millis } from '../base/brand.ts'
 import { viewOf } from '../base/bytes.ts'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, notLeader } from '../base/errors.ts'
 import { RENEW_MS } from '../base/limits.ts'
 import type { BrokerContext } from './context.ts'
 import { releaseClientInSteps } from './bulk-driver.ts'
@@ -222,7 +222,7 @@ export class Operations implements LeaderOperations {
   }
 
   #requireLeading(): void {
-    if (!this.#options.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!this.#options.log.leading) throw notLeader()
   }
 
   async #propose(command: Command): Promise<Reply> {

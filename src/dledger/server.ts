@@ -3,7 +3,7 @@
  * rules. Events fill an inbox; the loop passes the whole inbox to the core as one step and executes the result.
  */
 import type { LogIndex, NodeId } from '../base/brand.ts'
-import { BrokerError, messageOf } from '../base/errors.ts'
+import { BrokerError, messageOf, notLeader } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
@@ -193,7 +193,7 @@ export class DLedgerServer<Reply> {
   #propose(command: EncodedCommand): Promise<Applied<Reply>> {
     if (!this.#leading || this.#stopped || this.#refusal !== null) {
       this.metrics.refusedNotLeader.add()
-      return Promise.reject(new BrokerError('NOT_LEADER', 'this member does not lead'))
+      return Promise.reject(notLeader())
     }
     if (!this.#pace.mayQueue(command.size, this.#proposals.waitingBytes + this.#proposals.appendedBytes)) {
       this.metrics.refusedBusy.add()

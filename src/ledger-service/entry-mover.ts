@@ -8,16 +8,16 @@ import { LEDGER_POINTER_BYTES, MOVED_BYTES_TARGET } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Extent, PinMover } from '../broker/retention/pin-movers.ts'
 import { EntryReader } from './entry-reader.ts'
-import type { LedgerLog } from './ledger-log.ts'
 import { encodeMove, type PageToMove } from '../broker/machine/ledger/move-codec.ts'
 import { pointerAt } from '../broker/machine/ledger/index.ts'
 import type { LedgerPageLocation, LedgersView } from '../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../broker/replicated-log.ts'
 
 const NEVER = new AbortController().signal
 
 export interface EntryMoverOptions {
   readonly view: LedgersView
-  readonly log: LedgerLog
+  readonly log: ReplicatedLog
   readonly clock: Clock
 }
 

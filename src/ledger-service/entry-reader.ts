@@ -1,10 +1,10 @@
 /** Reads ledger entries by index: pointers from a page, and bodies from the log or its cache. */
 import { ledgerIndex, type LedgerIndex, type Millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { LedgerLog } from './ledger-log.ts'
 import { pointerAt, pointersIn } from '../broker/machine/ledger/index.ts'
 import type { LedgerId } from '../broker/machine/ledger/commands.ts'
 import type { LedgerPageView, LedgersView } from '../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../broker/replicated-log.ts'
 
 /** An entry with a copy of its bytes. */
 export interface StoredEntry {
@@ -16,8 +16,8 @@ export interface StoredEntry {
 const NOTHING = new Uint8Array(0)
 
 /** The part of the log that a reader uses. */
-export interface ReadableLog extends Pick<LedgerLog, 'cachedRow' | 'readRow'> {
-  readonly bytes: Pick<LedgerLog['bytes'], 'cached' | 'read'>
+export interface ReadableLog extends Pick<ReplicatedLog, 'cachedRow' | 'readRow'> {
+  readonly bytes: Pick<ReplicatedLog['bytes'], 'cached' | 'read'>
 }
 
 export class EntryReader {

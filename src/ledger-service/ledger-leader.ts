@@ -1,22 +1,22 @@
 /** The leader side of ledger calls: looks up the ledger, proposes a command, and converts the machine's reply. */
 import { unreachable } from '../base/assert.ts'
 import type { LogIndex, Millis } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, notLeader } from '../base/errors.ts'
 import { LEDGER_POINTER_BYTES } from '../base/limits.ts'
 import type { DroppedRepeats } from '../broker/dedupe/dropped-repeats.ts'
 import type { RetainedBudget } from '../broker/retention/retained-budget.ts'
 import type { EncodedCommand } from '../broker/machine/index.ts'
 import type { Applied } from '../dledger/replication/proposals.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
-import { confirmLeadership, type LedgerLog } from './ledger-log.ts'
 import { encodeAppend } from '../broker/machine/ledger/append-codec.ts'
 import { encodeLedgerCommand } from '../broker/machine/ledger/command-codec.ts'
 import { isLedgerReply, type LedgerCommand, type LedgerReply } from '../broker/machine/ledger/commands.ts'
 import type { LedgersView } from '../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../broker/replicated-log.ts'
 
 export interface LedgerLeaderOptions {
   readonly view: LedgersView
-  readonly log: LedgerLog
+  readonly log: ReplicatedLog
   /** This member's current term. */
   readonly term: () => number
   /** Throws DISK_FULL when there is no room for entries. */
@@ -41,8 +41,7 @@ export class LedgerLeader {
    */
   async run(request: LedgerRequest, term: number): Promise<LedgerAnswer> {
     const { log } = this.#options
-    if (!log.leading || (term !== 0 && term !== this.#options.term()))
-      throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading || (term !== 0 && term !== this.#options.term())) throw notLeader()
     switch (request.type) {
       case 'append': {
         this.#options.requireSpace()
@@ -58,7 +57,7 @@ export class LedgerLeader {
       case 'command':
         return this.#command(request.command)
       case 'confirm':
-        return answer(await confirmLeadership(log))
+        return answer(await log.requests.readIndex())
       default:
         return unreachable(request)
     }
@@ -69,7 +68,7 @@ export class LedgerLeader {
    * ledger created in the meantime is ignored, because this append would land after appends that were requested later.
    */
   async #missing(name: string): Promise<never> {
-    await confirmLeadership(this.#options.log)
+    await this.#options.log.requests.readIndex()
     return ledgerMissing(name)
   }
 

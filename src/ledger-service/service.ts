@@ -40,9 +40,9 @@ import { bodyOf, cutAppend } from './cut-append.ts'
 import { EntryReader } from './entry-reader.ts'
 import type { LedgerAnswer, LedgerHead, LedgerRequest } from './leader-calls.ts'
 import { ledgerMissing, type LedgerLeader } from './ledger-leader.ts'
-import type { LedgerLog } from './ledger-log.ts'
 import type { LedgerCommand, LedgerId, Retention } from '../broker/machine/ledger/commands.ts'
 import type { LedgersView, LedgerView } from '../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../broker/replicated-log.ts'
 import { readStream } from './read-stream.ts'
 import { TailWatch } from './tail-watch.ts'
 
@@ -61,7 +61,7 @@ export type LedgerCluster = Cluster<LedgerHead, LedgerRequest, LedgerAnswer>
 
 export interface LedgerServiceOptions {
   readonly view: LedgersView
-  readonly log: LedgerLog
+  readonly log: ReplicatedLog
   readonly leaderPart: LedgerLeader
   readonly cluster: LedgerCluster
   /** The handlers for changes of the broker group's membership and leadership. */

@@ -4,15 +4,15 @@ import { BrokerError } from '../base/errors.ts'
 import { JobHealth } from '../base/health/job-health.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import type { LedgerLog } from './ledger-log.ts'
 import { encodeLedgerCommand } from '../broker/machine/ledger/index.ts'
 import type { LedgersView } from '../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../broker/replicated-log.ts'
 
 const CHECK_INTERVAL_MS = 1_000
 
 export interface SweeperOptions {
   readonly view: LedgersView
-  readonly log: LedgerLog
+  readonly log: ReplicatedLog
   readonly clock: Clock
   readonly logger: Logger
   /** The time against which ages are measured: `RetentionGrace.expiryTime`. */

@@ -10,7 +10,6 @@ import { TOPIC_NAME } from '../text/request-rules.ts'
 export const QUEUE_GROUP_PREFIX = 'JMS_QUEUE_'
 const SUBSCRIPTION_GROUP_PREFIX = 'JMS_SUB_'
 const TEMPORARY_PREFIX = '$temporary/'
-const TEMPORARY_NUMBERS = /^(0|[1-9]\d{0,15})\/(0|[1-9]\d{0,15})$/
 /** 128 bits, so that no client can choose a name that collides with another client's. */
 const HASH_DIGITS = 32
 
@@ -63,16 +62,6 @@ export function isJmsGroup(name: string): boolean {
 /** The incarnation is the random one of the owner's member, so an id that is reused after a restore gives a new address. */
 export function temporaryAddress(id: number, incarnation: number): string {
   return `${TEMPORARY_PREFIX}${incarnation}/${id}`
-}
-
-/** `undefined` unless `temporaryAddress` can return the address. */
-export function temporaryOf(
-  address: string,
-): { readonly id: number; readonly incarnation: number } | undefined {
-  if (!isTemporaryAddress(address)) return undefined
-  const match = TEMPORARY_NUMBERS.exec(address.slice(TEMPORARY_PREFIX.length))
-  const [incarnation, id] = [Number(match?.[1]), Number(match?.[2])]
-  return Number.isSafeInteger(incarnation) && Number.isSafeInteger(id) ? { id, incarnation } : undefined
 }
 
 /** Such an address never names a topic, even if it is malformed. */

@@ -3,7 +3,7 @@
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
 import { millis, type QueueOffset } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { BrokerContext } from '../context.ts'
 import {
@@ -37,7 +37,7 @@ export class NameResolver {
   /** A read barrier: afterwards, a name missing from the view did not exist at the call. Throws NOT_LEADER. */
   async confirm(): Promise<void> {
     const { log } = this.#options
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading) throw notLeader()
     await readBarrier(log)
   }
 

@@ -1,5 +1,5 @@
 /** The operations for classic clients, and the leader's job that expires leases and transfers retries. */
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -305,7 +305,7 @@ export class ClassicBroker extends LeaderJob {
 
   #requireReady(): void {
     const { log, view } = this.#context
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading) throw notLeader()
     if (view.level >= CLASSIC_LEVEL) return
     throw new BrokerError('NOT_IMPLEMENTED', 'classic clients are not served until all members are upgraded')
   }

@@ -2,7 +2,7 @@
  * Pulls that wait on the leader for a message in a topic. There is no polling: applying the entry with the message
  * wakes the waiter.
  */
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -66,7 +66,7 @@ export class Arrivals {
 
   /** Fails every waiter, so that it retries at the new leader. */
   leadershipLost(): void {
-    const error = new BrokerError('NOT_LEADER', 'this member does not lead')
+    const error = notLeader()
     for (const topicId of this.#waiting.keys()) for (const waiter of this.#of(topicId)) waiter.fail(error)
   }
 

@@ -3,7 +3,7 @@
  * entry; it starts with a read barrier, so that it sees every write acknowledged before it.
  */
 import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -12,14 +12,13 @@ import type { Arrivals } from './arrivals.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { isDeadLetterTopic } from '../machine/catalog/topics.ts'
+import { isDeadLetterTopic, MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
-import { MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
 import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
@@ -132,7 +131,7 @@ export class QueueReads implements OffsetOperations {
     const { log, names, clock, arrivals } = this.#options
     const { scheduler } = this.#options.matcher
     const { filter, user = '' } = request
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading) throw notLeader()
     await readBarrier(log)
     const found = await this.#find(request)
     requireReadable(found.topic)
@@ -159,14 +158,14 @@ export class QueueReads implements OffsetOperations {
       if (scan.messages.length > 0 || isPollEnded()) return { messages: scan.messages, nextOffset: scan.next }
       request.memory?.release()
       if (scan.next < nextOffset) await scheduler.wait(user)
-      else if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+      else if (!log.leading) throw notLeader()
       else await arrivals.wait(found.topic.id, request.pollUntilMono, request.signal)
     }
   }
 
   async updateOffset({ requestKey, group: name, offset, ...queue }: UpdateOffsetRequest): Promise<void> {
     const { log, names, view } = this.#options
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading) throw notLeader()
     // Only a refusal needs the barrier: an accepted update goes through the log.
     if (view.topic(queue.topic)?.queues[queue.queueId] === undefined) await readBarrier(log)
     const found = await this.#find(queue)

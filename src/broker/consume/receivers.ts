@@ -10,7 +10,7 @@
 import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { claimKeyOf } from './claim-keys.ts'
@@ -246,7 +246,7 @@ export class Receivers {
   /** Fails the waiting receivers, so that they retry at the new leader. */
   leadershipLost(): void {
     this.watchers.leadershipLost()
-    const error = new BrokerError('NOT_LEADER', 'this member does not lead')
+    const error = notLeader()
     for (const waitList of this.#waitLists.all()) {
       for (const waiting of waitList.waiting) {
         if (!waiting.claiming) this.#fail(waitList, waiting, error)

@@ -5,7 +5,7 @@
  * An answer is a hint: another receiver can win the message. Watchers are planned like receivers, so one message wakes one
  * watcher. If that one does not claim, the next one is woken shortly afterwards.
  */
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { Owner } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
@@ -224,8 +224,4 @@ export class Watchers {
   *#all(): Iterable<WatchList> {
     for (const ofTopic of this.#lists.values()) yield* ofTopic.values()
   }
-}
-
-function notLeader(): BrokerError {
-  return new BrokerError('NOT_LEADER', 'this member does not lead')
 }

@@ -8,7 +8,7 @@
  */
 import { broken } from '../../base/assert.ts'
 import type { LogIndex, LogPosition } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import { DEDUPE_MS } from '../../base/limits.ts'
 import type { Applied, EncodedCommand } from '../../dledger/replication/proposals.ts'
 import { COMMAND_KINDS } from '../machine/codec/command-encode.ts'
@@ -211,7 +211,7 @@ export class Deduplicator {
     const read: Pages = new Map()
     let hasTurn = before === undefined
     for (;;) {
-      if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+      if (!log.leading) throw notLeader()
       const pending = new Set(keys.flatMap((key) => this.#pending.get(key)?.applied ?? []))
       if (pending.size > 0) {
         await Promise.all(Array.from(pending, (applied) => applied.catch(rethrowUnknown)))

@@ -1,5 +1,5 @@
 /** What the leader of the home group needs to take a batch of either protocol, MQTT or AMQP. */
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import { isHomeGroup } from '../machine/lease/home-group.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -21,7 +21,7 @@ export interface HomeLeaderOptions {
 
 /** Throws unless this member leads the home group, which takes the batches of MQTT and AMQP. */
 export function requireHomeLeader({ view, log, directory }: HomeLeaderOptions): void {
-  if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+  if (!log.leading) throw notLeader()
   // A restored group may have been replaced as the home group since its backup.
   const outdated = directory.sendRefusal()
   if (outdated !== null) throw outdated

@@ -6,13 +6,7 @@ export {
   encodeSend,
   encodeSendToQueue,
 } from './codec/command-encode.ts'
-export {
-  ENTRY_HEADER_BYTES,
-  ENTRY_VERSION,
-  type EncodedEntry,
-  encodeEntry,
-  isOfPart,
-} from './codec/entry-codec.ts'
+export { ENTRY_HEADER_BYTES, encodeEntry, isOfPart } from './codec/entry-codec.ts'
 export { freesSpace, isCopy, isMessageTraffic, levelOf } from './codec/command-traits.ts'
 export { sentCount } from './dedupe/send-command.ts'
 export { forwardedType } from './forward/forwards.ts'
@@ -36,12 +30,10 @@ export {
   NEWEST_LEVEL,
   OPERATIONS_LEVEL,
   PART_MOVES_LEVEL,
-  PAUSES_LEVEL,
 } from './levels.ts'
 export { laneKeyOf } from './fifo/lane.ts'
-export { BrokerMachine, type MachineLoader } from './machine.ts'
+export { BrokerMachine } from './machine.ts'
 export { MachineDigester } from './rows/machine-audit.ts'
-export { encodeReceiptHandle, parseReceiptHandle } from './consume/receipt-handle.ts'
 export { readTimer, TIMER_ROWS_END, timerRowKey } from './timer/timers.ts'
 export { MACHINE_ROWS_END, MACHINE_ROWS_START } from './rows/tables.ts'
 export { encodeTransactionId, parseTransactionId } from './transaction/transaction-id.ts'
@@ -56,7 +48,6 @@ export {
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
   messageTypeName,
-  PERMISSION_NONE,
   PERMISSION_READ,
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,

@@ -7,7 +7,7 @@
  * retention floor"), so this leader or the next one repeats an interrupted step.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
@@ -130,7 +130,7 @@ export class FloorRaiser {
     for (let error = await obstacle(); error !== undefined; error = await obstacle()) {
       if (clock.mono() >= deadlineMono) throw error
       await new Promise<void>((resolve) => clock.timer(POLL_MS, resolve))
-      if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+      if (!log.leading) throw notLeader()
     }
   }
 

@@ -2,7 +2,7 @@
 import { deletesData, settingName, settingText } from '../../base/attributes/setting-values.ts'
 import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
 import type { LogIndex } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -114,7 +114,7 @@ export class SettingsOperations {
 
   async #read(): Promise<Broker> {
     const { log } = this.#broker
-    if (!log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
+    if (!log.leading) throw notLeader()
     await readBarrier(log)
     return this.#broker
   }

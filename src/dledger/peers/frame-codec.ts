@@ -79,15 +79,6 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
   writeUint32(into, at + 20, crc32(into.subarray(at, at + 20)))
 }
 
-/** Encodes a frame whose CRC covers the whole body. For greetings and tests, not for hot paths. */
-export function frameOf(kind: number, link: number, body: Uint8Array): Uint8Array {
-  const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length)
-  const bodyBytes = body.length
-  writeFrameHeader(frame, 0, { kind, link, bodyBytes, coveredBytes: bodyBytes, bodyCrc: crc32(body) })
-  frame.set(body, FRAME_HEADER_BYTES)
-  return frame
-}
-
 /** Receives each complete frame, in order. May throw `FrameError` to end the connection. */
 export interface FrameSink {
   frame(kind: number, body: Uint8Array, link: number): void

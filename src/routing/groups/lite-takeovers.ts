@@ -1,25 +1,22 @@
 /**
  * Announces takeovers of lite topics to the other broker groups, because the previous subscriber's telemetry stream may
  * be on any of them. Delivery is best effort, and each group that holds the subscription reports the takeover.
- *
- *   request  u32 count, then for each takeover 8 bytes client hash, text16 lite topic
- *   reply    empty
  */
 import { rethrowInvariant } from '../../base/assert.ts'
-import { Reader, Writer } from '../../base/bytes.ts'
+import { fixedBytes, list32, struct, TEXT } from '../../base/encoding/layout.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { LiteTaken } from '../../broker/machine/view.ts'
 import type { GroupLinks } from './api.ts'
 import type { Call } from '../calls/call.ts'
-import { EMPTY } from '../calls/codecs.ts'
+import { codecOf, EMPTY } from '../calls/codecs.ts'
 
 const CLIENT_HASH_BYTES = 8
 
 const LITE_TAKEOVERS_CALL: Call<readonly LiteTaken[], void> = {
   name: 'liteTakeovers',
   address: { envelope: 'link', id: 49 },
-  request: { encode: (taken) => [encode(taken)], decode },
+  request: codecOf(list32(struct({ client: fixedBytes(CLIENT_HASH_BYTES), liteTopic: TEXT }))),
   reply: EMPTY,
   target: 'leader',
   permission: 'peer',
@@ -55,20 +52,4 @@ export class LiteTakeovers {
       })
     }
   }
-}
-
-function encode(taken: readonly LiteTaken[]): Uint8Array {
-  const writer = new Writer(128).uint32(taken.length)
-  for (const { client, liteTopic } of taken) writer.raw(client).text16(liteTopic)
-  return writer.done()
-}
-
-function decode(bytes: Uint8Array): LiteTaken[] {
-  const reader = new Reader(bytes)
-  const taken: LiteTaken[] = []
-  for (let left = reader.uint32(); left > 0; left--) {
-    taken.push({ client: reader.take(CLIENT_HASH_BYTES), liteTopic: reader.text16() })
-  }
-  reader.end()
-  return taken
 }

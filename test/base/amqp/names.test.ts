@@ -7,7 +7,6 @@ import {
   queueGroupName,
   subscriptionGroupName,
   temporaryAddress,
-  temporaryOf,
   topicOfAddress,
 } from '../../../src/base/amqp/names.ts'
 import { checkGroup, checkTopic } from '../../../src/base/text/request-rules.ts'
@@ -64,10 +63,8 @@ test('a subscription is identified by its name and durability, and by its contai
   expect([...names, 'orders'].filter(isJmsGroup)).toEqual(names)
 })
 
-test('a temporary has exactly one address', () => {
-  const [id, incarnation] = [7, Number.MAX_SAFE_INTEGER]
-  expect(temporaryOf(temporaryAddress(id, incarnation))).toEqual({ id, incarnation })
+test('an address with the prefix of temporaries is temporary even if it is malformed', () => {
+  expect(temporaryAddress(7, Number.MAX_SAFE_INTEGER)).toBe('$temporary/9007199254740991/7')
   const malformed = ['', '1', '1/07', '1/2/3', '1/9007199254740993'].map((rest) => `$temporary/${rest}`)
   expect(malformed.filter(isTemporaryAddress)).toEqual(malformed)
-  expect([...malformed, 'orders'].filter(temporaryOf)).toEqual([])
 })

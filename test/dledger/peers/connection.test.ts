@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { QUEUE_BYTES_MAX, TICKS_PER_SILENCE } from '../../../src/dledger/peers/connection.ts'
-import { FrameError, FrameKind, frameOf } from '../../../src/dledger/peers/frame-codec.ts'
+import { frameOf } from '../../support/peer-frame.ts'
+import { FrameError, FrameKind } from '../../../src/dledger/peers/frame-codec.ts'
 import { Pair, until } from './harness.ts'
 
 const empty: readonly Uint8Array[] = []

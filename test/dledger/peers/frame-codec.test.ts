@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../../src/base/limits.ts'
+import { frameOf } from '../../support/peer-frame.ts'
 import {
   FRAME_HEADER_BYTES,
   FrameError,
   FrameKind,
   FrameParser,
-  frameOf,
   linkHash,
   writeFrameHeader,
 } from '../../../src/dledger/peers/frame-codec.ts'

@@ -2,7 +2,8 @@ import { connect, type Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import type { Clock } from '../../../src/base/ports.ts'
-import { FrameKind, FrameParser, frameOf, linkHash } from '../../../src/dledger/peers/frame-codec.ts'
+import { frameOf } from '../../support/peer-frame.ts'
+import { FrameKind, FrameParser, linkHash } from '../../../src/dledger/peers/frame-codec.ts'
 import {
   decodeHelloReply,
   encodeHello,

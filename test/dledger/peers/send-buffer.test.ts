@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { FrameKind, FrameParser, frameOf } from '../../../src/dledger/peers/frame-codec.ts'
+import { frameOf } from '../../support/peer-frame.ts'
+import { FrameKind, FrameParser } from '../../../src/dledger/peers/frame-codec.ts'
 import { SendBuffer } from '../../../src/dledger/peers/send-buffer.ts'
 
 /** Chunks of sizes around the borders: empty, small, at the copy limit, near a slab. */

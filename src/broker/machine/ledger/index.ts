@@ -1,11 +1,5 @@
 /** The public interface of the ledger machine, for the service and the tools. */
-export {
-  type AppendBody,
-  type AppendTerms,
-  encodeAppend,
-  encodeAppendBody,
-  KEY_HASH_BYTES,
-} from './append-codec.ts'
+export { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from './append-codec.ts'
 export { encodeLedgerCommand } from './command-codec.ts'
 export { LedgerMachine } from './machine.ts'
-export { type EntryPointer, pointerAt, pointersIn } from './page.ts'
+export { pointerAt, pointersIn } from './page.ts'

@@ -25,11 +25,7 @@ export interface SetNameValue {
   readonly value: string | null
 }
 
-export interface NameValueView {
-  get(namespace: string, key: string): string | undefined
-  /** The keys and values of a namespace. */
-  list(namespace: string): [key: string, value: string][]
-}
+export type NameValueView = Pick<NameValues, 'get' | 'list'>
 
 /** Why the command is invalid in any state; `undefined` if it is valid. A valid command can be encoded. */
 export function nameValueFault({ namespace, key, value }: SetNameValue): string | undefined {
@@ -38,7 +34,7 @@ export function nameValueFault({ namespace, key, value }: SetNameValue): string 
   return bytesOf(value ?? '') > FIELD_BYTES_MAX ? `a value has at most ${FIELD_BYTES_MAX} bytes` : undefined
 }
 
-export class NameValues implements NameValueView {
+export class NameValues {
   readonly #rows: RowTracker
   /** Rule: no inner map is empty. */
   readonly #byNamespace = new Map<string, Map<string, NameValueRow>>()
@@ -53,6 +49,7 @@ export class NameValues implements NameValueView {
     return this.#byNamespace.get(namespace)?.get(key)?.value
   }
 
+  /** The keys and values of a namespace. */
   list(namespace: string): [key: string, value: string][] {
     return Array.from(this.#byNamespace.get(namespace)?.values() ?? [], ({ key, value }) => [key, value])
   }

@@ -35,8 +35,6 @@ import type { Payload } from '../../../raft/types.ts'
 export const RECORD_HEADER_BYTES = 64
 /** "DLR1". A later format gets another magic. */
 export const RECORD_MAGIC = 0x444c5231
-/** The chain of the first record of a log. */
-export const CHAIN_START = 0
 
 /** A body holds either state machine commands (none for a no-op) or a configuration. */
 export const RECORD_KIND = { commands: 0, configuration: 1 } as const
