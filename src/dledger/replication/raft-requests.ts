@@ -1,6 +1,6 @@
 /** Tracks this process's pending requests to its Raft core: reads, leadership transfers and membership changes. */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
-import { BrokerError, notLeader } from '../../base/errors.ts'
+import { type BrokerError, notLeader } from '../../base/errors.ts'
 import type { ChangeOutcome, Input, Ready, Target, TransferOutcome } from '../../raft/types.ts'
 
 const NOT_LEADING = { type: 'refused', reason: 'this node does not lead' } as const
