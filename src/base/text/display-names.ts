@@ -8,9 +8,13 @@ import { TOPIC_NAME } from './request-rules.ts'
 /** Other characters stay escaped, so that a shown name is one visible word in a table, a list, a policy and a shell. */
 const DISPLAYABLE = /^(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{M}\p{N}%_.:/@=+-])+$/u
 const OF_QUEUE_GROUP = new RegExp(`^(%DLQ%|%RETRY%|)${QUEUE_GROUP_PREFIX}(.+)$`)
+/** `%RETRY%group+topic` is stored with its `+`, so its two parts are converted separately. */
+const REDRIVE_TOPIC = /^(%RETRY%[^+]+)\+(.*)$/
 
 /** A stored name stands for itself. Text that is no name is also returned unchanged, for its receiver to refuse. */
 export function storedName(typed: string): string {
+  const parts = REDRIVE_TOPIC.exec(typed)?.slice(1)
+  if (parts !== undefined) return parts.map(storedName).join('+')
   if (TOPIC_NAME.pattern.test(typed) || !DISPLAYABLE.test(typed)) return typed
   const [, prefix = '', address] = OF_QUEUE_GROUP.exec(typed) ?? []
   return address === undefined ? topicOfAddress(typed) : prefix + queueGroupName(topicOfAddress(address))
@@ -18,6 +22,8 @@ export function storedName(typed: string): string {
 
 export function displayName(stored: string): string {
   if (!stored.includes('|')) return stored
+  const parts = REDRIVE_TOPIC.exec(stored)?.slice(1)
+  if (parts !== undefined) return parts.map(displayName).join('+')
   const topic = OF_QUEUE_GROUP.exec(stored)?.[2] ?? stored
   const shown = stored.slice(0, -topic.length) + addressOfTopic(topic)
   return storedName(shown) === stored ? shown : stored

@@ -14,6 +14,9 @@ test.each([
   ['orders.in', 'orders|2Ein'],
   ['%DLQ%JMS_QUEUE_orders.in', '%DLQ%JMS_QUEUE_orders|2Ein'],
   ['订单', '|E8|AE|A2|E5|8D|95'],
+  ['%RETRY%g+t', '%RETRY%g+t'],
+  ['%RETRY%JMS_QUEUE_a.b+a.b', '%RETRY%JMS_QUEUE_a|2Eb+a|2Eb'],
+  ['%RETRY%JMS_QUEUE_a|2Bb+a+b', '%RETRY%JMS_QUEUE_a|2Bb+a|2Bb'],
   ['a|b', 'a|b'],
   ['a|0Ab|3B', 'a|0Ab|3B'],
 ])('%s is stored as %s', (shown, stored) => {
@@ -38,7 +41,8 @@ test('an address of any length and its shown name lead to the same topic and gro
 test('a policy resource with a display name keeps its meaning for MQTT', () => {
   expect(resourcesOf('Topic:a.*')).toEqual(['Topic:a.*', 'Topic:a|2E*'])
   expect(resourcesOf('Topic:a.*').map(displayResource)).toEqual(['Topic:a.* (MQTT)', 'Topic:a.*'])
-  for (const same of ['Mqtt:a.b', 'Topic:*', 'Group:g']) expect(resourcesOf(same)).toEqual([same])
+  for (const same of ['Mqtt:a.b', 'Topic:*', 'Group:g', 'Topic:%RETRY%g+t', 'Topic:%RETRY%g+*'])
+    expect(resourcesOf(same)).toEqual([same])
 })
 
 test('the console converts names, but not the data of a message or the name of a user', () => {
