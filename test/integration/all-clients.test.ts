@@ -45,4 +45,9 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(await cli('acl', 'check', 'ann', 'Topic:orders|2Ein', '-a', 'Sub')).toContain('is allowed')
   await cli('acl', 'delete', 'ann', 'Topic:orders.*')
   expect((await cluster.call('dledger.v1.Access/GetUser', { name: 'ann' })).entries).toEqual([])
+
+  // The API and version 0.2 store only the literal entry, which applies to an MQTT share.
+  const entries = [{ resource: 'Group:eu.cars', actions: ['Sub'], sourceIps: [], decision: 'Allow' }]
+  await cluster.call('dledger.v1.Access/SetPolicy', { user: 'ann', entries })
+  expect(await cli('acl', 'check', 'ann', 'Group:eu.cars', '-a', 'Sub')).toContain('is allowed')
 })

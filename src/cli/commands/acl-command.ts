@@ -15,7 +15,7 @@ import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { policiesText } from '../output/access-tables.ts'
 import { note, say } from '../output/terminal.ts'
-import { explainWithOrigins } from './acl-explanation.ts'
+import { type Explanation, explainWithOrigins } from './acl-explanation.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli acl set shop 'Topic:orders*' --actions Pub                  let a producer send
@@ -166,19 +166,30 @@ async function list(user: string | undefined, options: CommonOptions): Promise<v
 }
 
 async function check(user: string, resource: string, options: CheckOptions): Promise<void> {
-  const permission = parsed(() => permissionOf(resource, options))
+  const permission = parsed(() => permissionOf(storedResource(resource), options))
   const detail = await callAccess(options, 'GetUser', { name: user })
   const usesClientId = detail.entries.some((entry) => entry.resource.includes(CLIENT_ID_VARIABLE))
   if (permission.resource.type === 'Mqtt' && usesClientId && options.clientId === undefined)
     throw new UsageError(
       `an entry of this user has ${CLIENT_ID_VARIABLE}: give the client's id with --client-id`,
     )
-  const { allowed, reason, entries } = await explainWithOrigins(
-    detail,
-    permission,
-    options.sourceIp,
-    async (originsOf) => (await callAccess(options, 'GetUser', { name: user, originsOf })).origins,
-  )
+  const explain = (asked: Permission): Promise<Explanation> =>
+    explainWithOrigins(
+      detail,
+      asked,
+      options.sourceIp,
+      async (originsOf) => (await callAccess(options, 'GetUser', { name: user, originsOf })).origins,
+    )
+  const stored = await explain(permission)
+  const literal =
+    resourcesOf(resource).length > 1 ? await explain(parsed(() => permissionOf(resource, options))) : stored
+  // MQTT does not escape its names. An entry for the name as typed decides, even without the escaped entry beside it.
+  const isOnlyForMqtt =
+    literal.allowed !== stored.allowed &&
+    literal.entries.some((entry) => storedResource(entry.resource) !== entry.resource)
+  if (isOnlyForMqtt)
+    note(`warning: this answer is for MQTT. Other protocols are ${stored.allowed ? 'allowed' : 'denied'}.`)
+  const { allowed, reason, entries } = isOnlyForMqtt ? literal : stored
   if (!allowed) process.exitCode = EXIT.failed
   if (options.json === true) return say(JSON.stringify({ allowed, reason, entries }))
   say(`${permissionText(permission)} is ${allowed ? 'allowed' : 'denied'} for "${user}": ${reason}.`)
@@ -197,7 +208,7 @@ function permissionOf(resource: string, { action, clientId = '' }: CheckOptions)
     if (fault !== undefined) throw new UsageError(fault)
     return onMqtt(filter, clientId, ...actions)
   }
-  const { type, pattern, name } = parseSelector(storedResource(resource))
+  const { type, pattern, name } = parseSelector(resource)
   if (type === 'Cluster' && pattern === 'Any') return { actions, resource: { type, name: undefined } }
   if (
     type === 'Any' ||
