@@ -55,7 +55,10 @@ export function stampOf({ header, bytes }: RawRecord): number | undefined {
   return timesOf(bytes.subarray(RECORD_HEADER_BYTES))?.stampMs
 }
 
-/** The last log time in the bytes at `position`; `undefined` if they have none or do not start with a record. */
+/**
+ * The log time of the last timestamped record in `bytes`, which were read from the log at `position`. Returns `undefined` if
+ * no record has a time, or if `bytes` does not start at a record boundary.
+ */
 export function lastStampIn(bytes: Uint8Array, position: number): number | undefined {
   let stampMs: number | undefined
   for (let at = 0; ; ) {

@@ -6,15 +6,15 @@ import type { KnownMember } from '../../dledger/membership/known-members.ts'
 import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
 import type { SavedPeer } from '../../dledger/snapshot/backup-frames.ts'
 
-/** The field of the last frame that records the voters. It is left out unless all their addresses are known. */
+/** The `peers` field of a backup's last frame, which lists the voters. The field is omitted if a voter's address is unknown. */
 export function savedPeers(members: readonly KnownMember[]): { readonly peers?: readonly SavedPeer[] } {
   const peers = members.filter(({ role }) => role === 'voter').map(({ id, peer }) => ({ id, peer }))
   return peers.length > 0 && peers.every(({ peer }) => peer !== '') ? { peers } : {}
 }
 
 /**
- * The members of `file`, in its order, with their saved ids. `undefined` if the file applies as it is: it has the
- * saved ids, or it describes another group, with other addresses or with a new id at every address.
+ * Gives each member of the configuration `file` the id that the backup recorded for its address. Returns `undefined` if the
+ * file already has those ids, or describes another group, with other addresses or with a new id at every address.
  */
 export function withSavedIds(
   file: readonly MemberAddresses[],

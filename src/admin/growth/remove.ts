@@ -22,12 +22,15 @@ import {
   topicsOf,
 } from './survey.ts'
 
-/** The fence timeout for moving the keys. Its value hardly matters: only the removed group loses keys, and it is not waited for. */
+/**
+ * How long sends may be held back while ordered keys (FIFO message groups and lite topics) move to other groups. The value
+ * hardly matters, because all keys move from the removed group, whose consumers the move does not wait for.
+ */
 const FENCE_MS = 30_000
 
 /**
- * The other groups forget the group before its keys get new owners, so that it cannot take them through the cluster again. This
- * member's group forgets it last, so that an interrupted removal can be repeated.
+ * The remaining groups delete the removed group from their directories before its ordered keys get new owners, so that they
+ * route no more sends to it. This member's group updates its directory last, so that an interrupted removal can be repeated.
  */
 export async function removeGroup(
   access: ClusterAccess,
@@ -37,7 +40,7 @@ export async function removeGroup(
   const { ownGroup, at } = access
   const what = `remove ${group}`
   const survey = await takeSurvey(access)
-  // With `force`, several groups may be gone, and each removal would otherwise wait for the other.
+  // `force` does not require all other groups to answer. Otherwise neither of two lost groups could be removed.
   if (force) requireJoined(survey.own, what)
   else requireComplete(survey, what, group)
   const others = new Map([...survey.inventories].filter(([name]) => name !== group))

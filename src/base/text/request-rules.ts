@@ -134,12 +134,12 @@ export function checkInteger(what: string, value: number, min = 0, max = Number.
   throw new BrokerError('BAD_REQUEST', `${what} is a whole number from ${min} to ${max}, not ${value}`)
 }
 
-/** A duration or a time of a request. `millis` is for the broker's own numbers, and asserts. Throws BAD_REQUEST. */
+/** Checks a duration or a time from a client. Throws BAD_REQUEST where `millis` would fail an assertion. */
 export function checkMillis(what: string, ms: number, min = 0, max = Number.MAX_SAFE_INTEGER): Millis {
   return millis(checkInteger(`${what} in milliseconds`, ms, min, max))
 }
 
-/** The default limits of fields, for a request that an older member has decoded and forwards unchecked. Throws BAD_REQUEST. */
+/** Checks every field against the default limits, because an older member forwards requests unchecked. Throws BAD_REQUEST. */
 export function checkValues(what: string, value: unknown): void {
   if (typeof value === 'string') checkText(what, value, FIELD_BYTES_MAX)
   else if (typeof value === 'number') checkInteger(what, Math.trunc(value), Number.MIN_SAFE_INTEGER)

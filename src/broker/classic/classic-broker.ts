@@ -46,7 +46,7 @@ import { sendBack, sendRetry } from './send-back.ts'
 import { messageOfToken, topicOfToken, transactionOfToken } from './token-lookup.ts'
 
 const ROUND_EVERY_MS = 1_000
-/** Per group and round, so that one backlog does not delay the expiry of leases. */
+/** The most batches of retries that a round transfers for one group, so that a backlog does not delay the expiry of leases. */
 const TRANSFER_BATCHES_MAX = 16
 const DELAYED_PAGE_MESSAGES = 256
 

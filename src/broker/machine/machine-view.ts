@@ -239,12 +239,12 @@ export class MachineView {
     return this.state.isCompacting
   }
 
-  /** What compactions copied into the segments from `position` on, whether or not it is still needed. */
+  /** The bytes that compactions copied into the segments from `position` on, including those that are no longer needed. */
   copiedBytesFrom(position: number): number {
     return this.state.compaction.copiedBytesFrom(position)
   }
 
-  /** The number of moved rows, which are in memory. */
+  /** The number of moved rows: in-memory rows that each hold the new location of a re-appended message. */
   get movedCount(): number {
     return this.state.movedRows
   }
@@ -293,7 +293,7 @@ export class MachineView {
     return claimsOf(this.state, connection).size
   }
 
-  /** The position at which a pin stops its floor; infinite if there is none. */
+  /** The lowest log position of a pin's data, which retention must not pass; infinite if the pin reports no position. */
   lowestPinned(pin: PinName): number {
     return PINS[pin].lowest(this.state) ?? Number.POSITIVE_INFINITY
   }
@@ -303,12 +303,12 @@ export class MachineView {
     return pinnedBytes(this.state)
   }
 
-  /** Keyed by the owner's name in `status`. Visits every topic. */
+  /** The pinned bytes by owner, such as a topic, under the name that `status` shows. Visits every topic. */
   pinnedBytesByOwner(): ReadonlyMap<string, number> {
     return pinnedBytesByOwner(this.state)
   }
 
-  /** Bytes of all messages that were moved up, interpolated in the first page of each queue. */
+  /** The bytes of all messages that retention re-appended to the log. The share of each queue's first page is an estimate. */
   get movedBytes(): number {
     return this.state.movedBytes
   }
@@ -318,7 +318,7 @@ export class MachineView {
     return { count: this.state.timers.count, bytes: this.state.timers.bytes }
   }
 
-  /** How many are open in each topic that has any. */
+  /** The number of open transactions in each topic that has any. */
   get transactionsByTopic(): ReadonlyMap<TopicId, number> {
     return this.state.transactions.topicCounts
   }
@@ -369,7 +369,7 @@ export class MachineView {
     return isPostponedRetry(this.state, timer)
   }
 
-  /** The latest due time of such a timer; 0 if there can be none. */
+  /** The latest due time of a timer for which `isPostponedRetry` is true; 0 if there can be none. */
   get postponedUntil(): number {
     return postponedUntil(this.state)
   }
@@ -418,7 +418,7 @@ export class MachineView {
     return this.state.topics.queues.values()
   }
 
-  /** Sets the one listener, until the returned function is called. */
+  /** Sets the only listener for appends to queues, and returns a function that removes it. */
   watchAppends(listener: AppendListener): () => void {
     const { rows } = this.state
     rows.onAppend = listener
@@ -490,7 +490,7 @@ export class MachineView {
     return heldUnder(this.state, request)
   }
 
-  /** Whether a claim with this key was applied and holds nothing, so that another one would get no messages. */
+  /** Whether a claim with this request key was applied and holds no messages, so that a retry with the key would get none. */
   isClaimKeyUsedUp(request: RequestKey): boolean {
     const { requests, timeWithLeader } = this.state
     return (
@@ -744,7 +744,7 @@ export class MachineView {
     return this.state.transactions.dueAt(topicId, time, max)
   }
 
-  /** How many are open, how many of them are parked, and the bytes of their half messages. */
+  /** The number of open transactions, how many of them are parked, and the bytes of their half messages. */
   get transactionCounts(): { readonly open: number; readonly parked: number; readonly bytes: number } {
     const { count, parked, bytes } = this.state.transactions
     return { open: count, parked, bytes }

@@ -48,11 +48,11 @@ export interface GroupView {
   readonly createdAt: Millis
   /** Topics that the group has read or announced to read. */
   readonly topics: readonly TopicId[]
-  /** When it started in the cluster, for the topics that it first read after the broker group joined. */
+  /** When the consumer group began to read a topic anywhere in the cluster. Only for topics first read here after the join. */
   readonly startTimes: ReadonlyMap<TopicId, Millis>
   /** `undefined` until a classic client uses the group. */
   readonly classic: ClassicGroupView | undefined
-  /** Whether the offsets of classic consumers are its positions in the topic, so that nothing is claimed there. */
+  /** Whether the group tracks its progress in the topic with the offsets of classic consumers instead of with claims. */
   isPulled(topicId: TopicId): boolean
   /** The messages that its consumers acknowledged or committed. It counts no bytes. */
   readonly consumed: Pick<RecentRate, 'at'>

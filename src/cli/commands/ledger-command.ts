@@ -23,7 +23,7 @@ const EXAMPLES = `Examples:
   npm run cli -- ledger read events --from 1
   npm run cli -- ledger tail events
 `
-/** For each member that is tried. Longer than an election. */
+/** The timeout of a call to one member, long enough to outlast an election. */
 const CALL_MS = 15_000
 const BYTE_UNITS = { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 } as const
 
@@ -188,7 +188,7 @@ async function remove(name: string, options: CommonOptions & ConfirmOptions): Pr
   say(options.json === true ? JSON.stringify({ deleted: name }) : `Deleted ledger ${name}.`)
 }
 
-/** What the deletion of the entries before `end` takes. */
+/** The lines of the confirmation prompt, which count the entries before `end` that would be deleted. */
 async function preview(name: string, end: number, options: CommonOptions): Promise<string[]> {
   const { firstIndex, entries } = await withLedgers(options, (client) =>
     client.call('Status', { ledger: name }, { timeoutMs: CALL_MS }),

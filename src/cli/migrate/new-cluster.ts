@@ -19,7 +19,7 @@ const KEY_VALUES = z.object({ table: z.record(z.string(), z.string()) })
 
 export class NewCluster {
   readonly #admin: AdminClient
-  /** By broker group, in the order of their names. */
+  /** The connection to each broker group, sorted by the group's name. */
   readonly #peers: ReadonlyMap<string, Peer>
 
   private constructor(admin: AdminClient, peers: ReadonlyMap<string, Peer>) {
@@ -80,7 +80,7 @@ export class NewCluster {
     return [...missing]
   }
 
-  /** In the order in which clients list them; none if the topic does not exist and is not created on demand. */
+  /** The topic's queues, in the order in which clients list them; none if the topic is missing and not created on demand. */
   async queuesOf(topic: string): Promise<NewQueue[]> {
     const existing = (await unlessMissing(this.#admin.call('DescribeTopic', { name: topic })))?.queues ?? []
     const onDemand = await this.#countOnDemand(topic)
@@ -107,7 +107,7 @@ async function unlessMissing<Description>(call: Promise<Description>): Promise<D
   }
 }
 
-/** Nothing if the member does not answer. */
+/** The status of the member at `endpoint`, or an empty list if the member does not answer. */
 async function describe(endpoint: string): Promise<MemberStatus[]> {
   const client = new AdminClient([endpoint])
   try {

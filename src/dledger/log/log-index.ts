@@ -15,7 +15,7 @@ import type { IndexedSegment, IndexFileLayout, SegmentFacts } from './files/segm
 import { IndexPage, lastNotAbove, type PageSummary } from './index-page.ts'
 import { type LogBase, NO_BASE } from './log-base.ts'
 
-/** Three numbers of eight bytes. */
+/** The memory of one page summary: its offset, chain and checksum, of eight bytes each. */
 const SUMMARY_BYTES = 24
 
 /** How much of the index is in memory. Only tests use other values than `INDEX_LIMITS`. */
@@ -243,13 +243,13 @@ export class RecordIndex {
     return logPosition(start + (index === firstIndex + count - 1 ? end : offset))
   }
 
-  /** The chain required of the record after `index`; 0 for index 0. Its page must be in memory. */
+  /** The record's header CRC, which the next record stores as its `chain`; 0 for index 0. The record's page must be in memory. */
   headerCrcOf(index: number): number {
     if (index === this.#base.index) return this.#base.chain
     return this.#pageOf(index).headerCrcOf(index)
   }
 
-  /** `page` holds the record. */
+  /** The location of the record at `index`, which must be in `page`. */
   locationIn(page: IndexPage, index: number): RecordLocation {
     const position = page.positionOf(index)
     return {
@@ -267,7 +267,7 @@ export class RecordIndex {
     return index > this.#base.index && index <= this.#lastIndex && this.termOf(index) === term
   }
 
-  /** 0 for index 0. */
+  /** The term of a record or of the base; 0 for index 0. */
   termOf(index: number): Term {
     assert(index >= this.#base.index && index <= this.#lastIndex, 'the index is in the log', { index })
     if (index === this.#base.index) return this.#base.term

@@ -6,7 +6,7 @@
  * harmless, and a new leader finds the holder by asking.
  */
 
-/** A member is lost when Raft has not heard from it for this long, which is several times what starts an election. */
+/** A member is lost when Raft has not heard from it for this long, which is several election timeouts. */
 export const SILENCE_MS = 4_000
 
 /** From worst to best. `failing`: its recent attempts to take or release the address have failed. */
@@ -21,9 +21,9 @@ export interface AddressReport {
 
 /** What the leader tells every member. */
 export interface Assignment {
-  /** 0 while the leader has not chosen, which changes nothing. */
+  /** The id of the member that is to hold the address. While the leader has not chosen, it is 0 and members keep their state. */
   readonly holder: number
-  /** The holder has the address. The previous one keeps it until then. */
+  /** Whether the chosen member has taken the address. The previous holder keeps the address until then. */
   readonly isTaken: boolean
   /** Another member has let go of the address and may have drawn its traffic away, so the holder takes it again. */
   readonly isRepeated: boolean
@@ -36,7 +36,7 @@ export interface Voter {
   readonly silentMs: number
 }
 
-/** One term of one leader. */
+/** Chooses the holder from the members' reports. An instance serves one term of one leader. */
 export class AddressArbiter {
   readonly #ownId: number
   /** `null`: the member cannot hold the address, because of its version or its configuration. */

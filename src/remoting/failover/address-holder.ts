@@ -1,9 +1,9 @@
-/** Takes, renews and releases the floating address on this member, one attempt at a time, until it is as assigned. */
+/** Takes, renews and releases the floating address on this member, one attempt at a time, as the leader assigns it. */
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { AddressReport } from './address-arbiter.ts'
 
-/** The pause after a failure grows by this much with each one. */
+/** The pause before a retry grows by this much with each consecutive failure. */
 const RETRY_MS = 500
 const RETRY_MS_MAX = 10_000
 /** After this many failures in a row, the leader prefers another member for `FAILING_MS`. */
@@ -15,7 +15,7 @@ export interface AddressMover {
   /** How often `take` must be repeated to keep the address. */
   readonly renewMs: number
   take(): Promise<void>
-  /** Tells the neighbours after each `take`. */
+  /** Updates the address caches of the other hosts on the network. Called after each `take`. */
   announce?(): Promise<void>
   /** Affects this host only, because another member may hold the address already. */
   release(): Promise<void>

@@ -5,7 +5,7 @@ const LOG_EVERY_MS = 10_000
 /** `status` reports a refusal for this long. */
 export const RECENT_MS = 60_000
 
-/** One for each limit. */
+/** Each limit has its own log, so that frequent refusals by one limit do not hide those by another. */
 export class RefusalLog {
   readonly #clock: Clock
   readonly #logger: Logger

@@ -222,7 +222,7 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
       `group ${group.name} reads the lite topics of ${state.level >= INTEGRITY_LEVEL ? 'another topic' : first.name} and no other topic`,
     )
   }
-  // A group that has left its topic still has its retry topics, which are already either FIFO or unordered.
+  // A group that reads only retry topics may bind only if it is FIFO already, because binding cannot change how those are read.
   const isFree = first === undefined && group.fifo
   if (topic.messageType !== MESSAGE_TYPE_LITE || isFree) return undefined
   return refused('ILLEGAL_GROUP', `group ${group.name} reads other topics, so it cannot read lite topics`)

@@ -12,7 +12,7 @@ export const REQUEST = fixedBytes(REQUEST_KEY_BYTES)
 export const CLIENT = fixedBytes(CLIENT_HASH_BYTES)
 export const POINTER_FIELDS = { position: POSITION, size: U32, tagHash: U32 }
 
-// The next two lists are part of FIFO claims, so they avoid the lookups by name of `struct`.
+// The next two layouts are on the hot path of FIFO claims. They are hand-written because `struct` looks up each field by name.
 export const QUEUE_PLACES = list32<{ queue: number; offset: QueueOffset }>({
   write: (into, { queue, offset }) => into.uint32(queue).uint64(offset),
   read: (from) => ({ queue: from.uint32(), offset: OFFSET.read(from) }),

@@ -26,13 +26,13 @@ export interface Node {
   readonly endpoint: string
   readonly role: Role
   readonly membership: Membership
-  /** Whether the verdict names it as the leader. Its followers can vouch for a leader that did not answer. */
+  /** Whether the group's status names this member as the leader. A silent leader is known from its followers' reports. */
   readonly isGroupLeader: boolean
   readonly status: MemberStatus | undefined
   readonly error: string
   /** The last entry that the leader knows to be on this member's disk. A new leader's initial 0 counts as unknown. */
   readonly matchIndex: number | undefined
-  /** Committed entries that the member has not applied. Unknown while a leader may exist out of sight. */
+  /** Committed entries that the member has not applied. Unknown while an unreachable member may be the leader. */
   readonly lag: number | undefined
 }
 
