@@ -114,12 +114,9 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
     (path) => [path, 'test/mqtt/admin and test/amqp/admin use them through their services'] as const,
   ),
-  ...[
-    'auth/sasl-plain.ts',
-    'base/memory/frame-buffer.ts',
-    'core/holder/holder.ts',
-    'core/holder/store-calls.ts',
-  ].map((path) => [path, 'test/mqtt and test/amqp use them through their front ends'] as const),
+  ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
+    (path) => [path, 'test/mqtt and test/amqp use them through their front ends'] as const,
+  ),
   ...[
     'admin/cluster/quotas.ts',
     'admin/grpc/front-end.ts',

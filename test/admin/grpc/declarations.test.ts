@@ -1,10 +1,15 @@
 /** The declarations of the `dledger.v1` methods, and what derives from them. */
 import { expect, test } from 'vitest'
 import { accessService } from '../../../src/admin/grpc/access-service.ts'
+import { adminService } from '../../../src/admin/grpc/admin-service.ts'
+import { transactionsService } from '../../../src/admin/grpc/transactions-service.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { bindHandlers } from '../../../src/core/admin-binding.ts'
 import { exposureOf } from '../../../src/http/console/allowed-calls.ts'
 import { callsOf, codecOf, type MessageShape } from '../../../src/rpc/protos.ts'
+import { OUTCOME_KEY } from '../../../src/rpc/status.ts'
 import { ADMIN_METHODS, ADMIN_SERVICES } from '../../support/admin-services.ts'
+import { testCalls } from '../../support/test-calls.ts'
 import { textOf } from '../../support/tree.ts'
 import { PAGES } from './reference.ts'
 
@@ -48,4 +53,16 @@ test('a change of a user has the JSON of level 14, by which the leader recognize
   expect(sent).toBe(
     '{"brokerGroups":[],"name":"ann","type":"","retirePreviousSecret":false,"requestId":"r","enabled":false,"_enabled":"enabled","secretKey":"s","_secretKey":"secretKey","graceMs":0,"_graceMs":"graceMs","change":"updateUser"}',
   )
+})
+
+test.each([
+  ['Admin/StopForward', 'unknown', adminService],
+  ['Transactions/List', 'none', transactionsService],
+])('an interrupted %s reports the outcome %s', async (name, outcome, service) => {
+  const fail = () => Promise.reject(new BrokerError('BUSY', 'interrupted', { outcome: 'unknown' }))
+  const admin = { broker: { forwards: { stop: fail } }, transactions: { local: { list: fail } } }
+  const method = bindHandlers(service({ admin }), testCalls()).find(({ path }) => path.endsWith(name))
+  await expect(method?.handle({}, new Uint8Array())).rejects.toMatchObject({
+    metadata: { [OUTCOME_KEY]: outcome },
+  })
 })

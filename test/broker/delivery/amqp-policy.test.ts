@@ -63,3 +63,13 @@ test('a subscriber counts only the expired messages that its selector matches', 
   expect((await world.scan(subscriber)).bodies).toEqual([])
   expect(expired(world)).toBe(1)
 })
+
+test('a durable subscription counts only the expired messages that its selector matches', async () => {
+  const world = await AmqpWorld.start()
+  const subscription = { name: 's', isGlobal: false, isDurable: true }
+  const subscriber = await world.attach({ mode: 'subscription', subscription, ...RED })
+  await world.send(subscriber.connection, [brief('blue'), brief('red')])
+  await world.sim.run(1_100, 100)
+  expect((await world.drain(subscriber)).bodies).toEqual([])
+  expect(expired(world)).toBe(1)
+})
