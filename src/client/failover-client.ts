@@ -59,6 +59,10 @@ export class FailoverClient<Calls extends CallTypes> {
     this.#clients.clear()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   async #anywhere<T>(
     options: RequestOptions,
     attempt: (client: ServiceClient<Calls>) => Promise<T>,

@@ -50,13 +50,11 @@ export async function* receiveBackup(
 
 /** The broker groups of the cluster, starting with that of the first member that answers. */
 export async function listBackupGroups(addresses: readonly string[]): Promise<readonly BackupGroup[]> {
-  const client = openFailoverClient<SnapshotCalls>(addresses, SERVICE)
+  using client = openFailoverClient<SnapshotCalls>(addresses, SERVICE)
   try {
     return (await client.call('ListGroups', {}, { timeoutMs: CALL_MS_MAX })).groups
   } catch (error) {
     throw explainOlderMember(error)
-  } finally {
-    client.close()
   }
 }
 

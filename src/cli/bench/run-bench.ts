@@ -19,25 +19,21 @@ const SIGNAL_ECHO_MS = 1_000
 /** Sets the exit code. Throws `BrokerError` if the run cannot start. */
 export async function runBench(plan: BenchPlan, options: CommonOptions): Promise<void> {
   const { addresses } = endpointsOf(options)
-  const admin = new AdminClient(addresses)
+  using admin = new AdminClient(addresses)
+  await checkCluster(admin, plan)
+  const interrupted = watchSignals(plan)
+  if (plan.isTemporary) await setUp(admin, plan)
+  let report: BenchReport
+  let cleanedUp: boolean
   try {
-    await checkCluster(admin, plan)
-    const interrupted = watchSignals(plan)
-    if (plan.isTemporary) await setUp(admin, plan)
-    let report: BenchReport
-    let cleanedUp: boolean
-    try {
-      report = await measure(plan, addresses, interrupted)
-    } finally {
-      cleanedUp = !plan.isTemporary || (await cleanUp(admin, plan))
-    }
-    const failure = failureOf(report)
-    if (failure !== undefined || !cleanedUp) process.exitCode = EXIT.failed
-    say(options.json === true ? JSON.stringify({ ...report, cleanedUp }) : reportText(report))
-    for (const line of failure === undefined ? notesOf(report) : [`error: ${failure}`]) note(line)
+    report = await measure(plan, addresses, interrupted)
   } finally {
-    admin.close()
+    cleanedUp = !plan.isTemporary || (await cleanUp(admin, plan))
   }
+  const failure = failureOf(report)
+  if (failure !== undefined || !cleanedUp) process.exitCode = EXIT.failed
+  say(options.json === true ? JSON.stringify({ ...report, cleanedUp }) : reportText(report))
+  for (const line of failure === undefined ? notesOf(report) : [`error: ${failure}`]) note(line)
 }
 
 async function setUp(admin: AdminClient, plan: BenchPlan): Promise<void> {

@@ -22,19 +22,15 @@ export interface FoundGroup extends GroupFacts {
 
 /** The selected groups by name, each with its selected members. Throws `BrokerError`. */
 export async function findBrokers(options: SelectionOptions): Promise<readonly FoundGroup[]> {
-  const ask = openStatusClient()
-  try {
-    const groups = await gatherNamed(endpointsOf(options).addresses, ask)
-    const [first] = groups
-    if (first?.group === '') {
-      const causes = first.members.map(({ endpoint, error }) => `${endpoint}: ${error}`).join('; ')
-      throw new BrokerError('CLOSED', `no broker was found (${causes})`)
-    }
-    const cluster = selectCluster(groups, options.clusterName)
-    return selectBrokers(selectBrokers(cluster, options.brokerGroup), options.brokerAddr)
-  } finally {
-    ask.close()
+  using ask = openStatusClient()
+  const groups = await gatherNamed(endpointsOf(options).addresses, ask)
+  const [first] = groups
+  if (first?.group === '') {
+    const causes = first.members.map(({ endpoint, error }) => `${endpoint}: ${error}`).join('; ')
+    throw new BrokerError('CLOSED', `no broker was found (${causes})`)
   }
+  const cluster = selectCluster(groups, options.clusterName)
+  return selectBrokers(selectBrokers(cluster, options.brokerGroup), options.brokerAddr)
 }
 
 async function gatherNamed(entries: readonly string[], ask: Ask): Promise<FoundGroup[]> {
@@ -98,7 +94,7 @@ export async function readEach<Value>(
   const answers = await Promise.all(
     groups.map(async (facts) => {
       const members = facts.members.toSorted((one, other) => Number(!one.status) - Number(!other.status))
-      const client = new AdminClient(
+      using client = new AdminClient(
         members.map(({ endpoint }) => endpoint),
         { brokerGroups: [facts.group] },
       )
@@ -110,8 +106,6 @@ export async function readEach<Value>(
         note(`error: the result lacks broker group ${facts.group} (${error.message})`)
         process.exitCode = EXIT.failed
         return []
-      } finally {
-        client.close()
       }
     }),
   )

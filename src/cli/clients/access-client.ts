@@ -2,11 +2,10 @@
 import { randomUUID } from 'node:crypto'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'
-import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
+import type { CommonOptions } from '../options/cli-options.ts'
 import { listText } from '../output/format.ts'
 import { note } from '../output/terminal.ts'
-import { openFailoverClient } from './connections.ts'
-import { reportCoverage, scopeOf } from './cluster-scope.ts'
+import { scopedCallerOf } from './service-calls.ts'
 
 /** For each member. A change can wait 10 s for a leader and 3 s for the other members. */
 const CALL_MS = 15_000
@@ -14,20 +13,7 @@ const CALL_MS = 15_000
 type Change = 'CreateUser' | 'UpdateUser' | 'DeleteUser' | 'SetPolicy' | 'DeletePolicy'
 
 /** One call, on the first member that answers. */
-export async function callAccess<Name extends keyof AccessCalls>(
-  options: CommonOptions,
-  name: Name,
-  request: Draft<AccessCalls[Name]['request']>,
-): Promise<AccessCalls[Name]['response']> {
-  const client = openFailoverClient<AccessCalls>(endpointsOf(options).addresses, 'dledger.v1.Access')
-  try {
-    return reportCoverage(
-      await client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }),
-    )
-  } finally {
-    client.close()
-  }
-}
+export const callAccess = scopedCallerOf<AccessCalls>('dledger.v1.Access', CALL_MS)
 
 /** Makes a change once, even if it is retried on another member. Warns about members that have not applied it. */
 export async function changeAccess<Name extends Change>(

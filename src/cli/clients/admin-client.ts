@@ -45,6 +45,10 @@ export class AdminClient {
   close(): void {
     this.#client.close()
   }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
 }
 
 /** Runs a command with a client, which is closed after it. */
@@ -52,12 +56,8 @@ export async function withAdmin<T>(
   options: CommonOptions,
   use: (client: AdminClient) => Promise<T>,
 ): Promise<T> {
-  const client = new AdminClient(endpointsOf(options).addresses, scopeOf(options))
-  try {
-    return await use(client)
-  } finally {
-    client.close()
-  }
+  using client = new AdminClient(endpointsOf(options).addresses, scopeOf(options))
+  return await use(client)
 }
 
 /** Runs `use`; if it fails because a topic does not exist, the error says which one may be meant and how to make it. */

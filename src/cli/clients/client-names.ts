@@ -9,15 +9,13 @@ const CALL_MS = 5_000
 
 /** By 16 hexadecimal digits. Empty when nobody can be asked: the names only help to read. */
 export async function clientNames(options: CommonOptions): Promise<ReadonlyMap<string, string>> {
-  const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
+  using client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
     const { clients } = await client.call('List', { role: 'grouped' }, { timeoutMs: CALL_MS })
     return namesByHash(clients.map(({ clientId }) => clientId))
   } catch (error) {
     if (error instanceof BrokerError) return new Map()
     throw error
-  } finally {
-    client.close()
   }
 }
 

@@ -1,37 +1,22 @@
 /** What the commands about messages share: a client for dledger.v1.Query, and messages as people read them. */
 import { displayName } from '../../base/text/display-names.ts'
 import { UsageError } from '../exit-codes.ts'
-import { openFailoverClient } from './connections.ts'
-import type { Draft } from '../../rpc/draft.ts'
 import type {
   MessagesResponse,
   QueryCalls,
   StoredMessage,
   WaitingMessage,
 } from '../../rpc/generated/query-types.ts'
-import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { countText, durationText } from '../output/format.ts'
 import { cliCommand } from '../program-path.ts'
-import { emptyText, reportCoverage, scopeOf } from './cluster-scope.ts'
+import { emptyText } from './cluster-scope.ts'
+import { scopedCallerOf } from './service-calls.ts'
 
 /** For each member that is tried. Longer than a member waits for its index. */
 const CALL_MS = 15_000
 
 /** A call of dledger.v1.Query. */
-export async function query<Name extends keyof QueryCalls>(
-  options: CommonOptions,
-  name: Name,
-  request: Draft<QueryCalls[Name]['request']>,
-): Promise<QueryCalls[Name]['response']> {
-  const client = openFailoverClient<QueryCalls>(endpointsOf(options).addresses, 'dledger.v1.Query')
-  try {
-    return reportCoverage(
-      await client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }),
-    )
-  } finally {
-    client.close()
-  }
-}
+export const query = scopedCallerOf<QueryCalls>('dledger.v1.Query', CALL_MS)
 
 /** A message for `--json`: its body as text where it is text, and otherwise in base64. */
 export function messageJson({ body, ...message }: StoredMessage): object {

@@ -2,31 +2,16 @@
 import { randomUUID } from 'node:crypto'
 import { updatesOf } from '../../base/attributes/setting-values.ts'
 import type { SettingChange } from '../../base/attributes/settings.ts'
-import type { Draft } from '../../rpc/draft.ts'
 import type { SettingEntry, SettingsCalls } from '../../rpc/generated/settings-types.ts'
-import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
+import type { CommonOptions } from '../options/cli-options.ts'
 import { warnAboutUnreachable } from './access-client.ts'
-import { reportCoverage, scopeOf } from './cluster-scope.ts'
-import { openFailoverClient } from './connections.ts'
+import { scopedCallerOf } from './service-calls.ts'
 
 /** For each member. A change can wait 10 s for a leader and 3 s for the other members. */
 const CALL_MS = 15_000
 
 /** One call, on the first member that answers. */
-export async function callSettings<Name extends keyof SettingsCalls>(
-  options: CommonOptions,
-  name: Name,
-  request: Draft<SettingsCalls[Name]['request']>,
-): Promise<SettingsCalls[Name]['response']> {
-  const client = openFailoverClient<SettingsCalls>(endpointsOf(options).addresses, 'dledger.v1.Settings')
-  try {
-    return reportCoverage(
-      await client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }),
-    )
-  } finally {
-    client.close()
-  }
-}
+export const callSettings = scopedCallerOf<SettingsCalls>('dledger.v1.Settings', CALL_MS)
 
 /** The settings of a scope and a name; an empty one selects all. The entries have no markers of the decoder. */
 export async function listSettings(options: CommonOptions, scope = '', name = ''): Promise<SettingEntry[]> {

@@ -1,4 +1,5 @@
 /** Calls of dledger.v1.Cluster for the `cluster` commands and `topic extend`. */
+import type { ServiceCaller } from '../../admin/cluster/group-client.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { ClusterCalls } from '../../rpc/generated/cluster-types.ts'
@@ -18,10 +19,7 @@ export interface GroupAccess {
 }
 
 /** `callCluster` for one group. */
-export type ClusterCall = <Name extends keyof ClusterCalls>(
-  name: Name,
-  request: Draft<ClusterCalls[Name]['request']>,
-) => Promise<ClusterCalls[Name]['response']>
+export type ClusterCall = ServiceCaller<ClusterCalls>
 
 /** Binds `callCluster` to a group. */
 export function clusterCall(group: GroupAccess): ClusterCall {
@@ -34,10 +32,6 @@ export async function callCluster<Name extends keyof ClusterCalls>(
   name: Name,
   request: Draft<ClusterCalls[Name]['request']>,
 ): Promise<ClusterCalls[Name]['response']> {
-  const client = openFailoverClient<ClusterCalls>(addresses, SERVICE, security)
-  try {
-    return await client.call(name, request, { timeoutMs: LONG_CALLS.has(name) ? LONG_CALL_MS : CALL_MS })
-  } finally {
-    client.close()
-  }
+  using client = openFailoverClient<ClusterCalls>(addresses, SERVICE, security)
+  return await client.call(name, request, { timeoutMs: LONG_CALLS.has(name) ? LONG_CALL_MS : CALL_MS })
 }

@@ -64,7 +64,7 @@ async function restart(flags: RestartFlags): Promise<void> {
   const isJson = flags.json === true
   const dryRun = flags.dryRun === true
   using progress = progressFor(flags)
-  const ask = openStatusClient()
+  using ask = openStatusClient()
   const ports: RestartPorts = {
     clock: new RealClock(),
     check: groupCheck(endpointsOf(flags).addresses, flags.brokerGroup, ask),
@@ -73,16 +73,12 @@ async function restart(flags: RestartFlags): Promise<void> {
     report: isJson ? note : say,
     waiting: (reason) => progress.update(`Waiting: ${reason}`),
   }
-  try {
-    const plan = await planRestart(options, ports)
-    const steps = dryRun ? plan : await restartMembers(plan, options, ports)
-    if (isJson) return say(JSON.stringify({ steps, dryRun }))
-    if (!dryRun) return say(`Restarted ${countText(steps.length, 'member')}.`)
-    for (const step of steps) say(`Would restart ${stepName(step)}: ${step.command}`)
-    say('Dry run: nothing was changed.')
-  } finally {
-    ask.close()
-  }
+  const plan = await planRestart(options, ports)
+  const steps = dryRun ? plan : await restartMembers(plan, options, ports)
+  if (isJson) return say(JSON.stringify({ steps, dryRun }))
+  if (!dryRun) return say(`Restarted ${countText(steps.length, 'member')}.`)
+  for (const step of steps) say(`Would restart ${stepName(step)}: ${step.command}`)
+  say('Dry run: nothing was changed.')
 }
 
 /**
@@ -109,12 +105,8 @@ function groupCheck(entries: readonly string[], name: string | undefined, ask: A
 
 async function transfer({ members }: GroupVerdict, to: number): Promise<void> {
   const endpoints = members.map(({ endpoint }) => endpoint)
-  const client = openFailoverClient<MembersCalls>(endpoints, 'dledger.v1.Members')
-  try {
-    await client.call('Transfer', { to }, { timeoutMs: TRANSFER_MS })
-  } finally {
-    client.close()
-  }
+  using client = openFailoverClient<MembersCalls>(endpoints, 'dledger.v1.Members')
+  await client.call('Transfer', { to }, { timeoutMs: TRANSFER_MS })
 }
 
 /** The command gets the terminal, so that ssh and sudo can prompt. With `--json`, its output goes to standard error. */

@@ -1,6 +1,7 @@
 /** `amqp summary|connection|queue|subscription` for the state of AMQP 1.0 and JMS clients. */
 import type { Command } from 'commander'
 import type { AmqpCalls, ListAmqpBacklogsRequest } from '../../rpc/generated/amqp-types.ts'
+import { callerOf } from '../clients/service-calls.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
@@ -11,7 +12,7 @@ import {
   subscriptionsText,
   summaryText,
 } from '../output/amqp-text.ts'
-import { callerOf, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
+import { HOME_CALL_MS, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- amqp summary                    show connections, queues and backlog in total
@@ -22,7 +23,7 @@ const EXAMPLES = `Examples:
   npm run cli -- amqp subscription list          list durable and shared subscriptions with their ids
   npm run cli -- amqp subscription delete 23     delete one with its backlog
 `
-const call = callerOf<AmqpCalls>('dledger.v1.Amqp')
+const call = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
 const parseId = whole(1, Number.MAX_SAFE_INTEGER)
 
 interface ConnectionOptions extends PageOptions {

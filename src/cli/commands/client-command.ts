@@ -1,24 +1,23 @@
 /** `client list|show|stack|verify|reconnect` for the programs that are connected to a group. */
 import { type Command, Option } from 'commander'
+import { scopedCallerOf } from '../clients/service-calls.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { table } from '../output/client-facts.ts'
 import { isListed, isRocketMqClient, omittedCount } from '../../admin/client-list.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { openFailoverClient } from '../clients/connections.ts'
 import type {
   ClientsCalls,
   ConnectedClient,
   VerifyMessageResponse,
 } from '../../rpc/generated/clients-types.ts'
-import type { Draft } from '../../rpc/draft.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { note, say } from '../output/terminal.ts'
 import type { Column } from '../output/text-table.ts'
-import { emptyText, brokerGroupColumn, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
+import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- client list                             list connected clients and their members
@@ -29,6 +28,7 @@ const EXAMPLES = `Examples:
   npm run cli -- client reconnect ID                     ask it to reconnect
 `
 const CALL_MS = 12_000
+const call = scopedCallerOf<ClientsCalls>('dledger.v1.Clients', CALL_MS)
 const CODE_OK = 20_000
 
 interface ListOptions extends CommonOptions {
@@ -43,11 +43,6 @@ interface VerifyOptions extends CommonOptions {
   readonly queue: number
   readonly offset: number
 }
-
-type Call = <Name extends keyof ClientsCalls>(
-  name: Name,
-  request: Draft<ClientsCalls[Name]['request']>,
-) => Promise<ClientsCalls[Name]['response']>
 
 /** Adds the command with its verbs. */
 export function addClientCommand(program: Command): void {
@@ -82,21 +77,10 @@ export function addClientCommand(program: Command): void {
     .action(reconnect)
 }
 
-async function withClients<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  const client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
-  try {
-    return await use((name, request) =>
-      client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }).then(reportCoverage),
-    )
-  } finally {
-    client.close()
-  }
-}
-
 async function list(options: ListOptions): Promise<void> {
   const { group = '', topic = '', protocol, contains } = options
   const filters = { group, topic, ...(protocol && { protocol }), ...(contains && { contains }) }
-  const answer = await withClients(options, (call) => call('List', filters))
+  const answer = await call(options, 'List', filters)
   // A member of version 0.2 ignores some filters.
   const found = {
     ...answer,
@@ -145,10 +129,10 @@ function topicsText({ topics, subscriptions }: ConnectedClient): string {
 }
 
 async function show(clientId: string, options: CommonOptions): Promise<void> {
-  const { clients } = await withClients(options, (call) => call('List', { clientId }))
+  const { clients } = await call(options, 'List', { clientId })
   const found = clients.filter((one) => one.clientId === clientId)
   if (found.length === 0) {
-    const others = await withClients(options, (call) => call('List', {}))
+    const others = await call(options, 'List', {})
     const ids = others.clients.map((one) => one.clientId)
     const meant = nearest(clientId, ids)
     const hint = meant === undefined ? '' : `; did you mean "${meant}"?`
@@ -183,15 +167,13 @@ export function clientText(client: ConnectedClient): string {
 }
 
 async function stack(clientId: string, options: CommonOptions): Promise<void> {
-  const { text } = await withClients(options, (call) => call('Stack', { clientId }))
+  const { text } = await call(options, 'Stack', { clientId })
   say(options.json === true ? JSON.stringify({ clientId, stack: text }) : text)
 }
 
 async function verify(clientId: string, options: VerifyOptions): Promise<void> {
   const { topic, queue, offset } = options
-  const answer = await withClients(options, (call) =>
-    call('Verify', { clientId, topic, queueId: queue, offset }),
-  )
+  const answer = await call(options, 'Verify', { clientId, topic, queueId: queue, offset })
   say(options.json === true ? JSON.stringify({ clientId, ...answer }) : answerText(answer))
 }
 
@@ -202,6 +184,6 @@ export function answerText({ code, message }: VerifyMessageResponse): string {
 }
 
 async function reconnect(clientId: string, options: CommonOptions): Promise<void> {
-  await withClients(options, (call) => call('Reconnect', { clientId }))
+  await call(options, 'Reconnect', { clientId })
   say(options.json === true ? JSON.stringify({ told: clientId }) : `Asked ${clientId} to reconnect.`)
 }

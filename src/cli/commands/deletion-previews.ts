@@ -7,13 +7,14 @@ import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
+import { callerOf } from '../clients/service-calls.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { countText } from '../output/format.ts'
-import { callerOf } from './home-commands.ts'
+import { HOME_CALL_MS } from './home-commands.ts'
 
 const NAMES_SHOWN_MAX = 20
-const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp')
-const callStorage = callerOf<StorageCalls>('dledger.v1.Storage')
+const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
+const callStorage = callerOf<StorageCalls>('dledger.v1.Storage', HOME_CALL_MS)
 
 export async function previewTopicDeletion(name: string, options: CommonOptions): Promise<string[]> {
   const { summary, groups } = await withAdmin(options, (client) =>

@@ -1,35 +1,15 @@
-/** What the `mqtt` and `amqp` commands share: the call to their service, the paging options and the output. */
+/** What the `mqtt` and `amqp` commands share: the call timeout, the paging options and the output. */
 import type { Command } from 'commander'
 import { HOME_LIST_DEFAULT, HOME_LIST_MAX } from '../../base/limits.ts'
-import type { Draft } from '../../rpc/draft.ts'
-import type { CallTypes } from '../../rpc/typed-service.ts'
-import { openFailoverClient } from '../clients/connections.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
 
-const CALL_MS = 12_000
+export const HOME_CALL_MS = 12_000
 
 export interface PageOptions extends CommonOptions {
   readonly limit: number
   readonly cursor?: string
-}
-
-/** Each call opens and closes its own connection. */
-export function callerOf<Calls extends CallTypes>(service: string) {
-  return async <Name extends keyof Calls & string>(
-    options: CommonOptions,
-    name: Name,
-    request: Draft<Calls[Name]['request']>,
-    timeoutMs = CALL_MS,
-  ): Promise<Calls[Name]['response']> => {
-    const client = openFailoverClient<Calls>(endpointsOf(options).addresses, service)
-    try {
-      return await client.call(name, request, { timeoutMs })
-    } finally {
-      client.close()
-    }
-  }
 }
 
 export function withPageOptions(command: Command): Command {

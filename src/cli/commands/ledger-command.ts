@@ -1,10 +1,10 @@
 /** `ledger create|list|status|trim|delete`; appending and reading are in `ledger-entries-command.ts`. */
 import { type Command, Option } from 'commander'
 import { LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
-import type { FailoverClient } from '../../client/failover-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
+import { callerOf } from '../clients/service-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addEntriesCommands } from './ledger-entries-command.ts'
@@ -25,6 +25,7 @@ const EXAMPLES = `Examples:
 `
 /** The timeout of a call to one member, long enough to outlast an election. */
 const CALL_MS = 15_000
+const call = callerOf<LedgerCalls>('dledger.v1.Ledger', CALL_MS)
 const BYTE_UNITS = { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 } as const
 
 interface GroupOptions extends CommonOptions {
@@ -79,26 +80,12 @@ export function addLedgerCommand(program: Command): void {
     .action(remove)
 }
 
-/** Runs `use` with a client, which is closed after it. */
-export async function withLedgers<T>(
-  options: CommonOptions,
-  use: (call: FailoverClient<LedgerCalls>) => Promise<T>,
-): Promise<T> {
-  const client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
-  try {
-    return await use(client)
-  } finally {
-    client.close()
-  }
-}
-
 async function create(name: string, options: CreateOptions): Promise<void> {
   const whenFull = options.dropOldest === true ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
   const retention = { entriesMax: options.entries, bytesMax: options.bytes, ageMsMax: options.age, whenFull }
-  const made = await withLedgers(options, async (client) => {
-    await client.call('CreateLedger', { name, retention, ...groupOf(options) }, { timeoutMs: CALL_MS })
-    return client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
-  })
+  using client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
+  await client.call('CreateLedger', { name, retention, ...groupOf(options) }, { timeoutMs: CALL_MS })
+  const made = await client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
   if (options.json === true) say(JSON.stringify(made))
   else say(`Created ledger ${name}${placeText(made)}: it keeps ${retentionText(made)}.`)
 }
@@ -128,9 +115,7 @@ function sizeText(size: number): string {
 }
 
 async function list(options: GroupOptions): Promise<void> {
-  const { ledgers } = await withLedgers(options, (client) =>
-    client.call('ListLedgers', groupOf(options), { timeoutMs: CALL_MS }),
-  )
+  const { ledgers } = await call(options, 'ListLedgers', groupOf(options))
   if (options.json === true) say(JSON.stringify({ ledgers }))
   else if (ledgers.length === 0)
     say(`There is no ledger yet. To create one: ${cliCommand()} ledger create NAME`)
@@ -155,9 +140,7 @@ function ledgerTable(ledgers: readonly LedgerStatus[]): string {
 }
 
 async function status(name: string, options: CommonOptions): Promise<void> {
-  const ledger = await withLedgers(options, (client) =>
-    client.call('Status', { ledger: name }, { timeoutMs: CALL_MS }),
-  )
+  const ledger = await call(options, 'Status', { ledger: name })
   if (options.json === true) {
     say(JSON.stringify(ledger))
     return
@@ -175,23 +158,19 @@ async function trim(
 ): Promise<void> {
   if (!(await confirmOnTerminal(options, `Trim ledger ${name}?`, () => preview(name, firstIndex, options))))
     return
-  const trimmed = await withLedgers(options, (client) =>
-    client.call('Trim', { ledger: name, firstIndex }, { timeoutMs: CALL_MS }),
-  )
+  const trimmed = await call(options, 'Trim', { ledger: name, firstIndex })
   say(options.json === true ? JSON.stringify(trimmed) : `Ledger ${name} begins at ${trimmed.firstIndex}.`)
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
   if (!(await confirmOnTerminal(options, `Delete ledger ${name}?`, () => preview(name, Infinity, options))))
     return
-  await withLedgers(options, (client) => client.call('DeleteLedger', { name }, { timeoutMs: CALL_MS }))
+  await call(options, 'DeleteLedger', { name })
   say(options.json === true ? JSON.stringify({ deleted: name }) : `Deleted ledger ${name}.`)
 }
 
 /** The lines of the confirmation prompt, which count the entries before `end` that would be deleted. */
 async function preview(name: string, end: number, options: CommonOptions): Promise<string[]> {
-  const { firstIndex, entries } = await withLedgers(options, (client) =>
-    client.call('Status', { ledger: name }, { timeoutMs: CALL_MS }),
-  )
+  const { firstIndex, entries } = await call(options, 'Status', { ledger: name })
   return [`Entries that will be deleted: ${Math.min(entries, Math.max(0, end - firstIndex))} of ${entries}.`]
 }

@@ -67,7 +67,7 @@ export function addEntriesCommands(ledger: Command): void {
 }
 
 async function append(name: string, texts: readonly string[], options: AppendOptions): Promise<void> {
-  const client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
+  using client = openFailoverClient<LedgerCalls>(endpointsOf(options).addresses, 'dledger.v1.Ledger')
   // With a key the call may go to the next member whatever became of it at the last one.
   const send = (entries: readonly Buffer[], key: string): Promise<AppendResponse> => {
     const expected = options.expect === undefined ? {} : { expectedLastIndex: options.expect }
@@ -75,25 +75,20 @@ async function append(name: string, texts: readonly string[], options: AppendOpt
     return client.call('Append', request, { timeoutMs: CALL_MS })
   }
   const { file } = options
-  try {
-    if (texts.length > 0 && file !== undefined) throw new UsageError('give either entries or --file')
-    if (texts.length > 0 || file !== undefined) {
-      const entries =
-        file === undefined ? argumentBytes(texts) : [await readAll(openInput(file), LEDGER_ENTRY_BYTES_MAX)]
-      report(await send(entries, options.key ?? randomUUID()), options)
-      return
-    }
-    if (options.expect !== undefined || options.key !== undefined) {
-      throw new UsageError(
-        '--expect and --key apply to a single append, so they cannot be used with lines from standard input',
-      )
-    }
-    const lines = readLines(openInput('-'), LEDGER_ENTRY_BYTES_MAX)
-    for await (const batch of inBatches(lines, LINES_TOGETHER))
-      report(await send(batch, randomUUID()), options)
-  } finally {
-    client.close()
+  if (texts.length > 0 && file !== undefined) throw new UsageError('give either entries or --file')
+  if (texts.length > 0 || file !== undefined) {
+    const entries =
+      file === undefined ? argumentBytes(texts) : [await readAll(openInput(file), LEDGER_ENTRY_BYTES_MAX)]
+    report(await send(entries, options.key ?? randomUUID()), options)
+    return
   }
+  if (options.expect !== undefined || options.key !== undefined) {
+    throw new UsageError(
+      '--expect and --key apply to a single append, so they cannot be used with lines from standard input',
+    )
+  }
+  const lines = readLines(openInput('-'), LEDGER_ENTRY_BYTES_MAX)
+  for await (const batch of inBatches(lines, LINES_TOGETHER)) report(await send(batch, randomUUID()), options)
 }
 
 function report(appended: AppendResponse, options: CommonOptions): void {
@@ -125,13 +120,9 @@ async function requestOf(
   const request = { ledger: name, follow, stale: stale === true, toIndex: to ?? null }
   if (since !== undefined) return { ...request, fromTimeMs: since }
   if (from !== undefined || !follow) return { ...request, fromIndex: from ?? null }
-  const client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
-  try {
-    const { lastIndex } = await client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
-    return { ...request, fromIndex: lastIndex + 1 }
-  } finally {
-    client.close()
-  }
+  using client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  const { lastIndex } = await client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
+  return { ...request, fromIndex: lastIndex + 1 }
 }
 
 function print(entry: LedgerEntry, options: ReadOptions): void {

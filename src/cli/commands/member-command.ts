@@ -1,9 +1,9 @@
 /** `member list|add|update|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
+import type { ServiceCaller } from '../../admin/cluster/group-client.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { openFailoverClient } from '../clients/connections.ts'
-import type { Draft } from '../../rpc/draft.ts'
 import type {
   ListedMember,
   MemberList,
@@ -43,10 +43,7 @@ const LOOK_MS = 300
 const PROGRESS_CALL_MS = 1_000
 const WAIT_SECONDS = 600
 
-type Call = <Name extends keyof MembersCalls>(
-  name: Name,
-  request: Draft<MembersCalls[Name]['request']>,
-) => Promise<MembersCalls[Name]['response']>
+type Call = ServiceCaller<MembersCalls>
 
 interface NewOptions extends CommonOptions {
   readonly peer: string
@@ -238,15 +235,11 @@ async function waited(
 
 /** The snapshot transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
 async function transferAt(address: string): Promise<StateTransferProgress | undefined> {
-  const client = openFailoverClient<MembersCalls>([address], 'dledger.v1.Members')
-  try {
-    const found = await listOrNothing((name, request) =>
-      client.call(name, request, { timeoutMs: PROGRESS_CALL_MS }),
-    )
-    return found?.ownTransfer ?? undefined
-  } finally {
-    client.close()
-  }
+  using client = openFailoverClient<MembersCalls>([address], 'dledger.v1.Members')
+  const found = await listOrNothing((name, request) =>
+    client.call(name, request, { timeoutMs: PROGRESS_CALL_MS }),
+  )
+  return found?.ownTransfer ?? undefined
 }
 
 /** A look that fails while the leader changes says nothing. */
@@ -309,10 +302,6 @@ function yesNo(flag: boolean): string {
 
 /** Runs `use` with the calls of dledger.v1.Members; the client is closed after it. */
 async function withMembers<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  const client = openFailoverClient<MembersCalls>(endpointsOf(options).addresses, 'dledger.v1.Members')
-  try {
-    return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
-  } finally {
-    client.close()
-  }
+  using client = openFailoverClient<MembersCalls>(endpointsOf(options).addresses, 'dledger.v1.Members')
+  return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
 }

@@ -143,11 +143,7 @@ function conclude({ json }: GuardedOptions, result: object, lines: readonly stri
 
 /** The status of each member that answers. */
 async function answersOf(endpoints: readonly string[]): Promise<MemberStatus[]> {
-  const ask = openStatusClient()
-  try {
-    const asked = await Promise.allSettled(endpoints.map((endpoint) => ask.describeMember(endpoint)))
-    return asked.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
-  } finally {
-    ask.close()
-  }
+  using ask = openStatusClient()
+  const asked = await Promise.allSettled(endpoints.map((endpoint) => ask.describeMember(endpoint)))
+  return asked.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
 }

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
+import { callerOf } from '../clients/service-calls.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { countText } from '../output/format.ts'
@@ -14,7 +15,7 @@ import {
   summaryText,
 } from '../output/mqtt-text.ts'
 import { writeBytes } from '../output/terminal.ts'
-import { callerOf, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
+import { HOME_CALL_MS, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- mqtt summary                       show sessions, backlog and retained messages in total
@@ -25,7 +26,7 @@ const EXAMPLES = `Examples:
   npm run cli -- mqtt retained list 'home/#'        list retained messages
   npm run cli -- mqtt retained delete 'home/#'      delete them
 `
-const call = callerOf<MqttCalls>('dledger.v1.Mqtt')
+const call = callerOf<MqttCalls>('dledger.v1.Mqtt', HOME_CALL_MS)
 /** Deleting many retained messages takes many entries. */
 const DELETE_RETAINED_MS = 65_000
 

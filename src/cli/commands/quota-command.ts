@@ -2,12 +2,12 @@
 import { Argument, type Command } from 'commander'
 import { keysOf, parseSetting, settingText } from '../../base/attributes/setting-values.ts'
 import { QUOTA_SETTINGS, type QuotaKey, SETTINGS, type SettingScope } from '../../base/attributes/settings.ts'
-import type { QuotaList, QuotasCalls, QuotaUse } from '../../rpc/generated/quotas-types.ts'
-import { brokerGroupColumn, emptyText, reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
-import { openFailoverClient } from '../clients/connections.ts'
+import type { QuotasCalls, QuotaUse } from '../../rpc/generated/quotas-types.ts'
+import { brokerGroupColumn, emptyText } from '../clients/cluster-scope.ts'
+import { scopedCallerOf } from '../clients/service-calls.ts'
 import { changeSettings } from '../clients/settings-client.ts'
 import { asUsage, UsageError } from '../exit-codes.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { binaryText, listText } from '../output/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
@@ -23,6 +23,7 @@ const EXAMPLES = `Examples:
 Each broker group of a cluster allows the whole quota. Receives and acknowledgements are never refused.
 `
 const CALL_MS = 5_000
+const call = scopedCallerOf<QuotasCalls>('dledger.v1.Quotas', CALL_MS)
 const SCOPES = ['user', 'namespace', 'topic'] as const
 
 const FLAGS = [
@@ -98,21 +99,12 @@ async function list(
   name: string | undefined,
   options: CommonOptions,
 ): Promise<void> {
-  const { quotas: all, warnings } = await listQuotas(options)
+  const { quotas: all, warnings } = await call(options, 'List', {})
   for (const warning of warnings) note(`warning: ${warning}`)
   const quotas = all.filter((one) => one.scope === (scope ?? one.scope) && one.name === (name ?? one.name))
   if (options.json) say(JSON.stringify({ quotas }))
   else if (quotas.length > 0) say(quotaTable(quotas))
   else say(emptyText(`No such quota is set. To set one: ${cliCommand()} quota set SCOPE NAME --messages N`))
-}
-
-async function listQuotas(options: CommonOptions): Promise<QuotaList> {
-  const client = openFailoverClient<QuotasCalls>(endpointsOf(options).addresses, 'dledger.v1.Quotas')
-  try {
-    return reportCoverage(await client.call('List', scopeOf(options), { timeoutMs: CALL_MS }))
-  } finally {
-    client.close()
-  }
 }
 
 function quotaTable(quotas: readonly QuotaUse[]): string {

@@ -84,23 +84,17 @@ export function addLogCommand(program: Command): void {
     .action(compact)
 }
 
-async function withStorage<T>(options: CommonOptions, use: (client: Client) => Promise<T>): Promise<T> {
-  const client = openFailoverClient<StorageCalls>(endpointsOf(options).addresses, 'dledger.v1.Storage')
-  try {
-    return await use(client)
-  } finally {
-    client.close()
-  }
+function openStorage(options: CommonOptions): Client {
+  return openFailoverClient(endpointsOf(options).addresses, 'dledger.v1.Storage')
 }
 
 async function purge(name: string, options: PurgeOptions): Promise<void> {
   const call = (dryRun: boolean): Promise<PurgeTopicResponse> =>
     withAdmin(options, (admin) =>
-      withTopicHint(admin, name, () =>
-        withStorage(options, (client) =>
-          client.call('PurgeTopic', { ...scopeOf(options), name, dryRun }, CALL),
-        ),
-      ),
+      withTopicHint(admin, name, async () => {
+        using client = openStorage(options)
+        return await client.call('PurgeTopic', { ...scopeOf(options), name, dryRun }, CALL)
+      }),
     )
   const dryRun = options.dryRun === true
   if (!dryRun && options.yes !== true) {
@@ -121,31 +115,30 @@ function countsText({ messages, delayedMessages }: PurgeTopicResponse): string {
 
 async function compact(options: CompactOptions): Promise<void> {
   const { dryRun = false, ignoreLagging = false, json = false } = options
-  await withStorage(options, async (client) => {
-    const request = { ...scopeOf(options), ignoreLagging }
-    const { plans } = reportCoverage(await client.call('PlanCompaction', request, CALL))
-    const members: (MemberResult & Pick<CompactionPlan, 'brokerGroup'>)[] = []
-    for (const plan of plans) {
-      const prefix = plan.brokerGroup === undefined ? '' : `${plan.brokerGroup}: `
-      const remedy = LIMITS[plan.limit]
-      const hasWork = plan.target > plan.floor
-      if (!json) say(prefix + planText(plan))
-      if (remedy !== undefined)
-        note(`${prefix}${hasWork ? 'It stops there' : 'It cannot go further'}: ${remedy}.`)
-      if (dryRun) continue
-      if (!hasWork && remedy !== undefined) process.exitCode = EXIT.failed
-      if (!hasWork) continue
-      const results = await carryOut(client, plan, options)
-      const { brokerGroup } = plan
-      members.push(
-        ...results.map((result) => (brokerGroup === undefined ? result : { ...result, brokerGroup })),
-      )
-      if (json) continue
-      if (results.length === 0) say(`${prefix}Freed about ${bytesText(plan.freedBytes)} on the leader.`)
-      for (const result of results) say(prefix + resultText(result))
-    }
-    if (json) say(JSON.stringify({ dryRun, plans, members }))
-  })
+  using client = openStorage(options)
+  const request = { ...scopeOf(options), ignoreLagging }
+  const { plans } = reportCoverage(await client.call('PlanCompaction', request, CALL))
+  const members: (MemberResult & Pick<CompactionPlan, 'brokerGroup'>)[] = []
+  for (const plan of plans) {
+    const prefix = plan.brokerGroup === undefined ? '' : `${plan.brokerGroup}: `
+    const remedy = LIMITS[plan.limit]
+    const hasWork = plan.target > plan.floor
+    if (!json) say(prefix + planText(plan))
+    if (remedy !== undefined)
+      note(`${prefix}${hasWork ? 'It stops there' : 'It cannot go further'}: ${remedy}.`)
+    if (dryRun) continue
+    if (!hasWork && remedy !== undefined) process.exitCode = EXIT.failed
+    if (!hasWork) continue
+    const results = await carryOut(client, plan, options)
+    const { brokerGroup } = plan
+    members.push(
+      ...results.map((result) => (brokerGroup === undefined ? result : { ...result, brokerGroup })),
+    )
+    if (json) continue
+    if (results.length === 0) say(`${prefix}Freed about ${bytesText(plan.freedBytes)} on the leader.`)
+    for (const result of results) say(prefix + resultText(result))
+  }
+  if (json) say(JSON.stringify({ dryRun, plans, members }))
 }
 
 function planText({ floor, target, logBytes, copiedBytes, freedBytes }: CompactionPlan): string {

@@ -1,21 +1,19 @@
 /** `transaction list|show|commit|rollback` for transactions that nobody has ended. */
 import type { Command } from 'commander'
 import { displayName } from '../../base/text/display-names.ts'
-import { openFailoverClient } from '../clients/connections.ts'
-import type { Draft } from '../../rpc/draft.ts'
 import type {
   OpenTransaction,
   TransactionDetail,
   TransactionList,
   TransactionsCalls,
 } from '../../rpc/generated/transactions-types.ts'
+import { scopedCallerOf } from '../clients/service-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { bytesText, durationText } from '../output/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- transaction list            list open transactions, oldest first
@@ -25,6 +23,7 @@ const EXAMPLES = `Examples:
   npm run cli -- transaction rollback ID     discard the message
 `
 const CALL_MS = 12_000
+const call = scopedCallerOf<TransactionsCalls>('dledger.v1.Transactions', CALL_MS)
 
 interface ListOptions extends CommonOptions {
   readonly topic?: string
@@ -32,11 +31,6 @@ interface ListOptions extends CommonOptions {
   readonly limit: number
   readonly after?: string
 }
-
-type Call = <Name extends keyof TransactionsCalls>(
-  name: Name,
-  request: Draft<TransactionsCalls[Name]['request']>,
-) => Promise<TransactionsCalls[Name]['response']>
 
 /** Adds the command with its verbs. */
 export function addTransactionCommand(program: Command): void {
@@ -61,23 +55,9 @@ export function addTransactionCommand(program: Command): void {
     .action((id: string, options: CommonOptions) => end(id, false, options))
 }
 
-async function withTransactions<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  const { addresses } = endpointsOf(options)
-  const client = openFailoverClient<TransactionsCalls>(addresses, 'dledger.v1.Transactions')
-  try {
-    return await use((name, request) =>
-      client.call(name, { ...scopeOf(options), ...request }, { timeoutMs: CALL_MS }).then(reportCoverage),
-    )
-  } finally {
-    client.close()
-  }
-}
-
 async function list(options: ListOptions): Promise<void> {
   const { topic = '', parked = false, limit, after = '' } = options
-  const found = await withTransactions(options, (call) =>
-    call('List', { topic, parkedOnly: parked, limit, after }),
-  )
+  const found = await call(options, 'List', { topic, parkedOnly: parked, limit, after })
   if (options.json === true) return say(JSON.stringify(found))
   say(listText(found, Date.now()))
   const last = found.transactions.at(-1)
@@ -107,7 +87,7 @@ export function listText({ transactions, open, parked }: TransactionList, nowMs:
 }
 
 async function show(transactionId: string, options: CommonOptions): Promise<void> {
-  const detail = await withTransactions(options, (call) => call('Show', { transactionId }))
+  const detail = await call(options, 'Show', { transactionId })
   if (options.json === true) {
     say(JSON.stringify({ ...detail, body: Buffer.from(detail.body).toString('base64') }))
   } else {
@@ -144,7 +124,7 @@ async function end(
 ): Promise<void> {
   const question = `Roll back ${transactionId} and delete its message?`
   if (!commit && !(await confirmOnTerminal(options, question, () => Promise.resolve([])))) return
-  await withTransactions(options, (call) => call('End', { transactionId, commit }))
+  await call(options, 'End', { transactionId, commit })
   const ended = commit ? 'committed' : 'rolledBack'
   const text = commit ? 'Committed' : 'Rolled back'
   say(options.json === true ? JSON.stringify({ [ended]: transactionId }) : `${text} ${transactionId}.`)

@@ -61,13 +61,9 @@ async function saveBundle(given: string | undefined, options: BundleOptions): Pr
 }
 
 async function judgedGroups(options: BundleOptions): Promise<readonly GroupVerdict[]> {
-  const ask = openStatusClient()
-  try {
-    const all = judgeCluster(await gather(endpointsOf(options).addresses, ask), { cli: cliCommand() })
-    return options.brokerGroup === undefined ? all : onlyGroup(options.brokerGroup, all)
-  } finally {
-    ask.close()
-  }
+  using ask = openStatusClient()
+  const all = judgeCluster(await gather(endpointsOf(options).addresses, ask), { cli: cliCommand() })
+  return options.brokerGroup === undefined ? all : onlyGroup(options.brokerGroup, all)
 }
 
 async function writeArchive(file: string, archive: Buffer): Promise<void> {

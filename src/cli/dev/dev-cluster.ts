@@ -206,15 +206,11 @@ export class DevCluster {
   async #makeTopic(): Promise<void> {
     // Loaded only here: a cluster that has its topic starts faster without it.
     const { AdminClient } = await import('../clients/admin-client.ts')
-    const client = new AdminClient(clientEndpoints(this.#shape))
-    try {
-      await this.#told(
-        Promise.race([createTopic(client), this.#failure]),
-        () => `topic ${DEV_TOPIC} to be created`,
-      )
-    } finally {
-      client.close()
-    }
+    using client = new AdminClient(clientEndpoints(this.#shape))
+    await this.#told(
+      Promise.race([createTopic(client), this.#failure]),
+      () => `topic ${DEV_TOPIC} to be created`,
+    )
   }
 }
 

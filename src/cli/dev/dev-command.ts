@@ -30,16 +30,8 @@ const EXAMPLES = `Examples:
 const SAME_SIGNAL_MS = 1_000
 const PARENT_WATCH_MS = 500
 
-interface DevOptions {
+interface DevOptions extends Omit<DevShape, 'nodes' | 'hasAuth'> {
   readonly nodes?: number
-  readonly groups?: number
-  readonly port: number
-  readonly namesrvPort: number
-  readonly peerPort: number
-  readonly metricsPort?: number
-  readonly remotingPort?: number
-  readonly mqttPort?: number
-  readonly amqpPort?: number
   readonly data: string
   readonly auth?: true
   readonly reset?: true

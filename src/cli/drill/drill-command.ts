@@ -94,23 +94,19 @@ async function drill(options: DrillOptions): Promise<void> {
       'name the group: give --profile with a profile or the directory of init, or --endpoints',
     )
   const ssh = options.ssh ?? (process.env['DLEDGER_SSH'] || SSH_DEFAULT)
-  const ask = openStatusClient()
+  using ask = openStatusClient()
   const status = async (name: string | undefined): Promise<GroupVerdict> => {
     const groups = (await gather(addresses, ask)).map((facts) => judgeGroup(facts))
     return groupAt(groups, addresses, name)
   }
-  try {
-    const group = await status(options.brokerGroup)
-    const hosts = hostsText(group, ssh)
-    if (options.printHosts === true) return say(hosts)
-    // Rule: a drill that is cut short, for example by a closed pipe, never exits with 0.
-    process.exitCode = EXIT_CODES.inconclusive
-    const report = await runDrill(group, hosts, () => status(group.group), options)
-    say(options.json === true ? JSON.stringify(report) : drillText(report))
-    process.exitCode = EXIT_CODES[report.verdict]
-  } finally {
-    ask.close()
-  }
+  const group = await status(options.brokerGroup)
+  const hosts = hostsText(group, ssh)
+  if (options.printHosts === true) return say(hosts)
+  // Rule: a drill that is cut short, for example by a closed pipe, never exits with 0.
+  process.exitCode = EXIT_CODES.inconclusive
+  const report = await runDrill(group, hosts, () => status(group.group), options)
+  say(options.json === true ? JSON.stringify(report) : drillText(report))
+  process.exitCode = EXIT_CODES[report.verdict]
 }
 
 async function runDrill(

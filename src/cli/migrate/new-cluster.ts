@@ -109,13 +109,11 @@ async function unlessMissing<Description>(call: Promise<Description>): Promise<D
 
 /** The status of the member at `endpoint`, or an empty list if the member does not answer. */
 async function describe(endpoint: string): Promise<MemberStatus[]> {
-  const client = new AdminClient([endpoint])
+  using client = new AdminClient([endpoint])
   try {
     return [await client.call('DescribeMember', {})]
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return []
-  } finally {
-    client.close()
   }
 }

@@ -51,15 +51,13 @@ export function addEventsCommand(program: Command): void {
 }
 
 async function fetchEvents(options: EventsOptions): Promise<ClusterEvents> {
-  const client = openFailoverClient<MonitorCalls>(endpointsOf(options).addresses, 'dledger.v1.Monitor')
+  using client = openFailoverClient<MonitorCalls>(endpointsOf(options).addresses, 'dledger.v1.Monitor')
   try {
     return await client.call('ListEvents', { limit: EVENTS_MAX }, { timeoutMs: CALL_MS })
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
     const message = 'this server records no events: give --endpoints a member that has been upgraded'
     throw new BrokerError('NOT_IMPLEMENTED', message, { cause: error })
-  } finally {
-    client.close()
   }
 }
 

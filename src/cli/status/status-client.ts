@@ -6,7 +6,7 @@ import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { type Ask, ASK_MS_MAX } from '../../admin/status/status-gather.ts'
 
 /** An `Ask` that must be closed. */
-export interface OpenStatusClient extends Ask {
+export interface OpenStatusClient extends Ask, Disposable {
   close(): void
 }
 
@@ -29,6 +29,9 @@ export function openStatusClient(timeoutMs: number = ASK_MS_MAX): OpenStatusClie
     },
     close() {
       for (const client of [...admins.values(), ...nameServers.values()]) client.close()
+    },
+    [Symbol.dispose]() {
+      this.close()
     },
   }
 }

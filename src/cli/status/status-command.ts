@@ -62,7 +62,7 @@ async function status(options: StatusOptions): Promise<number> {
   const { addresses, given } = endpointsOf(options)
   const commands = { cli: cliCommand(), ...(given ? {} : { dev: devCommand() }) }
   const seconds = options.watch === true ? 1 : (options.watch ?? 0)
-  const ask = openStatusClient()
+  using ask = openStatusClient()
   const check = async (): Promise<GroupVerdict[]> => {
     const found = await gather(addresses, ask)
     // The default endpoints are guesses, so it is no problem if some of them do not answer.
@@ -72,24 +72,20 @@ async function status(options: StatusOptions): Promise<number> {
     )
     return options.brokerGroup === undefined ? all : onlyGroup(options.brokerGroup, all)
   }
-  try {
-    if (options.wait !== undefined) {
-      const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT
-      const groups = await waitForVerdict(check, options.wait, timeoutMs, new RealClock())
-      show(groups, options)
-      const obstacle = obstacleTo(options.wait, groups)
-      if (obstacle === undefined) return EXIT.ok
-      note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s: ${obstacle}`)
-      return Math.max(codeOf(groups), EXIT.failed)
-    }
-    for (;;) {
-      const groups = await check()
-      show(groups, options)
-      if (options.watch === undefined) return codeOf(groups)
-      await new Promise((resolve) => setTimeout(resolve, 1_000 * seconds))
-    }
-  } finally {
-    ask.close()
+  if (options.wait !== undefined) {
+    const timeoutMs = options.timeout ?? WAIT_MS_DEFAULT
+    const groups = await waitForVerdict(check, options.wait, timeoutMs, new RealClock())
+    show(groups, options)
+    const obstacle = obstacleTo(options.wait, groups)
+    if (obstacle === undefined) return EXIT.ok
+    note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s: ${obstacle}`)
+    return Math.max(codeOf(groups), EXIT.failed)
+  }
+  for (;;) {
+    const groups = await check()
+    show(groups, options)
+    if (options.watch === undefined) return codeOf(groups)
+    await new Promise((resolve) => setTimeout(resolve, 1_000 * seconds))
   }
 }
 

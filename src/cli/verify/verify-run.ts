@@ -40,23 +40,19 @@ export async function runVerify(
   drive: (traffic: Traffic) => Promise<Observations>,
 ): Promise<VerifyResult> {
   const { name, brokerGroups = [] } = plan
-  const admin = new AdminClient(addresses)
-  try {
-    const refusal = await setUp(admin, name, brokerGroups)
-    if (refusal !== undefined) {
-      note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
-      // Without a login or a handshake, the first call has created nothing.
-      const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
-      const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them'))
-      const lastError = refusal.message
-      return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
-    }
-    const report = reportOf(await runTraffic(addresses, plan, drive))
-    const advice = 'The topic and consumer group could not be deleted. Delete them'
-    return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
-  } finally {
-    admin.close()
+  using admin = new AdminClient(addresses)
+  const refusal = await setUp(admin, name, brokerGroups)
+  if (refusal !== undefined) {
+    note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
+    // Without a login or a handshake, the first call has created nothing.
+    const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
+    const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them'))
+    const lastError = refusal.message
+    return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
   }
+  const report = reportOf(await runTraffic(addresses, plan, drive))
+  const advice = 'The topic and consumer group could not be deleted. Delete them'
+  return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
 }
 
 /** A name for the topic and the consumer group of a run. */
