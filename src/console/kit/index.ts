@@ -20,6 +20,7 @@ export { href, hrefWith, navigate, param, route, setParams } from '../core/route
 export { strings } from '../core/strings.ts'
 export { PAGE_SIZE, type TableState, tableState } from '../core/table-state.ts'
 export { matches, visible } from '../core/text.ts'
+export { useRpc } from '../core/use-rpc.ts'
 export { Button } from './button.tsx'
 export { confirm, Dialog, FormDialog } from './dialog.tsx'
 export { Checkbox, type Option, SearchBox, Segmented, SelectField, TextField } from './fields.tsx'
@@ -36,6 +37,7 @@ export {
   Stat,
   Stats,
   Text,
+  TextLink,
   Time,
   type Tone,
   Unknown,

@@ -1,6 +1,6 @@
 /** Components that show one value or a few. */
 import { Copy } from 'lucide-preact'
-import type { ComponentChildren, JSX } from 'preact'
+import type { ComponentChildren, ComponentProps, JSX } from 'preact'
 import { formatRelative, formatTime } from '../core/format.ts'
 import { visible } from '../core/text.ts'
 import { Button } from './button.tsx'
@@ -69,6 +69,18 @@ export function Facts(props: {
 /** A user's text, such as a name, key or client id, with invisible characters escaped and its direction isolated. */
 export function Text(props: { readonly value: string; readonly mono?: boolean }): JSX.Element {
   return <bdi class={props.mono ? 'user-text mono' : 'user-text'}>{visible(props.value)}</bdi>
+}
+
+/** A link whose label is a user's text. */
+export function TextLink({
+  href,
+  ...text
+}: ComponentProps<typeof Text> & { readonly href: string }): JSX.Element {
+  return (
+    <a href={href}>
+      <Text {...text} />
+    </a>
+  )
 }
 
 /** A user's text of several lines. */

@@ -24,9 +24,10 @@ import {
   Table,
   tableState,
   Tabs,
-  Text,
+  TextLink,
   Time,
   useQuery,
+  useRpc,
 } from '../../kit/index.ts'
 import { AuthOffNotice, StatusBadge, TypeBadge } from './badges.tsx'
 import { CoverageNotice } from './changes.tsx'
@@ -46,7 +47,7 @@ export function AccessPage({ path: [name] }: PageProps): JSX.Element {
 }
 
 function Lists(): JSX.Element {
-  const list = useQuery((signal) => rpc('dledger.v1.Access/ListUsers', {}, signal), [])
+  const list = useRpc('dledger.v1.Access/ListUsers', {})
   const [isCreating, setCreating] = useState(false)
   return (
     <Page
@@ -182,11 +183,7 @@ function EntryTable(): JSX.Element {
 }
 
 function UserLink({ name }: { readonly name: string }): JSX.Element {
-  return (
-    <a href={href(['access', name])}>
-      <Text value={name} />
-    </a>
-  )
+  return <TextLink href={href(['access', name])} value={name} />
 }
 
 async function loadEntries(

@@ -18,14 +18,13 @@ import {
   matches,
   navigate,
   Page,
-  rpc,
   SearchBox,
   Table,
   tableState,
   Text,
   Time,
   useAction,
-  useQuery,
+  useRpc,
 } from '../../kit/index.ts'
 import { AuthOffNotice, StatusBadge, TypeBadge } from './badges.tsx'
 import { change, CoverageNotice } from './changes.tsx'
@@ -35,7 +34,7 @@ import { EditUserDialog, OwnUserNotice, RotateDialog } from './user-dialogs.tsx'
 
 /** The route `#/access/NAME`. */
 export function UserPage({ name }: { readonly name: string }): JSX.Element {
-  const detail = useQuery((signal) => rpc('dledger.v1.Access/GetUser', { name }, signal), [name])
+  const detail = useRpc('dledger.v1.Access/GetUser', { name })
   const [dialog, setDialog] = useState<'edit' | 'rotate' | undefined>(undefined)
   const enabling = useAction()
   const user = detail.data?.user ?? undefined

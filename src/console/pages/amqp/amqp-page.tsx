@@ -1,7 +1,7 @@
 /** The totals of JMS and AMQP, with tabs for the connections, queues and subscriptions. */
 import type { JSX } from 'preact'
 import type { AmqpSummary } from '../../../rpc/generated/amqp-types.ts'
-import { formatNumber, Page, type PageProps, rpc, Stat, Stats, Tabs, useQuery } from '../../kit/index.ts'
+import { formatNumber, Page, type PageProps, Stat, Stats, Tabs, useRpc } from '../../kit/index.ts'
 import { QueueList, SubscriptionList } from './backlogs.tsx'
 import { ConnectionList, ConnectionPage } from './connections.tsx'
 import { t } from './strings.ts'
@@ -12,7 +12,7 @@ export function AmqpPage({ path: [, id] }: PageProps): JSX.Element {
 }
 
 function Overview(): JSX.Element {
-  const summary = useQuery((signal) => rpc('dledger.v1.Amqp/GetSummary', {}, signal), []).data
+  const summary = useRpc('dledger.v1.Amqp/GetSummary', {}).data
   return (
     <Page title={t.title} description={t.description}>
       {summary && <Totals {...summary} />}

@@ -12,14 +12,13 @@ import {
   confirm,
   formatNumber,
   href,
-  Loaded,
   param,
   rpc,
   SearchBox,
   Text,
-  Toolbar,
   toast,
-  useQuery,
+  Toolbar,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import {
@@ -34,11 +33,7 @@ import { t } from './strings.ts'
 
 export function QueueList(): JSX.Element {
   const request = backlogRequest()
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Amqp/ListQueues', request, signal),
-    Object.values(request),
-    { keepsPrevious: true },
-  )
+  const query = useRpc('dledger.v1.Amqp/ListQueues', request, { keepsPrevious: true })
   const columns: Column<AmqpQueue>[] = [
     {
       key: 'address',
@@ -53,29 +48,21 @@ export function QueueList(): JSX.Element {
         <SearchBox label={t.searchQueues} />
         <OrderSwitch />
       </Toolbar>
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.queues}
-            columns={columns}
-            rows={page.queues}
-            rowKey={({ address }) => address}
-            page={page}
-            emptyTitle={t.noQueues}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.queues}
+        columns={columns}
+        rowsOf={(page) => page.queues}
+        rowKey={({ address }) => address}
+        query={query}
+        emptyTitle={t.noQueues}
+      />
     </>
   )
 }
 
 export function SubscriptionList(): JSX.Element {
   const request = backlogRequest()
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Amqp/ListSubscriptions', request, signal),
-    Object.values(request),
-    { keepsPrevious: true },
-  )
+  const query = useRpc('dledger.v1.Amqp/ListSubscriptions', request, { keepsPrevious: true })
   const columns: Column<AmqpSubscription>[] = [
     {
       key: 'name',
@@ -109,18 +96,14 @@ export function SubscriptionList(): JSX.Element {
         <SearchBox label={t.searchSubscriptions} />
         <OrderSwitch />
       </Toolbar>
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.subscriptions}
-            columns={columns}
-            rows={page.subscriptions}
-            rowKey={({ id }) => String(id)}
-            page={page}
-            emptyTitle={t.noSubscriptions}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.subscriptions}
+        columns={columns}
+        rowsOf={(page) => page.subscriptions}
+        rowKey={({ id }) => String(id)}
+        query={query}
+        emptyTitle={t.noSubscriptions}
+      />
     </>
   )
 }

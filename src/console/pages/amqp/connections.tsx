@@ -18,10 +18,11 @@ import {
   SearchBox,
   Table,
   Text,
+  TextLink,
   Time,
-  Toolbar,
   toast,
-  useQuery,
+  Toolbar,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import { countColumn, MemberSelect, PagedTable, pageRequest, textColumn } from '../home-lists/parts.tsx'
@@ -29,19 +30,13 @@ import { t } from './strings.ts'
 
 export function ConnectionList({ members }: { readonly members: readonly AmqpMember[] }): JSX.Element {
   const request = { ...pageRequest(), contains: param('q'), member: param('member') }
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Amqp/ListConnections', request, signal),
-    Object.values(request),
-    { keepsPrevious: true },
-  )
+  const query = useRpc('dledger.v1.Amqp/ListConnections', request, { keepsPrevious: true })
   const columns: Column<AmqpConnection>[] = [
     {
       key: 'id',
       title: t.clientId,
       render: (row) => (
-        <a href={href(['amqp', 'connections', String(row.id)])}>
-          <Text value={nameOf(row)} mono />
-        </a>
+        <TextLink href={href(['amqp', 'connections', String(row.id)])} value={nameOf(row)} mono />
       ),
     },
     textColumn('user', t.user),
@@ -57,24 +52,20 @@ export function ConnectionList({ members }: { readonly members: readonly AmqpMem
         <SearchBox label={t.searchConnections} />
         <MemberSelect members={members} />
       </Toolbar>
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.connections}
-            columns={columns}
-            rows={page.connections}
-            rowKey={({ id }) => String(id)}
-            page={page}
-            emptyTitle={t.noConnections}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.connections}
+        columns={columns}
+        rowsOf={(page) => page.connections}
+        rowKey={({ id }) => String(id)}
+        query={query}
+        emptyTitle={t.noConnections}
+      />
     </>
   )
 }
 
 export function ConnectionPage({ id }: { readonly id: number }): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Amqp/GetConnection', { id }, signal), [])
+  const query = useRpc('dledger.v1.Amqp/GetConnection', { id })
   const connection = query.data?.connection
   const modes: Readonly<Record<string, string>> = {
     queue: t.queue,

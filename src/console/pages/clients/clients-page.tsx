@@ -20,6 +20,7 @@ import {
   Table,
   tableState,
   Text,
+  TextLink,
   Toolbar,
 } from '../../kit/index.ts'
 import { Filter, GapNotices, NameLink } from '../catalog/parts.tsx'
@@ -212,9 +213,7 @@ function Topics({ client }: { readonly client: ConnectedClient }): JSX.Element {
           {topic === '' ? (
             <Text value={expression} mono />
           ) : (
-            <a href={href(['topics', topic])}>
-              <Text value={topic} />
-            </a>
+            <TextLink href={href(['topics', topic])} value={topic} />
           )}
           {topic !== '' && expression !== '' && expression !== '*' && (
             <div class="muted">

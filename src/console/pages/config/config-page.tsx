@@ -10,7 +10,6 @@ import {
   Loaded,
   Page,
   param,
-  rpc,
   SearchBox,
   session,
   setParams,
@@ -19,7 +18,7 @@ import {
   tableState,
   Text,
   Toolbar,
-  useQuery,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import { codeSpans, readableValue, selectEntries } from './entries.ts'
@@ -70,7 +69,7 @@ const t = strings({
 
 /** The route `#/config`. */
 export function ConfigPage(): JSX.Element {
-  const config = useQuery((signal) => rpc('dledger.v1.Admin/DescribeConfig', {}, signal), [])
+  const config = useRpc('dledger.v1.Admin/DescribeConfig', {})
   const info = session.value
   const isChangedOnly = param('changed') === '1'
   const columns: Column<ConfigEntry>[] = [

@@ -24,7 +24,7 @@ import {
   SearchBox,
   Table,
   tableState,
-  Text,
+  TextLink,
   Toolbar,
   Unknown,
   useQuery,
@@ -60,11 +60,7 @@ function Groups(): JSX.Element {
       key: 'group',
       title: t.group,
       sort: ({ group }) => group,
-      render: ({ group }) => (
-        <a href={href(['dead-letters', group])}>
-          <Text value={group} />
-        </a>
-      ),
+      render: ({ group }) => <TextLink href={href(['dead-letters', group])} value={group} />,
     },
     {
       key: 'messages',

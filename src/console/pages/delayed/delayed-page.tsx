@@ -17,16 +17,16 @@ import {
   Page,
   type PageProps,
   param,
-  rpc,
   SearchBox,
   Stat,
   Stats,
   Table,
   tableState,
-  Text,
+  TextLink,
   Time,
   Toolbar,
   useQuery,
+  useRpc,
   view,
 } from '../../kit/index.ts'
 import { CoverageNotice, CursorPager, messageColumns } from '../messages/parts.tsx'
@@ -41,20 +41,14 @@ export function DelayedPage({ path: [topic] }: PageProps): JSX.Element {
 }
 
 function Counts(): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Query/CountDelayedMessages', {}, signal), [], {
-    pollMs: SCAN_POLL_MS,
-  })
+  const query = useRpc('dledger.v1.Query/CountDelayedMessages', {}, { pollMs: SCAN_POLL_MS })
   const bound = query.data?.truncated ? '≥ ' : ''
   const columns: Column<DelayedCount>[] = [
     {
       key: 'topic',
       title: t.topic,
       sort: ({ topic }) => topic,
-      render: ({ topic }) => (
-        <a href={href(['delayed', topic])}>
-          <Text value={topic} />
-        </a>
-      ),
+      render: ({ topic }) => <TextLink href={href(['delayed', topic])} value={topic} />,
     },
     {
       key: 'due',

@@ -6,8 +6,10 @@ import {
   type Column,
   Empty,
   formatNumber,
+  Loaded,
   PAGE_SIZE,
   param,
+  type Query,
   Segmented,
   SelectField,
   setParams,
@@ -62,23 +64,27 @@ export function MemberSelect({
 }
 
 /** One page of a list that the server has selected. */
-export function PagedTable<Row>(props: {
+export function PagedTable<Row, Page extends { readonly total: number; readonly next: string }>(props: {
   readonly label: string
   readonly columns: readonly Column<Row>[]
-  readonly rows: readonly Row[]
+  readonly rowsOf: (page: Page) => readonly Row[]
   readonly rowKey: (row: Row) => string
-  readonly page: { readonly total: number; readonly next: string }
+  readonly query: Query<Page>
   readonly emptyTitle: string
 }): JSX.Element {
-  const { page, emptyTitle, ...table } = props
+  const { query, rowsOf, emptyTitle, ...table } = props
   return (
-    <>
-      <Card>
-        <Table {...table} empty={<Empty icon={Radio} title={emptyTitle} />} />
-      </Card>
-      {page.total > props.rows.length && <p class="muted">{t.matches(formatNumber(page.total))}</p>}
-      <CursorPager next={page.next} />
-    </>
+    <Loaded query={query}>
+      {(page) => (
+        <>
+          <Card>
+            <Table {...table} rows={rowsOf(page)} empty={<Empty icon={Radio} title={emptyTitle} />} />
+          </Card>
+          {page.total > rowsOf(page).length && <p class="muted">{t.matches(formatNumber(page.total))}</p>}
+          <CursorPager next={page.next} />
+        </>
+      )}
+    </Loaded>
   )
 }
 

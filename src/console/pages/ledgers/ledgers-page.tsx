@@ -16,16 +16,15 @@ import {
   matches,
   Page,
   type PageProps,
-  rpc,
   SearchBox,
   Stat,
   Stats,
   Table,
   tableState,
-  Text,
+  TextLink,
   Time,
   Toolbar,
-  useQuery,
+  useRpc,
 } from '../../kit/index.ts'
 import { Entries } from './entries.tsx'
 import { t } from './strings.ts'
@@ -39,7 +38,7 @@ export function LedgersPage({ path: [ledger] }: PageProps): JSX.Element {
 }
 
 function List(): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Ledger/ListLedgers', {}, signal), [])
+  const query = useRpc('dledger.v1.Ledger/ListLedgers', {})
   const isCluster = query.data?.ledgers.some(({ brokerGroup }) => brokerGroup !== undefined) === true
   const group: Column<LedgerStatus> = {
     key: 'group',
@@ -52,11 +51,7 @@ function List(): JSX.Element {
       key: 'name',
       title: common.name,
       sort: ({ name }) => name,
-      render: ({ name }) => (
-        <a href={href(['ledgers', name])}>
-          <Text value={name} />
-        </a>
-      ),
+      render: ({ name }) => <TextLink href={href(['ledgers', name])} value={name} />,
     },
     ...(isCluster ? [group] : []),
     {
@@ -110,7 +105,7 @@ function List(): JSX.Element {
 }
 
 function Detail({ ledger }: { readonly ledger: string }): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Ledger/Status', { ledger }, signal), [])
+  const query = useRpc('dledger.v1.Ledger/Status', { ledger })
   return (
     <Page title={ledger} crumbs={[{ label: t.title, href: href(['ledgers']) }]}>
       <Loaded query={query}>

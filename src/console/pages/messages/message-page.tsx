@@ -17,6 +17,7 @@ import {
   Page,
   param,
   Text,
+  TextLink,
   Time,
   useQuery,
   view,
@@ -121,9 +122,7 @@ function Attributes({ message, pending }: Found): JSX.Element {
   const keyLinks = (
     <div class="row">
       {keys.slice(0, KEY_LINKS_MAX).map((key, index) => (
-        <a key={index} href={href(['messages'], { topic, by: 'key', key })}>
-          <Text value={key} mono />
-        </a>
+        <TextLink key={index} href={href(['messages'], { topic, by: 'key', key })} value={key} mono />
       ))}
       {keys.length > KEY_LINKS_MAX && <Text value={keys.slice(KEY_LINKS_MAX).join(' ')} mono />}
     </div>

@@ -12,10 +12,10 @@ import {
   Page,
   type PageProps,
   param,
-  rpc,
   Table,
   Tabs,
   useQuery,
+  useRpc,
   view,
 } from '../../kit/index.ts'
 import { MessageDetailPage } from './message-page.tsx'
@@ -37,7 +37,7 @@ function SearchPage(): JSX.Element {
   const mode = currentMode()
   const topic = param('topic')
   // These are only suggestions: a user who may not list topics can still type a name.
-  const listed = useQuery((signal) => rpc('dledger.v1.Admin/ListTopics', {}, signal), [], { pollMs: 0 }).data
+  const listed = useRpc('dledger.v1.Admin/ListTopics', {}, { pollMs: 0 }).data
   const tabs = [
     { id: 'tail', label: t.tail },
     { id: 'id', label: t.byId },

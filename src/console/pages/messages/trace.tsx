@@ -19,6 +19,7 @@ import {
   rpc,
   Table,
   Text,
+  TextLink,
   Time,
   type Tone,
   useQuery,
@@ -176,11 +177,7 @@ function Timeline({
 }
 
 function GroupLink({ group }: { readonly group: string }): JSX.Element {
-  return (
-    <a href={href(['groups', group])}>
-      <Text value={group} />
-    </a>
-  )
+  return <TextLink href={href(['groups', group])} value={group} />
 }
 
 function detailsOf({

@@ -6,19 +6,17 @@ import {
   formatBytes,
   formatNumber,
   href,
-  Loaded,
   Page,
   type PageProps,
   param,
-  rpc,
   SearchBox,
   Stat,
   Stats,
   Tabs,
-  Text,
+  TextLink,
   Time,
   Toolbar,
-  useQuery,
+  useRpc,
 } from '../../kit/index.ts'
 import { countColumn, isByBacklog, OrderSwitch, PagedTable, pageRequest } from '../home-lists/parts.tsx'
 import { RetainedList, RetainedPage } from './retained.tsx'
@@ -33,7 +31,7 @@ export function MqttPage({ path: [kind, id] }: PageProps): JSX.Element {
 
 /** A user who may see only retained messages gets no totals. */
 function Overview(): JSX.Element {
-  const summary = useQuery((signal) => rpc('dledger.v1.Mqtt/GetSummary', {}, signal), []).data
+  const summary = useRpc('dledger.v1.Mqtt/GetSummary', {}).data
   return (
     <Page title={t.title} description={t.description}>
       {summary && <Totals {...summary} />}
@@ -81,21 +79,13 @@ function Totals(summary: MqttSummary): JSX.Element {
 
 function FilterList(): JSX.Element {
   const request = { ...pageRequest(), contains: param('q'), largestBacklogFirst: isByBacklog() }
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Mqtt/ListFilters', request, signal),
-    Object.values(request),
-    {
-      keepsPrevious: true,
-    },
-  )
+  const query = useRpc('dledger.v1.Mqtt/ListFilters', request, { keepsPrevious: true })
   const columns: Column<MqttFilter>[] = [
     {
       key: 'filter',
       title: t.filter,
       render: ({ filter }) => (
-        <a href={href(['mqtt'], { subscription: filter })}>
-          <Text value={filter} mono />
-        </a>
+        <TextLink href={href(['mqtt'], { subscription: filter })} value={filter} mono />
       ),
     },
     countColumn('subscriptions', t.subscriptions),
@@ -108,18 +98,14 @@ function FilterList(): JSX.Element {
         <SearchBox label={t.searchFilters} />
         <OrderSwitch />
       </Toolbar>
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.filters}
-            columns={columns}
-            rows={page.filters}
-            rowKey={({ filter }) => filter}
-            page={page}
-            emptyTitle={t.noSubscriptions}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.filters}
+        columns={columns}
+        rowsOf={(page) => page.filters}
+        rowKey={({ filter }) => filter}
+        query={query}
+        emptyTitle={t.noSubscriptions}
+      />
     </>
   )
 }

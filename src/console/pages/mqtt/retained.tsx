@@ -20,10 +20,11 @@ import {
   SearchBox,
   Table,
   Text,
+  TextLink,
   Time,
-  Toolbar,
   toast,
-  useQuery,
+  Toolbar,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import { BodyViewer } from '../messages/body-viewer.tsx'
@@ -34,20 +35,13 @@ import { t } from './strings.ts'
 export function RetainedList(): JSX.Element {
   const filter = param('q')
   const request = { ...pageRequest(), filter }
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Mqtt/ListRetained', request, signal),
-    Object.values(request),
-  )
+  const query = useRpc('dledger.v1.Mqtt/ListRetained', request)
   const total = query.data?.total ?? 0
   const columns: Column<MqttRetained>[] = [
     {
       key: 'name',
       title: common.name,
-      render: ({ name }) => (
-        <a href={href(['mqtt', 'retained', name])}>
-          <Text value={name} mono />
-        </a>
-      ),
+      render: ({ name }) => <TextLink href={href(['mqtt', 'retained', name])} value={name} mono />,
     },
     { key: 'published', title: t.published, render: (row) => <Time ms={row.publishedAtMs} /> },
     { key: 'expires', title: t.expires, render: expires },
@@ -61,24 +55,20 @@ export function RetainedList(): JSX.Element {
           {t.deleteMatches}
         </Button>
       </Toolbar>
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.retained}
-            columns={columns}
-            rows={page.messages}
-            rowKey={({ name }) => name}
-            page={page}
-            emptyTitle={t.noRetained}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.retained}
+        columns={columns}
+        rowsOf={(page) => page.messages}
+        rowKey={({ name }) => name}
+        query={query}
+        emptyTitle={t.noRetained}
+      />
     </>
   )
 }
 
 export function RetainedPage({ name }: { readonly name: string }): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Mqtt/GetRetained', { name }, signal), [], { pollMs: 0 })
+  const query = useRpc('dledger.v1.Mqtt/GetRetained', { name }, { pollMs: 0 })
   const list = href(['mqtt'], { tab: 'retained' })
   const remove = async (): Promise<void> => {
     if (await deleteRetained(name, 1)) navigate(list)

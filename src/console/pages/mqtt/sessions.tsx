@@ -22,10 +22,11 @@ import {
   setParams,
   Table,
   Text,
+  TextLink,
   Time,
-  Toolbar,
   toast,
-  useQuery,
+  Toolbar,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import {
@@ -49,13 +50,7 @@ export function SessionList({ members }: { readonly members: readonly MqttMember
     lostOnly: state === 'lost',
     largestBacklogFirst: isByBacklog(),
   }
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Mqtt/ListSessions', request, signal),
-    Object.values(request),
-    {
-      keepsPrevious: true,
-    },
-  )
+  const query = useRpc('dledger.v1.Mqtt/ListSessions', request, { keepsPrevious: true })
   const states = [
     { value: '', label: t.all },
     { value: 'connected', label: t.connected },
@@ -83,24 +78,20 @@ export function SessionList({ members }: { readonly members: readonly MqttMember
           </Button>
         </div>
       )}
-      <Loaded query={query}>
-        {(page) => (
-          <PagedTable
-            label={t.sessions}
-            columns={sessionColumns()}
-            rows={page.sessions}
-            rowKey={({ clientId }) => clientId}
-            page={page}
-            emptyTitle={t.noSessions}
-          />
-        )}
-      </Loaded>
+      <PagedTable
+        label={t.sessions}
+        columns={sessionColumns()}
+        rowsOf={(page) => page.sessions}
+        rowKey={({ clientId }) => clientId}
+        query={query}
+        emptyTitle={t.noSessions}
+      />
     </>
   )
 }
 
 export function SessionPage({ clientId }: { readonly clientId: string }): JSX.Element {
-  const query = useQuery((signal) => rpc('dledger.v1.Mqtt/GetSession', { clientId }, signal), [])
+  const query = useRpc('dledger.v1.Mqtt/GetSession', { clientId })
   const session = query.data?.session
   return (
     <Page
@@ -135,9 +126,7 @@ function sessionColumns(): Column<MqttSession>[] {
       key: 'id',
       title: t.clientId,
       render: ({ clientId }) => (
-        <a href={href(['mqtt', 'sessions', clientId])}>
-          <Text value={clientId} mono />
-        </a>
+        <TextLink href={href(['mqtt', 'sessions', clientId])} value={clientId} mono />
       ),
     },
     { key: 'user', title: t.user, render: ({ user }) => <Text value={user} /> },

@@ -1,7 +1,7 @@
 /** The consumer groups with the most unacknowledged messages. */
 import type { JSX } from 'preact'
 import type { groupsView } from '../../../http/views/catalog/lists.ts'
-import { Button, Card, Empty, formatNumber, href, Loaded, Text, useQuery, view } from '../../kit/index.ts'
+import { Button, Card, Empty, formatNumber, href, Loaded, TextLink, useQuery, view } from '../../kit/index.ts'
 import { Missing } from './missing.tsx'
 import { t } from './strings.ts'
 
@@ -29,9 +29,7 @@ export function LaggingGroups({ isLeaderless }: { readonly isLeaderless: boolean
             <ul class="overview-list">
               {rows.map(({ name, lag }) => (
                 <li key={name} class="overview-lag">
-                  <a href={href(['groups', name])}>
-                    <Text value={name} />
-                  </a>
+                  <TextLink href={href(['groups', name])} value={name} />
                   <meter value={lag} max={rows[0]?.lag} aria-hidden="true" />
                   <b>{formatNumber(lag)}</b>
                 </li>

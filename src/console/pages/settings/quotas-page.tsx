@@ -17,7 +17,6 @@ import {
   Loaded,
   matches,
   Page,
-  rpc,
   SearchBox,
   SelectField,
   Table,
@@ -25,7 +24,7 @@ import {
   Text,
   TextField,
   Toolbar,
-  useQuery,
+  useRpc,
 } from '../../kit/index.ts'
 import { CoverageNotice } from '../access/changes.tsx'
 import { changeSettings, faultOf, labelOf, SettingField } from './changes.tsx'
@@ -43,8 +42,8 @@ interface Subject {
 
 /** The route `#/quotas`. */
 export function QuotasPage(): JSX.Element {
-  const list = useQuery((signal) => rpc('dledger.v1.Settings/List', {}, signal), [])
-  const uses = useQuery((signal) => rpc('dledger.v1.Quotas/List', {}, signal), []).data?.quotas ?? []
+  const list = useRpc('dledger.v1.Settings/List', {})
+  const uses = useRpc('dledger.v1.Quotas/List', {}).data?.quotas ?? []
   const [edited, setEdited] = useState<Subject | undefined>(undefined)
   const columns: Column<Subject>[] = [
     {

@@ -28,7 +28,7 @@ import {
   rpc,
   Table,
   Text,
-  useQuery,
+  useRpc,
   visible,
 } from '../../kit/index.ts'
 import { CoverageNotice } from '../access/changes.tsx'
@@ -40,7 +40,7 @@ const KEYS = keysOf('group')
 
 /** The route `#/settings`. */
 export function SettingsPage(): JSX.Element {
-  const list = useQuery((signal) => rpc('dledger.v1.Settings/List', { scope: 'group' }, signal), [])
+  const list = useRpc('dledger.v1.Settings/List', { scope: 'group' })
   const [edited, setEdited] = useState<SettingEntry | undefined>(undefined)
   const columns: Column<SettingEntry>[] = [
     { key: 'key', title: t.setting, render: ({ key }) => <About name={key} /> },

@@ -1,6 +1,6 @@
 /** Selects the topic whose transactions are listed. A user with access to only some topics must select one. */
 import type { JSX } from 'preact'
-import { param, rpc, SelectField, setParams, useQuery } from '../../kit/index.ts'
+import { param, SelectField, setParams, useRpc } from '../../kit/index.ts'
 import { t } from '../messages/strings.ts'
 
 /** TRANSACTION of `apache.rocketmq.v2.MessageType`, and the type that accepts every kind of message. */
@@ -9,7 +9,7 @@ const TRANSACTIONAL_TYPES = [4, 127]
 /** Edits the URL parameter `topic`. */
 export function TopicFilter(): JSX.Element {
   const selected = param('topic')
-  const listed = useQuery((signal) => rpc('dledger.v1.Admin/ListTopics', {}, signal), [], { pollMs: 0 }).data
+  const listed = useRpc('dledger.v1.Admin/ListTopics', {}, { pollMs: 0 }).data
   const names = (listed?.topics ?? [])
     .filter(({ messageType }) => TRANSACTIONAL_TYPES.includes(messageType))
     .map(({ name }) => name)

@@ -29,9 +29,10 @@ import {
   Table,
   Text,
   Time,
-  Toolbar,
   toast,
+  Toolbar,
   useQuery,
+  useRpc,
   view,
 } from '../../kit/index.ts'
 import { BodyViewer } from '../messages/body-viewer.tsx'
@@ -54,10 +55,7 @@ function List(): JSX.Element {
     after: param('cursor'),
     limit: PAGE_TRANSACTIONS,
   }
-  const query = useQuery(
-    (signal) => rpc('dledger.v1.Transactions/List', request, signal),
-    Object.values(request),
-  )
+  const query = useRpc('dledger.v1.Transactions/List', request)
   const columns: Column<OpenTransaction>[] = [
     {
       key: 'id',
