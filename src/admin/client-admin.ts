@@ -67,7 +67,8 @@ const RECONNECT = memberCall('clients/reconnect', json(ofClient), EMPTY_JSON, AS
 export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '', brokerGroups: [] }
 
 /** A stored message and its place. */
-interface MessageToVerify {
+export interface MessageToVerify {
+  /** The stored message, header and raw bytes. */
   readonly stored: Uint8Array
   readonly topic?: string | undefined
   readonly queueId: number

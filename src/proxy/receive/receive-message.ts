@@ -3,9 +3,8 @@ import { wouldCreateGroup } from '../../broker/catalog/auto-creation.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../base/text/request-rules.ts'
 import { splitClientId } from '../../base/access/client-id.ts'
-import type { ReceivedMessage } from '../../broker/leader-port.ts'
+import type { ReceivedMessage, ReceiveRequest } from '../../broker/leader-port.ts'
 import { issueHandle } from './issued-handle.ts'
-import type { MessageFilter } from '../../broker/filter/message-filter.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { receiveRequests } from '../codecs.ts'
@@ -26,14 +25,10 @@ const OK_ITEM = statusReply(OK)
 const EMPTY_ITEM = Buffer.from(statusReply(NO_NEW_MESSAGE))
 
 /** A validated receive request. */
-export interface ReceiveParameters {
-  readonly group: string
-  readonly topic: string
-  readonly filter: MessageFilter
-  readonly messagesMax: number
-  readonly invisibleMs: number
-  readonly autoRenew: boolean
-}
+export type ReceiveParameters = Pick<
+  ReceiveRequest,
+  'group' | 'topic' | 'filter' | 'messagesMax' | 'invisibleMs' | 'autoRenew'
+>
 
 /** Releases any messages that were claimed after the caller stopped waiting. */
 export const receiveMessage: LeaderPart = async (context, head, request, signal) => {

@@ -2,6 +2,7 @@
  * The commands that the broker sends to clients over their telemetry streams: check a transaction, print a stack trace,
  * verify a message, reconnect. A reply carries its command's nonce, and is accepted only from the addressed client.
  */
+import type { MessageToVerify } from '../../admin/client-admin.ts'
 import { onTopic, onGroup, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -23,15 +24,6 @@ const QUESTIONS_MAX = 1_000
 const STATUS = 1
 const RECOVER_ORPHANED_TRANSACTION = 5
 const VERIFY_MESSAGE = 7
-
-/** A message to send to a client in a command, and its location. */
-export interface ShownMessage {
-  /** The stored message, header and raw bytes. */
-  readonly stored: Uint8Array
-  readonly topic?: string | undefined
-  readonly queueId: number
-  readonly offset: number
-}
 
 /** A client's result for a message that it was asked to verify. */
 export interface VerifyAnswer {
@@ -95,7 +87,7 @@ export class ClientCommands {
   }
 
   /** Asks a client to consume a message as a test, and returns its result. Throws as `stack`. */
-  async verify(clientId: string, message: ShownMessage): Promise<VerifyAnswer> {
+  async verify(clientId: string, message: MessageToVerify): Promise<VerifyAnswer> {
     const answer = await this.#ask(
       clientId,
       (nonce) =>
@@ -181,7 +173,7 @@ export class ClientCommands {
     return session
   }
 
-  #messageBytes({ stored, queueId, offset }: ShownMessage): Uint8Array {
+  #messageBytes({ stored, queueId, offset }: MessageToVerify): Uint8Array {
     return deliveredMessage({
       stored,
       queueId,

@@ -38,15 +38,22 @@ const OF_FIRST_DELIVERY = [
   'REAL_QID',
 ].map((name) => utf8(name))
 
-/** See `RecordSource`. */
-interface Source {
+/** The facts from which the properties of a record derive. */
+export interface PropertySource {
+  /** The stored message. It is only read during the call. */
   readonly stored: Uint8Array
+  /** The topic that the client reads. If the message was sent to another, a `%RETRY%` or `%DLQ%` record names that in `RETRY_TOPIC`. */
   readonly topic: string
   readonly queueId: number
+  /** From `addressBytes`. */
   readonly storeAddress: Uint8Array
+  /** The value of `CLUSTER`, from which a responder derives the reply topic. */
   readonly cluster: string
+  /** The value of `POP_CK`, for a popped message. */
   readonly popReceipt?: string | undefined
+  /** The message of an open transaction. */
   readonly isHalf?: boolean | undefined
+  /** Of a check of a half message, from 1. */
   readonly checkNumber?: number | undefined
 }
 
@@ -75,7 +82,7 @@ export class RecordProperties {
   bornHost: Uint8Array = EMPTY
 
   /** Clients keep the last value of a name, so an added property replaces that of a message that was sent on. */
-  read(source: Source, header: StoredHeader, storeMs: number): void {
+  read(source: PropertySource, header: StoredHeader, storeMs: number): void {
     const { stored } = source
     this.#at = 0
     this.#isHalf = source.isHalf === true
@@ -106,7 +113,7 @@ export class RecordProperties {
     return this.#bytes.subarray(0, this.#at)
   }
 
-  #addOrigin({ stored, topic, storeAddress }: Source, header: StoredHeader): void {
+  #addOrigin({ stored, topic, storeAddress }: PropertySource, header: StoredHeader): void {
     this.#hasRetryTopic = false
     this.#hasOrigin = false
     if (header.isClassic === true) this.#readMessage(stored, header, 'origin')
@@ -119,7 +126,7 @@ export class RecordProperties {
   }
 
   /** What RocketMQ adds while it keeps a half, delayed or retried message in a topic of its own. */
-  #addStage({ topic, queueId, checkNumber }: Source, header: StoredHeader, storeMs: number): void {
+  #addStage({ topic, queueId, checkNumber }: PropertySource, header: StoredHeader, storeMs: number): void {
     const { messageType, value: dueMs, storedAtMs } = header
     if (checkNumber !== undefined) this.#addText('TRANSACTION_CHECK_TIMES', String(checkNumber))
     if (messageType === MESSAGE_TYPE_TRANSACTION) this.#add('__transactionId__', this.#messageId)

@@ -18,30 +18,15 @@ import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import { type DecompressionBudget, gunzipBody } from '../../broker/message/compression.ts'
 import { addressBytes, IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
 import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_STORE_IPV6 } from './format.ts'
-import { RecordProperties } from './record-properties.ts'
+import { type PropertySource, RecordProperties } from './record-properties.ts'
 
 /** One message for one classic client. */
-export interface RecordSource {
-  /** The stored message. It is only read during the call. */
-  readonly stored: Uint8Array
-  /** The topic that the client reads. If the message was sent to another, a `%RETRY%` or `%DLQ%` record names that in `RETRY_TOPIC`. */
-  readonly topic: string
-  readonly queueId: number
+export interface RecordSource extends PropertySource {
   readonly queueOffset: number
   /** The token that the client echoes in requests 33, 36 and 37. */
   readonly commitLogOffset: bigint
-  /** From `addressBytes`. */
-  readonly storeAddress: Uint8Array
-  /** The value of `CLUSTER`, from which a responder derives the reply topic. */
-  readonly cluster: string
   /** Absent: the count of a stored retry or dead letter, or else what the producer sent. */
   readonly reconsumeTimes?: number | undefined
-  /** The value of `POP_CK`, for a popped message. */
-  readonly popReceipt?: string | undefined
-  /** The message of an open transaction. */
-  readonly isHalf?: boolean | undefined
-  /** Of a check of a half message, from 1. */
-  readonly checkNumber?: number | undefined
   /** When the message entered its queue, which is the record's store time. Absent: when it was stored. */
   readonly arrivedAtMs?: number | undefined
 }
