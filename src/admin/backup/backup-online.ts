@@ -18,6 +18,7 @@ import {
 } from '../../dledger/snapshot/backup-frames.ts'
 import type { FrozenSnapshot } from '../../dledger/snapshot/frozen-snapshot.ts'
 import type { SnapshotHead } from '../../dledger/snapshot/snapshot-head.ts'
+import type { CopyContinuation } from '../../rpc/generated/snapshot-types.ts'
 import { savedPeers } from './restored-members.ts'
 
 /** The target size of a log frame. A larger record gets a frame of its own. */
@@ -40,15 +41,8 @@ export interface SavedMember {
 /** Resolves to false when the reader has gone. */
 export type WriteChunks = (chunks: readonly Uint8Array[]) => Promise<boolean>
 
-/** The end of an earlier backup. */
-export interface Continuation {
-  readonly clusterId: string
-  /** The last entry of that backup. `chain` is the header CRC of its record, which identifies the whole log up to that entry. */
-  readonly index: number
-  readonly chain: number
-  /** The rows are left out while the applied log ends before this position. */
-  readonly rowsFromPosition: number
-}
+/** The end of an earlier backup. Its `chain` identifies the whole log up to its last entry. */
+export type Continuation = CopyContinuation
 
 /**
  * Passes the bytes of a backup file to `write`. Rejects with DATA_DAMAGED when no member has an intact copy of a record,

@@ -13,7 +13,7 @@ const CALL_MS = 15_000
 /** One call, on the first member that answers. */
 export const callSettings = scopedCallerOf<SettingsCalls>('dledger.v1.Settings', CALL_MS)
 
-/** The settings of a scope and a name; an empty one selects all. The entries have no markers of the decoder. */
+/** The settings of a scope and a name; an empty one selects all. The fields have the order that `--json` prints. */
 export async function listSettings(options: CommonOptions, scope = '', name = ''): Promise<SettingEntry[]> {
   const { settings } = await callSettings(options, 'List', { scope, name })
   return settings.map(({ scope, name, key, value, source, brokerGroup }) => ({

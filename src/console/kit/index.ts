@@ -27,7 +27,7 @@ export { Checkbox, type Option, SearchBox, Segmented, SelectField, TextField } f
 export { Card, Page, type PageProps, selectedTab, type Tab, Tabs, Toolbar } from './layout.tsx'
 export { Empty, ErrorNotice, Loaded, Loading, Notice } from './states.tsx'
 export { common } from './strings.ts'
-export { type Column, Table } from './table.tsx'
+export { type Column, numberColumn, Table } from './table.tsx'
 export { toast } from './toast.tsx'
 export {
   Badge,

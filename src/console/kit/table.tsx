@@ -183,3 +183,13 @@ function sorted<Row>({ rows, columns }: TableProps<Row>, state: TableState): rea
   const valueOf = columns.find((column) => column.key === state.sort)?.sort
   return typeof valueOf === 'function' ? sortRows(rows, valueOf, state.isDescending) : rows
 }
+
+/** A right-aligned column that sorts by the number that it shows. */
+export function numberColumn<Row>(
+  key: string,
+  title: string,
+  valueOf: (row: Row) => number,
+  show: (value: number) => ComponentChildren = formatNumber,
+): Column<Row> {
+  return { key, title, align: 'right', sort: valueOf, render: (row) => show(valueOf(row)) }
+}

@@ -12,10 +12,10 @@ import {
   type Column,
   common,
   Empty,
-  formatNumber,
   href,
   Loaded,
   matches,
+  numberColumn,
   Page,
   type PageProps,
   rpc,
@@ -111,20 +111,13 @@ function UserTable({ users, coverage }: UserList): JSX.Element {
       sort: (user) => Number(user.enabled),
       render: (user) => <StatusBadge user={user} />,
     },
-    {
-      key: 'entries',
-      title: t.policies,
-      align: 'right',
-      sort: (user) => user.entryCount,
-      render: (user) => formatNumber(user.entryCount),
-    },
-    {
-      key: 'updated',
-      title: t.updated,
-      align: 'right',
-      sort: (user) => user.updatedMs,
-      render: (user) => <Time ms={user.updatedMs} />,
-    },
+    numberColumn('entries', t.policies, (user) => user.entryCount),
+    numberColumn(
+      'updated',
+      t.updated,
+      (user) => user.updatedMs,
+      (value) => <Time ms={value} />,
+    ),
   ]
   return (
     <>

@@ -13,10 +13,10 @@ import {
   Card,
   type Column,
   Empty,
-  formatNumber,
   href,
   Loaded,
   matches,
+  numberColumn,
   Page,
   type PageProps,
   param,
@@ -62,13 +62,7 @@ function Groups(): JSX.Element {
       sort: ({ group }) => group,
       render: ({ group }) => <TextLink href={href(['dead-letters', group])} value={group} />,
     },
-    {
-      key: 'messages',
-      title: t.title,
-      align: 'right',
-      sort: ({ messages }) => messages,
-      render: ({ messages }) => formatNumber(messages),
-    },
+    numberColumn('messages', t.title, ({ messages }) => messages),
   ]
   return (
     <Page title={t.title} description={t.description}>

@@ -14,6 +14,7 @@ import {
   Loaded,
   matches,
   Notice,
+  numberColumn,
   Page,
   type PageProps,
   param,
@@ -56,20 +57,18 @@ function Counts(): JSX.Element {
       sort: (row) => row.nextDueMs,
       render: (row) => <Due ms={row.nextDueMs} />,
     },
-    {
-      key: 'messages',
-      title: t.pending,
-      align: 'right',
-      sort: (row) => row.messages,
-      render: (row) => bound + formatNumber(row.messages),
-    },
-    {
-      key: 'bytes',
-      title: t.size,
-      align: 'right',
-      sort: (row) => row.bytes,
-      render: (row) => bound + formatBytes(row.bytes),
-    },
+    numberColumn(
+      'messages',
+      t.pending,
+      (row) => row.messages,
+      (value) => bound + formatNumber(value),
+    ),
+    numberColumn(
+      'bytes',
+      t.size,
+      (row) => row.bytes,
+      (value) => bound + formatBytes(value),
+    ),
   ]
   return (
     <Page title={t.title} description={t.description}>
