@@ -27,5 +27,5 @@ export function scopedCallerOf<Calls extends CallTypes>(
 ): CommandCaller<Calls> {
   const call = callerOf<Calls>(service, callMs)
   return async (options, name, request, timeoutMs) =>
-    reportCoverage(await call(options, name, { ...scopeOf(options), ...request }, timeoutMs))
+    reportCoverage(await call(options, name, Object.assign(scopeOf(options), request), timeoutMs))
 }
