@@ -1,4 +1,5 @@
 /** The general commands with a JMS consumer and an MQTT device connected. */
+import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestCluster } from '../browser/support/cluster.ts'
 import { connectApplication, openConsumer, sendTexts } from '../support/amqp-application.ts'
@@ -6,18 +7,21 @@ import { connectDevice } from '../support/mqtt-device.ts'
 
 test('the general commands show all clients, and take and show JMS names', async () => {
   const cluster = await TestCluster.start({
-    groups: 1,
+    groups: 2,
     mqtt: true,
     amqp: true,
     config: { amqp: { autoCreateTopics: true } },
   })
   onTestFinished(() => cluster.close())
   const cli = (...args: string[]): Promise<string> => cluster.joined.cli(0, ...args)
+  expect(await cli('topic', 'create', 'orders.in', '--type', 'MIXED', '--queues', '1')).toMatch(
+    /^Broker groups: [^,]+$/m,
+  )
   const device = await connectDevice(cluster.joined.member(0), 'car-3')
   onTestFinished(() => void device.end(true))
   await device.subscribeAsync('cars/3/#')
   const shop = await connectApplication(cluster.joined.member(0), 'shop')
-  await openConsumer(shop, 'work', { address: 'orders.in' })
+  const consumer = await openConsumer(shop, 'work', { address: 'orders.in' }, 1)
   await sendTexts(shop, 'reports.out', 'a|2Eb', 'two')
 
   const [clients, summary, group, json, messages] = await Promise.all([
@@ -35,6 +39,11 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(JSON.parse(json).clients).toMatchObject([{ group: 'JMS_QUEUE_orders|2Ein' }])
   expect(messages).toMatch(/reports\.out\[.* a\|2Eb$/m)
 
+  await Promise.all([once(consumer, 'message'), sendTexts(shop, 'orders.in', 'one')])
+  expect(await cli('trace', '--topic', 'orders.in', '--queue', '0', '--offset', '0')).toMatch(
+    /delivered .* shop/,
+  )
+
   await cluster.call('dledger.v1.Access/CreateUser', {
     name: 'root',
     secretKey: 'secret-of-root',
@@ -43,7 +52,7 @@ test('the general commands show all clients, and take and show JMS names', async
   await cluster.call('dledger.v1.Access/CreateUser', { name: 'ann', secretKey: 'secret-of-ann' })
   expect(await cli('acl', 'set', 'ann', 'Topic:orders.*', '-a', 'Sub')).toContain('Topic:orders.* (MQTT)')
   expect(await cli('acl', 'check', 'ann', 'Topic:orders|2Ein', '-a', 'Sub')).toContain('is allowed')
-  await cli('acl', 'delete', 'ann', 'Topic:orders.*')
+  expect(await cli('acl', 'delete', 'ann', 'Topic:orders.*')).toContain('(MQTT), Topic:orders.*')
   expect((await cluster.call('dledger.v1.Access/GetUser', { name: 'ann' })).entries).toEqual([])
 
   // The API and version 0.2 store only the literal entry, which applies to an MQTT share.

@@ -5,6 +5,7 @@
 import { changes, settingsIn } from '../../base/attributes/attribute.ts'
 import { defaultQueueCount, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { displayName } from '../../base/text/display-names.ts'
 import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type {
@@ -27,13 +28,19 @@ import type { GroupClients } from './group-client.ts'
 import { mergeServing } from './merge.ts'
 import { findTopic, latestPlacement } from './topics.ts'
 
-/** Throws TOPIC_EXISTS for other settings, and INCOMPLETE. */
+/**
+ * Throws TOPIC_EXISTS for other settings, and INCOMPLETE. A member that serves AMQP passes `findHomeGroup`. A topic with
+ * a JMS name, such as `orders.in`, then defaults to the home group, because JMS consumers cannot read it elsewhere.
+ */
 export async function createTopic(
   cluster: GroupClients,
   request: CreateTopicRequest,
+  findHomeGroup?: () => Promise<string>,
 ): Promise<CreateTopicResponse> {
   const { name } = request
-  const targets = selectActiveGroups(cluster, request.brokerGroups)
+  const defaultsToHome = request.brokerGroups.length === 0 && displayName(name) !== name
+  const home = defaultsToHome ? await findHomeGroup?.() : undefined
+  const targets = selectActiveGroups(cluster, home === undefined ? request.brokerGroups : [home])
   const found = await findTopic(cluster, name)
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
   checkType(name, type, found.parts)

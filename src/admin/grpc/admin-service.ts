@@ -44,6 +44,7 @@ const REDRIVE = {
 
 export function adminService(core: Core): AdminService<AdminCalls> {
   const { admin, broker, process } = core
+  const findHomeGroup = (): Promise<string> => core.homeGroup.at(async (group) => group)
   return {
     name: 'dledger.v1.Admin',
     methods: {
@@ -69,7 +70,7 @@ export function adminService(core: Core): AdminService<AdminCalls> {
       },
       CreateTopic: {
         ...changes('Topic', 'Create'),
-        merge: createTopic,
+        merge: (cluster, request) => createTopic(cluster, request, core.config.amqp && findHomeGroup),
         run: (request) => admin.broker.createTopic(request),
       },
       UpdateTopic: {

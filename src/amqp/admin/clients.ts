@@ -14,13 +14,14 @@ export function amqpClients(view: MachineView, ownGroup: string): ReplicatedClie
       for (const connection of Array.from(view.amqp.connections.values())) {
         const { containerId, peerAddress, openedAt } = connection.fields
         for (const [group, subscriptions] of subscriptionsByGroup(view, connection)) {
-          yield replicatedClient('amqp', connection.holder.fields.member, ownGroup, {
+          const client = replicatedClient('amqp', connection.holder.fields.member, ownGroup, {
             clientId: containerId,
             address: peerAddress,
             connectedMs: view.now - openedAt,
             group,
             subscriptions,
           })
+          yield { ...client, connectionId: connection.id }
         }
       }
     },

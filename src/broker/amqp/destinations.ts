@@ -99,7 +99,7 @@ export class Destinations {
     if (failure !== undefined) throw failure
     const others = this.#elsewhere.get(topic.name) ?? []
     if (others.length > 0) {
-      const text = `topic ${topic.name} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group`
+      const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; create the topic with --broker-groups and the group that "dledger-cli amqp summary" shows`
       throw new BrokerError('FORBIDDEN', text)
     }
     const name =

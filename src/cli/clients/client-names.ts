@@ -1,4 +1,4 @@
-/** The ids of connected clients by the hash that the log has of them. */
+/** The ids of connected clients by what the log records of them: a hash, or the id of an AMQP connection. */
 import { BrokerError } from '../../base/errors.ts'
 import { clientHash } from '../../broker/consume/client-liveness.ts'
 import { openFailoverClient } from './connections.ts'
@@ -12,7 +12,10 @@ export async function clientNames(options: CommonOptions): Promise<ReadonlyMap<s
   using client = openFailoverClient<ClientsCalls>(endpointsOf(options).addresses, 'dledger.v1.Clients')
   try {
     const { clients } = await client.call('List', { role: 'grouped' }, { timeoutMs: CALL_MS })
-    return namesByHash(clients.map(({ clientId }) => clientId))
+    const names = new Map(namesByHash(clients.map(({ clientId }) => clientId)))
+    for (const { connectionId, clientId } of clients)
+      if (connectionId !== undefined) names.set(connectionId.toString(16).padStart(16, '0'), clientId)
+    return names
   } catch (error) {
     if (error instanceof BrokerError) return new Map()
     throw error

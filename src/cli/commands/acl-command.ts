@@ -1,7 +1,7 @@
 /** `acl set|delete|list|check`: the policy entries of users, in RocketMQ's notation. */
 import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { resourcesOf, storedResource } from '../../base/text/display-names.ts'
+import { displayResource, resourcesOf, storedResource } from '../../base/text/display-names.ts'
 import { entryText } from '../../admin/access/access-admin.ts'
 import { parseEntry } from '../../admin/access/access-changes.ts'
 import { onMqtt, type Permission, permissionText } from '../../auth/permission.ts'
@@ -149,7 +149,7 @@ async function remove(user: string, given: readonly string[], options: DecisionO
     decision: decisionOf(options),
   })
   if (options.json === true) return say(JSON.stringify({ user, deleted: resources, ...result }))
-  say(`Deleted the entries of user "${user}" for ${resources.join(', ')}.`)
+  say(`Deleted the entries of user "${user}" for ${resources.map(displayResource).join(', ')}.`)
 }
 
 async function list(user: string | undefined, options: CommonOptions): Promise<void> {

@@ -49,7 +49,7 @@ export function addAmqpCommand(program: Command): void {
     )
   addConnectionCommands(amqp.command('connection').description('inspect and close connections'))
   withBacklogOptions(amqp.command('queue').description('inspect queues').command('list'), 'address')
-    .description('list the temporary queues, and the queues that have had a consumer')
+    .description('list queues with their consumers and backlog')
     .action(async (options: BacklogOptions) =>
       printPage(options, await call(options, 'ListQueues', backlogRequest(options)), queuesText),
     )

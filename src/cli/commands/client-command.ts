@@ -155,6 +155,7 @@ export function clientText(client: ConnectedClient): string {
     `Connected    ${durationText(client.connectedMs)}${lastSeen}`,
   ]
   if ((client.protocol ?? 'grpc') !== 'grpc') lines.push(`Protocol     ${client.protocol}`)
+  if (client.connectionId !== undefined) lines.push(`Connection   ${client.connectionId}`)
   if (group !== '') lines.push(`Group        ${displayName(group)}`)
   for (const topic of topics) lines.push(`Publishes    ${displayName(topic)}`)
   if (client.liteTopicCount > 0) {

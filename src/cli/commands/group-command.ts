@@ -1,5 +1,6 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, Option } from 'commander'
+import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
 import {
   type BackoffSettings,
   GROUP_ATTRIBUTES,
@@ -14,6 +15,7 @@ import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { previewGroupDeletion } from './deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { noteStoredName } from '../options/name-arguments.ts'
 import { TIME_FORMS, timeMs } from '../options/time-option.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
@@ -96,6 +98,7 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   const request = { name, ...options.from, ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
   await withAdmin(options, (client) => client.call('CreateGroup', request))
   say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
+  if (options.json !== true && !name.startsWith(QUEUE_GROUP_PREFIX)) noteStoredName(name)
 }
 
 interface UpdateOptions extends CommonOptions {

@@ -1,6 +1,5 @@
 /** `topic create|update|list|describe|delete`, and the verbs that other files add. */
 import type { Command } from 'commander'
-import { displayName } from '../../base/text/display-names.ts'
 import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic.ts'
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
@@ -10,10 +9,11 @@ import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts
 import { previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
+import { noteStoredName } from '../options/name-arguments.ts'
 import { binaryText, listText, rateText } from '../output/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
 import { addForwardCommands } from './forward-command.ts'
-import { note, say, terminalWidth, writeText } from '../output/terminal.ts'
+import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../program-path.ts'
@@ -76,7 +76,7 @@ async function create(name: string, options: CommonOptions): Promise<void> {
     return
   }
   if (warning === undefined) say(readyText(name, type, queues))
-  if (displayName(name) !== name) writeText(process.stderr, `RocketMQ clients must use the name ${name}.\n`)
+  noteStoredName(name)
   if (made.coverage !== undefined) say(`Broker groups: ${made.coverage.brokerGroups.join(', ')}.`)
   if (made.unreachable.length > 0) {
     note(

@@ -1,8 +1,8 @@
 /** Lets every command take and show the display names of topics and consumer groups. Its action sees stored names. */
 import type { Command } from 'commander'
-import { storedName } from '../../base/text/display-names.ts'
+import { displayName, storedName } from '../../base/text/display-names.ts'
 import { MQADMIN_COMMANDS } from '../classic/mqadmin-names.ts'
-import { showDisplayNames } from '../output/terminal.ts'
+import { showDisplayNames, writeText } from '../output/terminal.ts'
 
 /** These commands print data of clients, which must stay exact, so they call `displayName` for each name themselves. */
 const PRINTS_CLIENT_DATA: ReadonlySet<string> = new Set(
@@ -37,6 +37,11 @@ export function resolveNames(command: Command): void {
   }
   if (command.getOptionValue('json') !== true && !PRINTS_STORED_NAMES.has(noun))
     showDisplayNames(PRINTS_CLIENT_DATA.has(noun) ? 'notes' : 'all')
+}
+
+/** Prints the stored name of a new topic or consumer group, if it differs from the display name. */
+export function noteStoredName(name: string): void {
+  if (displayName(name) !== name) writeText(process.stderr, `RocketMQ clients must use the name ${name}.\n`)
 }
 
 function resolved(value: unknown): unknown {

@@ -14,7 +14,7 @@ export type AmqpCalls = {
   readonly GetSummary: { readonly request: AmqpSummaryRequest; readonly response: AmqpSummary }
   readonly ListConnections: { readonly request: ListAmqpConnectionsRequest; readonly response: AmqpConnectionList }
   readonly GetConnection: { readonly request: AmqpIdRequest; readonly response: AmqpConnectionDetail }
-  /** The temporary queues, and the queues that have had a consumer. Any other queue is only a topic. */
+  /** The temporary queues, the queues that have had a consumer, and the unread topics that appear to be queues. */
   readonly ListQueues: { readonly request: ListAmqpBacklogsRequest; readonly response: AmqpQueueList }
   /** The durable and the shared subscriptions. */
   readonly ListSubscriptions: { readonly request: ListAmqpBacklogsRequest; readonly response: AmqpSubscriptionList }

@@ -187,7 +187,8 @@ function detailsOf({
 }: Pick<TraceEvent, 'attempt' | 'visibleMs'> & { readonly client?: string }): string {
   const details = [
     attempt > 0 && t.attempt(attempt),
-    client !== '' && t.client(client.slice(0, 8)),
+    // The id of an AMQP connection begins with zeros.
+    client !== '' && t.client(client.replace(/^0{8}/, '').slice(0, 8)),
     visibleMs > 0 && t.invisibleUntil(formatTime(visibleMs)),
   ]
   return details.filter(Boolean).join(' · ')
