@@ -6,7 +6,7 @@ import { viewOf } from '../../../../src/base/bytes.ts'
 import { LEDGER_PAGE_POINTERS, LEDGER_PAGES_MAX } from '../../../../src/base/limits.ts'
 import { COMMAND_HEADER_BYTES } from '../../../../src/broker/machine/index.ts'
 import { append } from '../../../../src/broker/machine/ledger/append.ts'
-import { applyLedgerCommand } from '../../../../src/broker/machine/ledger/catalog.ts'
+import { createLedger } from '../../../../src/broker/machine/ledger/catalog.ts'
 import { LedgerState } from '../../../../src/broker/machine/ledger/state.ts'
 import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
@@ -27,7 +27,7 @@ test.each([
   const state = new LedgerState(new RowTracker(), 256)
   state.level = level
   for (const name of ['large', 'small'])
-    applyLedgerCommand(state, { type: 'createLedger', name, retention: KEEP_ALL }, NOW)
+    createLedger(state, { type: 'createLedger', name, retention: KEEP_ALL })
   for (let page = 0; page < 2 * OWNER_HELD_PER_FREE; page++) appendTo(state, 1, LEDGER_PAGE_POINTERS)
   state.accounting.count = LEDGER_PAGES_MAX - 2
   expect([appendTo(state, 1, 1), appendTo(state, 2, 1)]).toEqual([outcome, 'appended'])

@@ -4,7 +4,7 @@ import { BULK_STEP_COST_MAX } from '../../../../src/base/limits.ts'
 import { encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
 import { BULK_LEVEL, COUNTER_LIMITS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
-import { applyLedgerCommand } from '../../../../src/broker/machine/ledger/catalog.ts'
+import { createLedger } from '../../../../src/broker/machine/ledger/catalog.ts'
 import type { Ledger } from '../../../../src/broker/machine/ledger/ledger.ts'
 import { LedgerState } from '../../../../src/broker/machine/ledger/state.ts'
 import { KEEP_ALL, LedgerHarness } from './support/harness.ts'
@@ -52,8 +52,7 @@ test('ledger ids are refused before they wrap', () => {
   const state = new LedgerState(new RowTracker(), 256)
   state.level = COUNTER_LIMITS_LEVEL
   state.meta.nextId = 2 ** 32 - 2
-  const create = (name: string) =>
-    applyLedgerCommand(state, { type: 'createLedger', name, retention: KEEP_ALL }, millis(1))
+  const create = (name: string) => createLedger(state, { type: 'createLedger', name, retention: KEEP_ALL })
   expect(create('last')).toMatchObject({ ledgerId: 2 ** 32 - 2 })
   expect(create('over')).toMatchObject({ code: 'LIMIT_REACHED' })
 })
