@@ -11,9 +11,8 @@ import type { Millis } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
 import { REQUEST_WINDOW_MAX, REQUEST_WINDOW_MS } from '../../../base/limits.ts'
 import type { RowTracker } from '../rows/rows.ts'
-import { SlotIndex } from './slot-index.ts'
 import { SLOT_WORDS, SlotRing } from './slot-ring.ts'
-import { mixWords, SlotWindow } from './slot-window.ts'
+import { KeyedWindow, mixWords } from './slot-window.ts'
 import { TABLE_REQUEST } from '../rows/tables.ts'
 
 /** The tags under which the rows of the window store requests. Each is the kind of the command that introduced it. */
@@ -42,12 +41,11 @@ const BITS_PER_SLOT = 64
 const KIND_CONTINUED = 0
 
 /** Records requests by their keys. */
-export class RequestWindow extends SlotWindow {
-  #index = new SlotIndex(1, () => 0)
+export class RequestWindow extends KeyedWindow {
+  protected override readonly subject = 'remembered request'
 
   constructor(rows: RowTracker, slotsMax: number = REQUEST_WINDOW_MAX) {
     super(new SlotRing(TABLE_REQUEST, slotsMax, rows), REQUEST_WINDOW_MS)
-    this.reindex()
   }
 
   /** The slot of a request of this kind that was applied within the window, or -1. */
@@ -57,14 +55,14 @@ export class RequestWindow extends SlotWindow {
     const c = uint32At(request, 8)
     const d = uint32At(request, 12)
     const { words } = this.ring
-    let place = this.#index.start(mixWords(a, b, c, d))
+    let place = this.index.start(mixWords(a, b, c, d))
     for (;;) {
-      const slot = this.#index.slotAt(place)
+      const slot = this.index.slotAt(place)
       if (slot < 0) return -1
       const at = slot * SLOT_WORDS
       const same = words[at] === a && words[at + 1] === b && words[at + 2] === c && words[at + 3] === d
       if (same && words[at + 4] === kind && this.isLive(slot, now)) return slot
-      place = this.#index.after(place)
+      place = this.index.after(place)
     }
   }
 
@@ -123,19 +121,6 @@ export class RequestWindow extends SlotWindow {
     return { valid: words[at + 5] === 1, deadline: deadline as Millis }
   }
 
-  /** Violated invariants, as sentences. Scans all slots. */
-  faults(): string[] {
-    const { ring } = this
-    let requests = 0
-    for (let sequence = ring.tail; sequence < ring.head; sequence++) {
-      const slot = ring.slotOf(sequence)
-      const indexed = ring.words[slot * SLOT_WORDS + 4] !== KIND_CONTINUED
-      if (this.#index.has(slot) !== indexed) return ['the index knows every remembered request']
-      if (indexed) requests++
-    }
-    return requests === this.#index.size ? [] : ['the index knows each remembered request once']
-  }
-
   #push(request: Uint8Array, kind: number, count: number, first: number, second: number, now: Millis): void {
     const sequence = this.pushSlot(now)
     const { words } = this.ring
@@ -148,27 +133,8 @@ export class RequestWindow extends SlotWindow {
     this.addToIndex(this.ring.slotOf(sequence))
   }
 
-  protected override clearIndex(slots: number): void {
-    this.#index = new SlotIndex(slots, (slot) => this.#hash(slot))
-  }
-
-  protected override addToIndex(slot: number): void {
-    if (this.ring.words[slot * SLOT_WORDS + 4] !== KIND_CONTINUED) this.#index.insert(slot)
-  }
-
-  protected override removeFromIndex(slot: number): void {
-    this.#index.remove(slot)
-  }
-
-  #hash(slot: number): number {
-    const at = slot * SLOT_WORDS
-    const { words } = this.ring
-    return mixWords(
-      words[at] as number,
-      words[at + 1] as number,
-      words[at + 2] as number,
-      words[at + 3] as number,
-    )
+  protected override isIndexed(slot: number): boolean {
+    return this.ring.words[slot * SLOT_WORDS + 4] !== KIND_CONTINUED
   }
 }
 

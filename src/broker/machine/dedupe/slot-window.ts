@@ -6,6 +6,7 @@
  * later entries, so that the first entry after a pause does not have to evict a million slots.
  */
 import type { Millis } from '../../../base/brand.ts'
+import { SlotIndex } from './slot-index.ts'
 import { type PagedRing, SLOT_WORDS, SLOTS_PER_PAGE, type SlotRing } from './slot-ring.ts'
 
 const STAMP_WORD = SLOT_WORDS - 2
@@ -92,6 +93,56 @@ export abstract class SlotWindow<Ring extends PagedRing = SlotRing> {
   #evict(): void {
     this.removeFromIndex(this.ring.slotOf(this.ring.tail))
     this.ring.dropTail()
+  }
+}
+
+/** A window with one hash index. The key of a slot is its first four words, unless a subclass overrides `hashOf`. */
+export abstract class KeyedWindow extends SlotWindow {
+  protected index = new SlotIndex(1, () => 0)
+  /** What a slot records, as `faults` names it. */
+  protected abstract readonly subject: string
+
+  constructor(ring: SlotRing, keepMs: number) {
+    super(ring, keepMs)
+    this.reindex()
+  }
+
+  /** Violated invariants, as sentences. Scans all slots. */
+  faults(): string[] {
+    const { ring, index, subject } = this
+    let count = 0
+    for (let sequence = ring.tail; sequence < ring.head; sequence++) {
+      const slot = ring.slotOf(sequence)
+      if (index.has(slot) !== this.isIndexed(slot)) return [`the index knows every ${subject}`]
+      if (this.isIndexed(slot)) count++
+    }
+    return count === index.size ? [] : [`the index knows each ${subject} once`]
+  }
+
+  protected isIndexed(_slot: number): boolean {
+    return true
+  }
+
+  /** Hashes the key of the slot that starts at word `at`. */
+  protected hashOf(words: Uint32Array, at: number): number {
+    return mixWords(
+      words[at] as number,
+      words[at + 1] as number,
+      words[at + 2] as number,
+      words[at + 3] as number,
+    )
+  }
+
+  protected override clearIndex(slots: number): void {
+    this.index = new SlotIndex(slots, (slot) => this.hashOf(this.ring.words, slot * SLOT_WORDS))
+  }
+
+  protected override addToIndex(slot: number): void {
+    if (this.isIndexed(slot)) this.index.insert(slot)
+  }
+
+  protected override removeFromIndex(slot: number): void {
+    this.index.remove(slot)
   }
 }
 

@@ -8,9 +8,8 @@
 import { ledgerIndex, type LedgerIndex, type Millis } from '../../../base/brand.ts'
 import { LEDGER_KEYS_MAX, LEDGER_KEYS_MS } from '../../../base/limits.ts'
 import type { RowTracker } from '../rows/rows.ts'
-import { SlotIndex } from '../dedupe/slot-index.ts'
 import { SLOT_WORDS, SlotRing } from '../dedupe/slot-ring.ts'
-import { mixWords, SlotWindow } from '../dedupe/slot-window.ts'
+import { KeyedWindow, mixWords } from '../dedupe/slot-window.ts'
 import type { LedgerId } from './commands.ts'
 import { TABLE_LEDGER_KEY } from './tables.ts'
 
@@ -24,12 +23,11 @@ export interface RememberedAppend {
   readonly stampMs: Millis
 }
 
-export class KeyWindow extends SlotWindow {
-  #index = new SlotIndex(1, () => 0)
+export class KeyWindow extends KeyedWindow {
+  protected override readonly subject = 'remembered key'
 
   constructor(rows: RowTracker, slotsMax: number = LEDGER_KEYS_MAX) {
     super(new SlotRing(TABLE_LEDGER_KEY, slotsMax, rows), LEDGER_KEYS_MS)
-    this.reindex()
   }
 
   /** Finds an earlier append by the key hash at offset `at` of `entry`. */
@@ -39,15 +37,15 @@ export class KeyWindow extends SlotWindow {
     const c = entry.getUint32(at + 8)
     const d = entry.getUint32(at + 12)
     const { words } = this.ring
-    let place = this.#index.start(mixWords(a, b, c, d))
+    let place = this.index.start(mixWords(a, b, c, d))
     for (;;) {
-      const slot = this.#index.slotAt(place)
+      const slot = this.index.slotAt(place)
       if (slot < 0) return undefined
       const word = slot * SLOT_WORDS
       const same =
         words[word] === a && words[word + 1] === b && words[word + 2] === c && words[word + 3] === d
       if (same && this.isLive(slot, now)) return this.#read(slot)
-      place = this.#index.after(place)
+      place = this.index.after(place)
     }
   }
 
@@ -76,38 +74,5 @@ export class KeyWindow extends SlotWindow {
     words[word + 6] = Math.floor(append.firstIndex / TWO_32)
     words[word + 7] = append.firstIndex >>> 0
     this.addToIndex(this.ring.slotOf(sequence))
-  }
-
-  /** The violated invariants. It scans all keys, so it is only for consistency checks. */
-  faults(): string[] {
-    const { ring } = this
-    if (this.#index.size !== ring.head - ring.tail) return ['the index knows each remembered key once']
-    for (let sequence = ring.tail; sequence < ring.head; sequence++) {
-      if (!this.#index.has(ring.slotOf(sequence))) return ['the index knows every remembered key']
-    }
-    return []
-  }
-
-  protected override clearIndex(slots: number): void {
-    this.#index = new SlotIndex(slots, (slot) => this.#hash(slot))
-  }
-
-  protected override addToIndex(slot: number): void {
-    this.#index.insert(slot)
-  }
-
-  protected override removeFromIndex(slot: number): void {
-    this.#index.remove(slot)
-  }
-
-  #hash(slot: number): number {
-    const at = slot * SLOT_WORDS
-    const { words } = this.ring
-    return mixWords(
-      words[at] as number,
-      words[at + 1] as number,
-      words[at + 2] as number,
-      words[at + 3] as number,
-    )
   }
 }

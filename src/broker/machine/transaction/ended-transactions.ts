@@ -10,9 +10,8 @@ import type { Writer } from '../../../base/bytes.ts'
 import { ENDED_TRANSACTIONS_MAX, ENDED_TRANSACTIONS_MS } from '../../../base/limits.ts'
 import type { TopicId } from '../commands.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
-import { SlotIndex } from '../dedupe/slot-index.ts'
 import { SLOT_WORDS, SlotRing } from '../dedupe/slot-ring.ts'
-import { mixWords, SlotWindow } from '../dedupe/slot-window.ts'
+import { KeyedWindow, mixWords } from '../dedupe/slot-window.ts'
 import { ROW_VERSION, startKey, TABLE_ENDED_ENDS, TABLE_ENDED_TRANSACTION } from '../rows/tables.ts'
 import { type Resolution, RESOLUTIONS, type TransactionNumber } from './transaction-commands.ts'
 
@@ -49,16 +48,15 @@ class RingEnds extends Row {
 }
 
 /** Records outcomes by transaction number. */
-export class EndedTransactions extends SlotWindow {
+export class EndedTransactions extends KeyedWindow {
   readonly ends: Row
   readonly #rows: RowTracker
-  #index = new SlotIndex(1, () => 0)
+  protected override readonly subject = 'end of a transaction'
 
   constructor(rows: RowTracker, slotsMax: number = ENDED_TRANSACTIONS_MAX) {
     super(new SlotRing(TABLE_ENDED_TRANSACTION, slotsMax, rows), ENDED_TRANSACTIONS_MS)
     this.#rows = rows
     this.ends = new RingEnds(this.ring)
-    this.reindex()
   }
 
   override expire(now: Millis): void {
@@ -72,9 +70,9 @@ export class EndedTransactions extends SlotWindow {
     const high = Math.floor(transaction / TWO_32)
     const low = transaction >>> 0
     const { words } = this.ring
-    let place = this.#index.start(mixWords(high, low, 0, 0))
+    let place = this.index.start(mixWords(high, low, 0, 0))
     for (;;) {
-      const slot = this.#index.slotAt(place)
+      const slot = this.index.slotAt(place)
       if (slot < 0) return undefined
       const at = slot * SLOT_WORDS
       if (
@@ -85,7 +83,7 @@ export class EndedTransactions extends SlotWindow {
       ) {
         return this.#ended(at)
       }
-      place = this.#index.after(place)
+      place = this.index.after(place)
     }
   }
 
@@ -105,16 +103,6 @@ export class EndedTransactions extends SlotWindow {
     this.#rows.touch(this.ends)
   }
 
-  /** Violated invariants, as sentences. Scans all slots. */
-  faults(): string[] {
-    const { ring } = this
-    if (this.#index.size !== ring.head - ring.tail) return ['the index knows each end of a transaction once']
-    for (let sequence = ring.tail; sequence < ring.head; sequence++) {
-      if (!this.#index.has(ring.slotOf(sequence))) return ['the index knows every end of a transaction']
-    }
-    return []
-  }
-
   #ended(at: number): EndedTransaction | undefined {
     const { words } = this.ring
     const resolution = RESOLUTIONS[words[at + 3] as number]
@@ -123,20 +111,7 @@ export class EndedTransactions extends SlotWindow {
     return { resolution, queueId: words[at + 4] as number, offset: offset as QueueOffset }
   }
 
-  protected override clearIndex(slots: number): void {
-    this.#index = new SlotIndex(slots, (slot) => this.#hash(slot))
-  }
-
-  protected override addToIndex(slot: number): void {
-    this.#index.insert(slot)
-  }
-
-  protected override removeFromIndex(slot: number): void {
-    this.#index.remove(slot)
-  }
-
-  #hash(slot: number): number {
-    const at = slot * SLOT_WORDS
-    return mixWords(this.ring.words[at] as number, this.ring.words[at + 1] as number, 0, 0)
+  protected override hashOf(words: Uint32Array, at: number): number {
+    return mixWords(words[at] as number, words[at + 1] as number, 0, 0)
   }
 }
