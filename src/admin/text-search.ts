@@ -1,4 +1,5 @@
 /** Finds a text in the bodies, tags, keys and properties of messages, within the limits of one response. */
+import { bufferOf } from '../base/bytes.ts'
 import { SEARCH_BYTES_MAX, SEARCH_MS_MAX } from '../base/limits.ts'
 import { DecompressionBudget, gunzipBody } from '../broker/message/compression.ts'
 import { plainMessage } from '../broker/message/plain-message.ts'
@@ -37,6 +38,6 @@ export class TextSearch implements MessageSearch {
     const texts = [message.tag, ...(message.keys ?? []), ...Object.entries(message.properties ?? {}).flat()]
     if (texts.some((text) => text?.includes(this.#text) === true)) return true
     const plain = (message.bodyEncoding === GZIP ? gunzipBody(body, this.#decompression) : undefined) ?? body
-    return Buffer.from(plain.buffer, plain.byteOffset, plain.byteLength).includes(this.#utf8)
+    return bufferOf(plain).includes(this.#utf8)
   }
 }

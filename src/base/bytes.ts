@@ -81,6 +81,18 @@ export function putUint64(bytes: Uint8Array, at: number, value: number): void {
   putUint32(bytes, at + 4, value >>> 0)
 }
 
+/** Whether the bytes from `start` to `end` equal `wanted`. */
+export function rangeEquals(bytes: Uint8Array, start: number, end: number, wanted: Uint8Array): boolean {
+  if (end - start !== wanted.length) return false
+  for (let i = 0; i < wanted.length; i += 1) if (bytes[start + i] !== wanted[i]) return false
+  return true
+}
+
+/** A `Buffer` over the same memory. */
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}
+
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

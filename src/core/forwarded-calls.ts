@@ -4,6 +4,7 @@
  */
 import type { AccessControl } from '../auth/access-control.ts'
 import { AccessRefusal } from '../auth/refusal.ts'
+import { bufferOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import type { WireCaller } from '../routing/calls/envelope.ts'
@@ -96,8 +97,4 @@ function stillStarting(): BrokerError {
 
 function noMetadata(): undefined {
   return undefined
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

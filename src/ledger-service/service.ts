@@ -3,6 +3,7 @@
  * locally, after the member has applied the leader's read index.
  */
 import type { LogIndex } from '../base/brand.ts'
+import { bufferOf } from '../base/bytes.ts'
 import { BrokerError } from '../base/errors.ts'
 import {
   LEDGER_BYTES_DEFAULT,
@@ -246,7 +247,7 @@ export class LedgerService {
     const done = new AbortController()
     let entries: ReadResponse['entries'] = []
     const send = (bytes: Uint8Array): Promise<boolean> => {
-      entries = reads.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).entries
+      entries = reads.decode(bufferOf(bytes)).entries
       return Promise.resolve(false)
     }
     this.#reads.enter(0)

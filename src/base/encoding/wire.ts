@@ -142,3 +142,15 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
   }
   return true
 }
+
+/** A Timestamp as milliseconds since 1970. */
+export function timestampMs(bytes: Uint8Array, start: number, end: number): number {
+  const reader = new WireReader(bytes, start, end)
+  let ms = 0
+  while (reader.next()) {
+    if (reader.wireType !== WIRE_VARINT) continue
+    if (reader.field === 1) ms += reader.signed() * 1000
+    else if (reader.field === 2) ms += Math.floor(reader.low / 1_000_000)
+  }
+  return ms
+}

@@ -4,7 +4,7 @@
  * up only under the lost connections of its client. A sole connection, as that of Qpid JMS, opens only after its predecessor
  * has ended.
  */
-import { viewOf } from '../../base/bytes.ts'
+import { bufferOf, viewOf } from '../../base/bytes.ts'
 import type { Deduplicator, MixedSend } from '../dedupe/deduplicator.ts'
 import type { Connection } from '../machine/amqp/amqp-rows.ts'
 import type { Send, StoredTransfer } from '../machine/amqp/operations.ts'
@@ -102,5 +102,5 @@ function senderOf({ amqp }: MachineView, connection: Connection): Sender {
  */
 function isOfJmsClient({ fields }: Connection, stored: Uint8Array): boolean {
   const head = fields.isSole ? amqpPartOf(stored)?.head : undefined
-  return head !== undefined && Buffer.from(head.buffer, head.byteOffset, head.length).includes(JMS_ANNOTATION)
+  return head !== undefined && bufferOf(head).includes(JMS_ANNOTATION)
 }

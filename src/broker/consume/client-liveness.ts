@@ -67,6 +67,6 @@ function namesOf(clientId: string): Names {
   return names
 }
 
-function keyText(hash: Uint8Array): string {
+export function keyText(hash: Uint8Array): string {
   return Buffer.from(hash.buffer, hash.byteOffset, hash.byteLength).toString('latin1')
 }

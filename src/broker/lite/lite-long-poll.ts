@@ -3,6 +3,7 @@
  * lite topics, so the lookup starts from the lite topics that have messages.
  */
 import type { Millis } from '../../base/brand.ts'
+import { keyText } from '../consume/client-liveness.ts'
 import type { ClientHash, QueueNumber } from '../machine/commands.ts'
 import { laneKeyOf } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -27,7 +28,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
 
   add(waiting: T): void {
     this.#unchecked.add(waiting)
-    const key = keyOf(waiting.receiver.client)
+    const key = keyText(waiting.receiver.client)
     const others = this.#byClient.get(key)
     if (others === undefined) this.#byClient.set(key, new Set([waiting]))
     else others.add(waiting)
@@ -35,7 +36,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
 
   remove(waiting: T): void {
     this.#unchecked.delete(waiting)
-    const key = keyOf(waiting.receiver.client)
+    const key = keyText(waiting.receiver.client)
     const all = this.#byClient.get(key)
     all?.delete(waiting)
     if (all?.size === 0) this.#byClient.delete(key)
@@ -48,7 +49,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
 
   /** The client's lite subscription changed. */
   subscribed(client: ClientHash): void {
-    for (const waiting of this.#byClient.get(keyOf(client)) ?? []) this.#unchecked.add(waiting)
+    for (const waiting of this.#byClient.get(keyText(client)) ?? []) this.#unchecked.add(waiting)
   }
 
   /** Messages were redriven to the group, or redriven messages became available. */
@@ -75,7 +76,7 @@ export class LiteLongPolls<T extends { readonly receiver: { readonly client: Cli
       if (lite === undefined || busy.has(queue) || !isOpen(waitList, queue)) continue
       for (const { groupId, client } of lite.readers) {
         if (groupId !== group.id) continue
-        for (const waiting of this.#byClient.get(keyOf(client)) ?? []) found.add(waiting)
+        for (const waiting of this.#byClient.get(keyText(client)) ?? []) found.add(waiting)
       }
     }
     return found
@@ -101,8 +102,4 @@ function returnedTo({ view, group, topic }: LiteWaitList): 'nothing' | 'parked' 
 /** Whether no receiver holds a message of the lite topic. */
 function isOpen({ view, group, topic, now }: LiteWaitList, queue: QueueNumber): boolean {
   return view.lane(group.id, topic.id, laneKeyOf(0, queue))?.isReady(now) ?? true
-}
-
-function keyOf(client: ClientHash): string {
-  return Buffer.from(client.buffer, client.byteOffset, client.byteLength).toString('latin1')
 }

@@ -1,5 +1,5 @@
 /** The property names that RocketMQ reserves. A gRPC client can neither set nor see them as user properties. Pure. */
-import { utf8 } from '../../base/bytes.ts'
+import { rangeEquals, utf8 } from '../../base/bytes.ts'
 
 /** Keys that the broker uses itself (RocketMQ `MessageConst.STRING_HASH_SET`). */
 const RESERVED_KEYS: readonly string[] = (
@@ -22,13 +22,6 @@ export function isReservedKey(bytes: Uint8Array, start: number, end: number): bo
   if ((bytes[start] as number) > 0x60) return false
   const candidates = BY_LENGTH[end - start]
   if (candidates === undefined) return false
-  for (const key of candidates) if (isKey(bytes, start, end, key)) return true
+  for (const key of candidates) if (rangeEquals(bytes, start, end, key)) return true
   return false
-}
-
-/** Whether `bytes[start, end)` equals `key`. */
-export function isKey(bytes: Uint8Array, start: number, end: number, key: Uint8Array): boolean {
-  if (end - start !== key.byteLength) return false
-  for (let i = 0; i < key.byteLength; i += 1) if (bytes[start + i] !== key[i]) return false
-  return true
 }

@@ -17,7 +17,7 @@
  * the whole body, except in Raft frames. There it covers only the message head, because the log records that follow
  * have their own CRCs, which the log store verifies.
  */
-import { Writer } from '../../base/bytes.ts'
+import { putUint32, Writer } from '../../base/bytes.ts'
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
@@ -72,11 +72,11 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
   into[at + 1] = MAGIC & 0xff
   into[at + 2] = FRAME_VERSION
   into[at + 3] = header.kind
-  writeUint32(into, at + 4, header.link)
-  writeUint32(into, at + 8, header.bodyBytes)
-  writeUint32(into, at + 12, header.coveredBytes)
-  writeUint32(into, at + 16, header.bodyCrc)
-  writeUint32(into, at + 20, crc32(into.subarray(at, at + 20)))
+  putUint32(into, at + 4, header.link)
+  putUint32(into, at + 8, header.bodyBytes)
+  putUint32(into, at + 12, header.coveredBytes)
+  putUint32(into, at + 16, header.bodyCrc)
+  putUint32(into, at + 20, crc32(into.subarray(at, at + 20)))
 }
 
 /** Receives each complete frame, in order. May throw `FrameError` to end the connection. */
@@ -199,13 +199,6 @@ export class FrameParser {
     if (crc32(covered) !== this.#bodyCrc) throw new FrameError('the body of a frame is damaged')
     this.#sink.frame(this.#kind, body, this.#frameLink)
   }
-}
-
-function writeUint32(into: Uint8Array, at: number, value: number): void {
-  into[at] = value >>> 24
-  into[at + 1] = value >>> 16
-  into[at + 2] = value >>> 8
-  into[at + 3] = value
 }
 
 function readUint16(bytes: Uint8Array, at: number): number {

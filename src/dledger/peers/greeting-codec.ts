@@ -3,7 +3,7 @@
  * data directory: protocol version, cluster, group and member ids. The body of a greeting and of its reply is the
  * process id (u16 length, text), then the protobuf message of proto/dledger/v1/peer.proto.
  */
-import { Reader, Writer } from '../../base/bytes.ts'
+import { bufferOf, Reader, Writer } from '../../base/bytes.ts'
 import { nodeId, type NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
 import { codecOf, type MessageCodec } from '../../rpc/protos.ts'
@@ -132,7 +132,7 @@ function decoded(
     const reader = new Reader(body)
     const processId = reader.text16()
     const rest = reader.take(reader.left)
-    const fields = codec.decode(Buffer.from(rest.buffer, rest.byteOffset, rest.byteLength))
+    const fields = codec.decode(bufferOf(rest))
     return { processId, fields: { ...fields } }
   } catch (error) {
     throw new FrameError(`malformed handshake: ${messageOf(error)}`)

@@ -1,6 +1,7 @@
 /** JSON bodies of the console's API: bounded reading, validation, and bytes as base64. */
 import type { IncomingMessage } from 'node:http'
 import type { z } from 'zod'
+import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { REQUEST_DEPTH_MAX, REQUEST_FIELDS_MAX } from '../../base/limits.ts'
 import type { CallDefinition, MessageShape } from '../../rpc/protos.ts'
@@ -125,7 +126,7 @@ function withBase64(value: unknown): unknown {
 }
 
 function base64Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64')
+  return bufferOf(bytes).toString('base64')
 }
 
 function firstDifference(

@@ -1,4 +1,5 @@
 /** Calls the client port's guarded methods in process. Access control sees an ordinary call of the signed-in user. */
+import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type CallDefinition, callsOf } from '../../rpc/protos.ts'
 import { type CallContext, type FlowMethod, GrpcFailure, type Method } from '../../rpc/service.ts'
@@ -54,7 +55,7 @@ export class LocalRpc implements Rpc {
     try {
       if (method.type !== 'flow') throw notImplemented(name)
       for await (const item of itemsOf(method.handle, call.context, bytes, call.signal)) {
-        yield definition.response.decode(asBuffer(item)) as ResponseOf<Name>
+        yield definition.response.decode(bufferOf(item)) as ResponseOf<Name>
       }
     } catch (error) {
       throw translated(error)
@@ -73,7 +74,7 @@ export class LocalRpc implements Rpc {
     const bytes = encode(definition)
     const call = this.#begin(signal)
     try {
-      return definition.response.decode(asBuffer(await method.handle(call.context, bytes)))
+      return definition.response.decode(bufferOf(await method.handle(call.context, bytes)))
     } catch (error) {
       throw translated(error)
     } finally {
@@ -152,10 +153,6 @@ async function* itemsOf(
     else await new Promise<void>((resolve) => (wake = resolve))
   }
   await running
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 function translated(error: unknown): unknown {

@@ -3,6 +3,7 @@
  * does, which authorizes the caller again. `Transfer` and `ChangeMembers` always concern the member's own group.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LEDGER_READS_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
@@ -230,8 +231,4 @@ export class ClusterLedgers {
   #dueMono({ deadlineMono }: CallContext): number {
     return dueMonoOf(deadlineMono, this.#options.clock.mono())
   }
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -4,6 +4,7 @@ import { MethodGate } from '../../auth/method-gate.ts'
 import { onGroup, onTopic } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import type { AccessRule } from '../../auth/rule.ts'
+import { bufferOf } from '../../base/bytes.ts'
 import type { ForwardedCalls } from '../../core/forwarded-calls.ts'
 import type { LeaderMethod } from '../../routing/call-head.ts'
 import type { RunHere } from '../../routing/router.ts'
@@ -72,10 +73,7 @@ export function serveForwarded(
     }
     const violation = leaderCallViolation(head.method, request)
     if (violation !== undefined) return Promise.reject(violation)
-    const refusal = gate.check(
-      principal,
-      gate.needs(principal, Buffer.from(request.buffer, request.byteOffset, request.byteLength)),
-    )
+    const refusal = gate.check(principal, gate.needs(principal, bufferOf(request)))
     if (refusal !== undefined && gate.refuses(context, refusal)) return refuse(refusal)
     const { clientId, language, clientVersion, userAgent } = head
     const client = { clientId, language, clientVersion, userAgent, principal }

@@ -3,6 +3,7 @@
  * only their own. Without it, requests pass unchanged and names that two namespaces share are reported.
  */
 import { broken, unreachable } from '../../base/assert.ts'
+import { bufferOf } from '../../base/bytes.ts'
 import { type BidiStream, type CallContext, GrpcCode, GrpcFailure, type Method } from '../../rpc/service.ts'
 import { Refusal } from '../refusal.ts'
 import { statusOf } from '../status.ts'
@@ -127,8 +128,4 @@ function isolatedStream(stream: BidiStream, layout: MethodLayout, header: string
       }
     },
   }
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -4,7 +4,7 @@
  *
  * Pure.
  */
-import { utf8Text } from '../../base/bytes.ts'
+import { rangeEquals, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { hash64 } from '../../base/encoding/hash64.ts'
@@ -168,15 +168,9 @@ function resourceOf(scan: MessageScan, clientId: string): Resource {
 
 function sameResource(bytes: Uint8Array, scan: MessageScan, resource: Resource): boolean {
   return (
-    sameBytes(bytes, scan.topic.start, scan.topic.end, resource.topicBytes) &&
-    sameBytes(bytes, scan.namespace.start, scan.namespace.end, resource.namespaceBytes)
+    rangeEquals(bytes, scan.topic.start, scan.topic.end, resource.topicBytes) &&
+    rangeEquals(bytes, scan.namespace.start, scan.namespace.end, resource.namespaceBytes)
   )
-}
-
-function sameBytes(bytes: Uint8Array, start: number, end: number, other: Uint8Array): boolean {
-  if (end - start !== other.length) return false
-  for (let i = 0; i < other.length; i += 1) if (bytes[start + i] !== other[i]) return false
-  return true
 }
 
 /** The time parameters shared by the messages of a request. */

@@ -5,7 +5,7 @@
  *
  * Pure.
  */
-import { utf8 } from '../../base/bytes.ts'
+import { rangeEquals, utf8 } from '../../base/bytes.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
 import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../broker/machine/mqtt/addressed-name.ts'
 import { isUtf8, WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../base/encoding/wire.ts'
@@ -152,10 +152,10 @@ export class MessageScan {
       this.#text(inner)
       this.propertyBytes += inner.valueEnd - inner.valueStart
       if (inner.field === 1) {
-        isTimeToLive = isEqual(this.bytes, inner.valueStart, inner.valueEnd, TIME_TO_LIVE)
+        isTimeToLive = rangeEquals(this.bytes, inner.valueStart, inner.valueEnd, TIME_TO_LIVE)
         this.isAddressed ||=
-          isEqual(this.bytes, inner.valueStart, inner.valueEnd, MQTT_NAME) ||
-          isEqual(this.bytes, inner.valueStart, inner.valueEnd, MQTT_DISPATCH)
+          rangeEquals(this.bytes, inner.valueStart, inner.valueEnd, MQTT_NAME) ||
+          rangeEquals(this.bytes, inner.valueStart, inner.valueEnd, MQTT_DISPATCH)
       } else {
         valueStart = inner.valueStart
         valueEnd = inner.valueEnd
@@ -224,12 +224,6 @@ export class MessageScan {
     if (at.wireType !== WIRE_BYTES) throw new WireError('a field has the wrong wire type')
     if (!isUtf8(this.bytes, at.valueStart, at.valueEnd)) throw new WireError('a string is not UTF-8')
   }
-}
-
-function isEqual(bytes: Uint8Array, start: number, end: number, wanted: Uint8Array): boolean {
-  if (end - start !== wanted.length) return false
-  for (let i = 0; i < wanted.length; i += 1) if (bytes[start + i] !== wanted[i]) return false
-  return true
 }
 
 function set(range: Range, start: number, end: number): void {

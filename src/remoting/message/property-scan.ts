@@ -1,8 +1,7 @@
 /** Finds the properties of a classic message in their wire form, without making strings of them. Pure. */
-import { utf8, utf8Text } from '../../base/bytes.ts'
+import { rangeEquals, utf8, utf8Text } from '../../base/bytes.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
 import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../broker/machine/mqtt/addressed-name.ts'
-import { isKey } from '../../broker/message/reserved-keys.ts'
 import { NAME_END, VALUE_END } from './format.ts'
 
 /** The properties that the broker interprets. */
@@ -88,6 +87,7 @@ export class PropertyScan {
 function knownName(bytes: Uint8Array, start: number, end: number): KnownProperty | undefined {
   const candidates = BY_LENGTH[end - start]
   if (candidates === undefined) return undefined
-  for (const candidate of candidates) if (isKey(bytes, start, end, candidate.bytes)) return candidate.name
+  for (const candidate of candidates)
+    if (rangeEquals(bytes, start, end, candidate.bytes)) return candidate.name
   return undefined
 }

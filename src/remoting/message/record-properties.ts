@@ -1,6 +1,6 @@
 /** Writes the properties of a record from a stored message, and collects the other facts that the record needs. */
-import { putAscii, utf8 } from '../../base/bytes.ts'
-import { WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
+import { putAscii, rangeEquals, utf8 } from '../../base/bytes.ts'
+import { timestampMs, WireReader } from '../../base/encoding/wire.ts'
 import { originTokenOf } from '../../broker/classic/retry-message.ts'
 import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../broker/machine/index.ts'
@@ -13,7 +13,6 @@ import {
 } from '../../broker/message/classic-part.ts'
 import { ENCODED_BODY_PROPERTY } from '../../broker/message/compression.ts'
 import { MESSAGE, SYSTEM } from '../../broker/message/message-fields.ts'
-import { isKey } from '../../broker/message/reserved-keys.ts'
 import { topicOf } from '../../broker/queue/stored-field.ts'
 import { offsetMessageId } from './address.ts'
 import { NAME_END, RECORD_PROPERTIES_BYTES_MAX, REGION, VALUE_END } from './format.ts'
@@ -167,7 +166,7 @@ export class RecordProperties {
         }
       }
       if (selection !== 'user' && this.#selectionOf(stored, nameStart, nameEnd) !== selection) continue
-      if (selection === 'reserved' && isKey(stored, nameStart, nameEnd, DELAY)) {
+      if (selection === 'reserved' && rangeEquals(stored, nameStart, nameEnd, DELAY)) {
         this.#hasLevel = (stored[valueStart] as number) >= DIGIT_1
       }
       if (!this.#fits(nameEnd - nameStart + valueEnd - valueStart)) continue
@@ -179,12 +178,13 @@ export class RecordProperties {
   /** Where a property with a reserved name belongs; `undefined` if it is left out. */
   #selectionOf(stored: Uint8Array, start: number, end: number): Selection | undefined {
     // A consumer that sends a committed message on would otherwise open a transaction.
-    if (!this.#isHalf && isKey(stored, start, end, TRAN_MSG)) return undefined
-    if (this.#isPopped && isKey(stored, start, end, POP_CK)) return undefined
+    if (!this.#isHalf && rangeEquals(stored, start, end, TRAN_MSG)) return undefined
+    if (this.#isPopped && rangeEquals(stored, start, end, POP_CK)) return undefined
     if (!this.#isRedelivery) return 'reserved'
-    if (isKey(stored, start, end, RETRY_TOPIC)) this.#hasRetryTopic = true
-    else if (isKey(stored, start, end, ORIGIN_MESSAGE_ID)) this.#hasOrigin = true
-    else return OF_FIRST_DELIVERY.some((name) => isKey(stored, start, end, name)) ? undefined : 'reserved'
+    if (rangeEquals(stored, start, end, RETRY_TOPIC)) this.#hasRetryTopic = true
+    else if (rangeEquals(stored, start, end, ORIGIN_MESSAGE_ID)) this.#hasOrigin = true
+    else
+      return OF_FIRST_DELIVERY.some((name) => rangeEquals(stored, start, end, name)) ? undefined : 'reserved'
     return 'origin'
   }
 
@@ -282,12 +282,5 @@ export class RecordProperties {
 
 /** A Timestamp in milliseconds. One before 1970 becomes 0. */
 function millisOf(bytes: Uint8Array, start: number, end: number): number {
-  const reader = new WireReader(bytes, start, end)
-  let ms = 0
-  while (reader.next()) {
-    if (reader.wireType !== WIRE_VARINT) continue
-    if (reader.field === 1) ms += reader.signed() * 1000
-    else if (reader.field === 2) ms += Math.floor(reader.low / 1_000_000)
-  }
-  return Math.max(0, ms)
+  return Math.max(0, timestampMs(bytes, start, end))
 }

@@ -3,7 +3,7 @@
  * RocketMQ names (MessageConst). The body is skipped.
  */
 import { utf8, utf8Text } from '../../../base/bytes.ts'
-import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/encoding/wire.ts'
+import { timestampMs, WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { readStoredHeader } from '../../machine/queue/stored-message.ts'
 import { RESERVED_PROPERTY_FIELD } from '../../message/classic-part.ts'
 
@@ -98,7 +98,7 @@ export class MessageProperties {
       const before = this.#texts[slot] ?? null
       const { field, valueStart, valueEnd } = reader
       const text = TIME_FIELDS.has(field)
-        ? millisOf(bytes, valueStart, valueEnd)
+        ? String(timestampMs(bytes, valueStart, valueEnd))
         : textOf(bytes, valueStart, valueEnd)
       // Several keys form one property, separated by spaces.
       this.#texts[slot] = field === KEYS && before !== null && text !== null ? `${before} ${text}` : text
@@ -108,18 +108,6 @@ export class MessageProperties {
 
 function textOf(bytes: Uint8Array, start: number, end: number): string | null {
   return start === end ? null : utf8Text(bytes.subarray(start, end))
-}
-
-/** A Timestamp as milliseconds since 1970. */
-function millisOf(bytes: Uint8Array, start: number, end: number): string {
-  const reader = new WireReader(bytes, start, end)
-  let ms = 0
-  while (reader.next()) {
-    if (reader.wireType !== WIRE_VARINT) continue
-    if (reader.field === 1) ms += reader.signed() * 1000
-    else if (reader.field === 2) ms += Math.floor(reader.low / 1_000_000)
-  }
-  return String(ms)
 }
 
 function hasBytes(bytes: Uint8Array, start: number, wanted: Uint8Array): boolean {

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis } from '../../../base/brand.ts'
-import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
+import { BytesError, Reader, uint32At, Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import { TopicTally } from '../catalog/topic-tally.ts'
 import type { Pointer, Timer, TimerName, TopicId } from '../commands.ts'
@@ -189,17 +189,17 @@ export class Timers {
     const isKey = key.byteLength === KEY_BYTES && key[0] === MACHINE_ROWS_START[0] && key[1] === TABLE_TIMER
     if (!isKey || !isTimerValue(value)) return false
     // Due time, id and position are below 2^53.
-    const highest = Math.max(uint32(key, 2), uint32(key, 10), uint32(value, 5))
-    const id = uint32(key, 10) * TWO_32 + uint32(key, 14)
+    const highest = Math.max(uint32At(key, 2), uint32At(key, 10), uint32At(value, 5))
+    const id = uint32At(key, 10) * TWO_32 + uint32At(key, 14)
     if (highest > UINT64_HIGH_MAX || this.has(id)) return false
     // This equals `crcOf` of the timer, because a timer has exactly one encoding.
     const crc = crc32(value, crc32(key))
     this.#sums.set(id, crc)
     this.#rows.digest.move(laneA(crc), laneB(crc, KEY_BYTES + value.byteLength))
-    this.bytes += uint32(value, 13)
-    this.dueCounts.add(uint32(key, 2) * TWO_32 + uint32(key, 6), 1)
-    this.topicCounts.add(uint32(value, 1), 1)
-    this.topicBytes.add(uint32(value, 1), uint32(value, 13))
+    this.bytes += uint32At(value, 13)
+    this.dueCounts.add(uint32At(key, 2) * TWO_32 + uint32At(key, 6), 1)
+    this.topicCounts.add(uint32At(value, 1), 1)
+    this.topicBytes.add(uint32At(value, 1), uint32At(value, 13))
     return true
   }
 
@@ -233,12 +233,6 @@ function isTimerValue(value: Uint8Array): boolean {
   if (value[0] === TIMER_WIDE_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 2
   if (value[0] === CHOSEN_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 1
   return value[0] === ROW_VERSION && value.byteLength === VALUE_BYTES
-}
-
-/** Avoids a `DataView` per row, which would cost more than the rest of the loading. */
-function uint32(bytes: Uint8Array, at: number): number {
-  const low = ((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)
-  return (bytes[at] as number) * 0x100_0000 + low
 }
 
 /** Decodes a timer row; `undefined` for other bytes. */
