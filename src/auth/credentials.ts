@@ -88,10 +88,10 @@ export function sameBytesAs(given: Uint8Array): (secret: string) => boolean {
   return (secret) => timingSafeEqual(sha256(secret), digest)
 }
 
-function sha256(data: string | Uint8Array): Buffer {
+export function sha256(data: string | Uint8Array): Buffer {
   return createHash('sha256').update(data).digest()
 }
 
-function unauthenticated(message: string): AccessRefusal {
+export function unauthenticated(message: string): AccessRefusal {
   return new AccessRefusal('unauthenticated', message)
 }

@@ -2,11 +2,11 @@
  * The server's side of SASL SCRAM-SHA-256 (RFC 5802 and RFC 7677), without channel binding. The keys are derived from the
  * stored secret as UTF-8, without SASLprep.
  */
-import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto'
+import { createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { User } from '../base/access/access.ts'
 import { Mutex } from '../base/tasks/mutex.ts'
-import type { Credentials } from './credentials.ts'
+import { type Credentials, sha256 } from './credentials.ts'
 import { AccessRefusal } from './refusal.ts'
 
 const ITERATIONS = 4_096
@@ -133,10 +133,6 @@ function secureRandom(): ScramRandom {
 
 function hmac(key: Uint8Array, data: string | Uint8Array): Buffer {
   return createHmac('sha256', key).update(data).digest()
-}
-
-function sha256(data: Uint8Array): Buffer {
-  return createHash('sha256').update(data).digest()
 }
 
 /** One character for each byte, so that `bytesOf` restores exactly what the client signed. */

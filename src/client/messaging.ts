@@ -8,12 +8,13 @@ import { crc32 } from '../base/crc32.ts'
 import { BrokerError } from '../base/errors.ts'
 import { durationOf } from '../rpc/durations.ts'
 import type { Message, Resource } from '../rpc/generated/apache-definition.ts'
-import { Code, MessageType } from '../rpc/generated/apache-enums.ts'
+import { Code } from '../rpc/generated/apache-enums.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { RequestOptions } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { FailoverClient, type OpenClient } from './failover-client.ts'
 import { MessageIds } from './message-id.ts'
+import { typeOf } from './send.ts'
 import { errorOfStatus, faultOfItems } from './status-error.ts'
 
 const CALL_MS = 10_000
@@ -181,7 +182,7 @@ export class MessagingClient {
         messageId: message.messageId ?? this.#ids.next(),
         bodyDigest: { type: CRC32_DIGEST, checksum },
         bodyEncoding: IDENTITY,
-        ...typeOf(message),
+        ...typeOf(message, message.dueMs),
         bornTimestamp: durationOf(Date.now()),
         bornHost: hostname(),
       },
@@ -199,16 +200,6 @@ export class MessagingClient {
     }
     return { timeoutMs, metadata, ...(signal === undefined ? {} : { signal }) }
   }
-}
-
-/** The type of a message, and what makes it one. */
-function typeOf({ dueMs, messageGroup, priority }: OutgoingMessage): Draft<Message>['systemProperties'] {
-  if (dueMs !== undefined) {
-    return { messageType: MessageType.DELAY, deliveryTimestamp: durationOf(dueMs) }
-  }
-  if (messageGroup !== undefined) return { messageType: MessageType.FIFO, messageGroup }
-  if (priority !== undefined) return { messageType: MessageType.PRIORITY, priority }
-  return { messageType: MessageType.NORMAL }
 }
 
 /** What a client sees of a message. */

@@ -137,13 +137,16 @@ function wireMessage(topic: Resource, message: PreparedMessage, bornHost: string
       bodyEncoding: Encoding.IDENTITY,
       bornTimestamp: durationOf(message.bornMs),
       bornHost,
-      ...typeOf(message),
+      ...typeOf(message, message.deliverAtMs),
     },
     body,
   }
 }
 
-function typeOf({ deliverAtMs, messageGroup, priority }: PreparedMessage): Draft<SystemProperties> {
+export function typeOf(
+  { messageGroup, priority }: Pick<PreparedMessage, 'messageGroup' | 'priority'>,
+  deliverAtMs: number | undefined,
+): Draft<SystemProperties> {
   if (deliverAtMs !== undefined)
     return { messageType: MessageType.DELAY, deliveryTimestamp: durationOf(deliverAtMs) }
   if (messageGroup !== undefined) return { messageType: MessageType.FIFO, messageGroup }

@@ -24,6 +24,7 @@ import {
   changeGroups,
   completed,
   coverageOf,
+  createHoldersFirst,
   gather,
   joinResults,
   readGroups,
@@ -49,19 +50,7 @@ export async function createGroup(cluster: GroupClients, request: CreateGroupReq
     (group) => cluster.asMember(group).admin('DescribeGroup', { name }),
     ABSENT,
   )
-  const holders = found.parts.map(({ group }) => group)
-  const repeated = await gather(holders, create)
-  const refusal = repeated.failed.find(({ error }) => error.code === 'GROUP_EXISTS')
-  if (refusal !== undefined) throw refusal.error
-  completed(
-    joinResults(
-      repeated,
-      await gather(
-        targets.filter((group) => !holders.includes(group)),
-        create,
-      ),
-    ),
-  )
+  await createHoldersFirst(targets, found, 'GROUP_EXISTS', create)
   return {}
 }
 

@@ -180,3 +180,18 @@ function commonRefusal(failed: readonly Failure[]): BrokerError | undefined {
   const isCommon = refusals.every(({ error }) => error.code === first?.code)
   return isCommon && failed.every(({ error }) => error.outcome === 'none') ? first : undefined
 }
+
+/** Runs `create` on the groups in `found` first. If one of them refuses with `conflict`, the other targets stay unchanged. */
+export async function createHoldersFirst<Value>(
+  targets: readonly string[],
+  found: Results<unknown>,
+  conflict: ErrorCode,
+  create: (group: string) => Promise<Value>,
+): Promise<Answers<Value>> {
+  const holders = found.parts.map(({ group }) => group)
+  const repeated = await gather(holders, create)
+  const refusal = repeated.failed.find(({ error }) => error.code === conflict)
+  if (refusal !== undefined) throw refusal.error
+  const others = targets.filter((group) => !holders.includes(group))
+  return completed(joinResults(repeated, await gather(others, create)))
+}

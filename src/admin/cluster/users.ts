@@ -21,8 +21,8 @@ import {
   changeGroups,
   completed,
   coverageOf,
+  createHoldersFirst,
   gather,
-  joinResults,
   namesOf,
   type Part,
   readGroups,
@@ -40,12 +40,7 @@ export async function createUser(cluster: GroupClients, request: CreateUserReque
     cluster.on(group).access('CreateUser', { ...request, brokerGroups: [] })
   // The groups that have the user go first, so that one name never gets a second secret.
   const found = await gather(targets, (group) => cluster.on(group).access('GetUser', { name }), ABSENT)
-  const holders = found.parts.map(({ group }) => group)
-  const repeated = await gather(holders, create)
-  const refusal = repeated.failed.find(({ error }) => error.code === 'USER_EXISTS')
-  if (refusal !== undefined) throw refusal.error
-  const others = targets.filter((group) => !holders.includes(group))
-  const { parts } = completed(joinResults(repeated, await gather(others, create)))
+  const { parts } = await createHoldersFirst(targets, found, 'USER_EXISTS', create)
   return mergeServing(cluster.ownGroup, parts)
 }
 

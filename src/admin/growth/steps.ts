@@ -12,6 +12,7 @@ import type {
   GroupInventory,
   TopicInventory,
 } from '../../rpc/generated/cluster-types.ts'
+import { leaderCall } from '../admin-call.ts'
 
 /** The consumer groups that read one topic. */
 export interface TopicReaders {
@@ -153,17 +154,7 @@ function step<Request, Reply>(
   request: Codec<Request>,
   reply: Codec<Reply>,
 ): Call<Request, Reply> {
-  return {
-    name,
-    address: { envelope: 'step', id: name },
-    request,
-    reply,
-    target: 'leader',
-    permission: 'administrative',
-    repeatable: true,
-    timeoutMs: 15_000,
-    searchMs: 10_000,
-  }
+  return { ...leaderCall(name, request, reply), address: { envelope: 'step', id: name }, timeoutMs: 15_000 }
 }
 
 function isStep(name: string): name is Step {

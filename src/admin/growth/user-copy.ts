@@ -1,13 +1,15 @@
 /** Compares a user between groups, and turns one group's copy into another's. */
 import { createHmac, randomBytes } from 'node:crypto'
-import type { Decision, PolicyEntry, PreviousSecret, User } from '../../base/access/access.ts'
-import { selectorText } from '../../base/access/access-text.ts'
+import type { Decision, PreviousSecret, User } from '../../base/access/access.ts'
 import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
+import { entryKey } from '../../broker/machine/access/apply-access.ts'
 import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
 
 /** Equal for users with the same type, state, valid secrets and policy. */
 export function userDigest(user: User, salt: string, nowMs: number): string {
-  const entries = user.entries.map((entry) => [keyOf(entry), entry.actions, entry.sourceIps].join(' ')).sort()
+  const entries = user.entries
+    .map((entry) => [entryKey(entry), entry.actions, entry.sourceIps].join(' '))
+    .sort()
   const facts = [user.name, user.type, user.isEnabled, user.secret, previousOf(user, nowMs)?.secret, entries]
   return createHmac('sha256', salt).update(JSON.stringify(facts)).digest('base64url')
 }
@@ -29,10 +31,10 @@ export function commandsToCopy(wanted: User, current: User | undefined, nowMs: n
     isEnabled,
     secretChange,
   })
-  const kept = new Set(entries.map(keyOf))
+  const kept = new Set(entries.map(entryKey))
   const deleteStale = (decision: Decision): AccessCommand[] => {
     const resources = (current?.entries ?? [])
-      .filter((entry) => entry.decision === decision && !kept.has(keyOf(entry)))
+      .filter((entry) => entry.decision === decision && !kept.has(entryKey(entry)))
       .map(({ resource }) => resource)
     return resources.length === 0 ? [] : [{ type: 'deletePolicy', ...head(), resources, decision }]
   }
@@ -67,8 +69,4 @@ function secretChanges(user: User, nowMs: number): SecretChange[] {
 
 function previousOf({ previousSecret }: User, nowMs: number): PreviousSecret | undefined {
   return (previousSecret?.expiresAtMs ?? Infinity) > nowMs ? previousSecret : undefined
-}
-
-function keyOf({ decision, resource }: PolicyEntry): string {
-  return `${decision} ${selectorText(resource)}`
 }

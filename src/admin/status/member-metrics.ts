@@ -1,7 +1,8 @@
 /** A member's own metrics, with the prefix `rocketmq_dledger_`. */
 import { logIndex } from '../../base/brand.ts'
+import type { Counter } from '../../base/health/metrics.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
-import type { Family } from '../../observe/prometheus.ts'
+import type { Family, Sample } from '../../observe/prometheus.ts'
 import { backupWarnings, lastBackupMs } from '../backup/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
@@ -48,30 +49,26 @@ function peerGauges({ broker, config }: MemberFacts): readonly Family[] {
   const samples = (value: (peer: (typeof peers)[number]) => number) =>
     peers.map((peer) => ({ labels: { peer: String(peer.peer) }, value: value(peer) }))
   return [
-    {
-      type: 'gauge',
-      name: `${PREFIX}peer_match_index`,
-      help: 'The last entry that a peer is known to hold. On a leader only.',
-      samples: samples((peer) => peer.matchIndex),
-    },
-    {
-      type: 'gauge',
-      name: `${PREFIX}peer_lag_entries`,
-      help: 'How many entries a peer is behind the log of this leader.',
-      samples: samples((peer) => lastIndex - peer.matchIndex),
-    },
-    {
-      type: 'gauge',
-      name: `${PREFIX}peer_inflight_bytes`,
-      help: 'Bytes sent to a peer that it has not confirmed.',
-      samples: samples((peer) => peer.inflightBytes),
-    },
-    {
-      type: 'gauge',
-      name: `${PREFIX}peer_last_contact_milliseconds`,
-      help: 'How long a peer has not answered this leader.',
-      samples: samples((peer) => peer.silentTicks * config.raft.tickMs),
-    },
+    gauge(
+      'peer_match_index',
+      'The last entry that a peer is known to hold. On a leader only.',
+      samples((peer) => peer.matchIndex),
+    ),
+    gauge(
+      'peer_lag_entries',
+      'How many entries a peer is behind the log of this leader.',
+      samples((peer) => lastIndex - peer.matchIndex),
+    ),
+    gauge(
+      'peer_inflight_bytes',
+      'Bytes sent to a peer that it has not confirmed.',
+      samples((peer) => peer.inflightBytes),
+    ),
+    gauge(
+      'peer_last_contact_milliseconds',
+      'How long a peer has not answered this leader.',
+      samples((peer) => peer.silentTicks * config.raft.tickMs),
+    ),
   ]
 }
 
@@ -97,24 +94,14 @@ function logFamilies({ broker }: MemberFacts): readonly Family[] {
     counter('entries_total', 'Entries that this member proposed as leader.', metrics.entriesCreated.value),
     counter('written_bytes_total', 'Bytes written to the log.', metrics.bytesWritten.value),
     counter('leader_changes_total', 'How often this member saw a new leader.', metrics.leaderChanges.value),
-    {
-      type: 'counter',
-      name: `${PREFIX}elections_total`,
-      help: 'Elections that this member began, and those that it won.',
-      samples: [
-        { labels: { result: 'begun' }, value: metrics.electionsBegun },
-        { labels: { result: 'won' }, value: metrics.electionsWon },
-      ],
-    },
-    {
-      type: 'counter',
-      name: `${PREFIX}rejected_appends_total`,
-      help: 'Rejected commands, by reason.',
-      samples: [
-        { labels: { reason: 'overload' }, value: metrics.refusedBusy },
-        { labels: { reason: 'not_leader' }, value: metrics.refusedNotLeader },
-      ],
-    },
+    counter('elections_total', 'Elections that this member began, and those that it won.', [
+      { labels: { result: 'begun' }, value: metrics.electionsBegun },
+      { labels: { result: 'won' }, value: metrics.electionsWon },
+    ]),
+    counter('rejected_appends_total', 'Rejected commands, by reason.', [
+      { labels: { reason: 'overload' }, value: metrics.refusedBusy },
+      { labels: { reason: 'not_leader' }, value: metrics.refusedNotLeader },
+    ]),
   ]
 }
 
@@ -158,18 +145,16 @@ function jobFamilies({ jobs }: MemberFacts): readonly Family[] {
   const samples = (value: (job: (typeof jobs)[number]) => number) =>
     jobs.map((job) => ({ labels: { job_name: job.name }, value: value(job) }))
   return [
-    {
-      type: 'gauge',
-      name: `${PREFIX}job_failing`,
-      help: 'Whether a background job keeps failing.',
-      samples: samples(({ problem }) => (problem === undefined ? 0 : 1)),
-    },
-    {
-      type: 'counter',
-      name: `${PREFIX}job_failures_total`,
-      help: 'Failed runs of a background job.',
-      samples: samples(({ failuresTotal }) => failuresTotal),
-    },
+    gauge(
+      'job_failing',
+      'Whether a background job keeps failing.',
+      samples(({ problem }) => (problem === undefined ? 0 : 1)),
+    ),
+    counter(
+      'job_failures_total',
+      'Failed runs of a background job.',
+      samples(({ failuresTotal }) => failuresTotal),
+    ),
   ]
 }
 
@@ -218,15 +203,14 @@ function repeatFamilies({ broker }: MemberFacts): readonly Family[] {
     gauge('dedupe_window_milliseconds', 'The time span of the deduplication window.', reachMs),
     gauge('dedupe_messages', 'Messages in the deduplication window.', ids),
     counter('dedupe_conflicts_total', 'Messages that reused a message id with a different body.', conflicts),
-    {
-      type: 'counter',
-      name: `${PREFIX}dedupe_repeats_total`,
-      help: 'Sends that were acknowledged and not stored, because they repeated a stored message.',
-      samples: Object.entries(broker.repeats.counts).map(([protocol, value]) => ({
+    counter(
+      'dedupe_repeats_total',
+      'Sends that were acknowledged and not stored, because they repeated a stored message.',
+      Object.entries(broker.repeats.counts).map(([protocol, value]) => ({
         labels: { protocol },
         value,
       })),
-    },
+    ),
   ]
 }
 
@@ -255,17 +239,12 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
       'Messages that were skipped because their bytes were deleted before they expired.',
       broker.unreadable.count,
     ),
-    {
-      type: 'counter',
-      name: `${PREFIX}retention_lost_messages_total`,
-      help: 'Messages that retention removed before they were consumed.',
-      samples: [
-        { labels: { kind: 'undelivered' }, value: losses.undelivered },
-        { labels: { kind: 'unacknowledged' }, value: losses.unacknowledged },
-        { labels: { kind: 'dead_letter' }, value: losses.deadLetters },
-        { labels: { kind: 'mqtt' }, value: broker.machine.mqtt.counters.fields.lost },
-      ],
-    },
+    counter('retention_lost_messages_total', 'Messages that retention removed before they were consumed.', [
+      { labels: { kind: 'undelivered' }, value: losses.undelivered },
+      { labels: { kind: 'unacknowledged' }, value: losses.unacknowledged },
+      { labels: { kind: 'dead_letter' }, value: losses.deadLetters },
+      { labels: { kind: 'mqtt' }, value: broker.machine.mqtt.counters.fields.lost },
+    ]),
     gauge(
       'retention_grace_remaining_seconds',
       'How long deletion by age is still suspended after an outage.',
@@ -286,21 +265,19 @@ function consumeFamilies({ broker }: MemberFacts): readonly Family[] {
 
 function backupAge({ broker, clock }: MemberFacts): Family {
   const savedAtMs = lastBackupMs(broker.machine)
-  return {
-    type: 'gauge',
-    name: `${PREFIX}backup_age_seconds`,
-    help: "The age of the group's last recorded backup; -1 if there is none.",
-    samples: [{ value: savedAtMs === undefined ? -1 : Math.max(0, clock.wall() - savedAtMs) / 1000 }],
-  }
+  return gauge(
+    'backup_age_seconds',
+    "The age of the group's last recorded backup; -1 if there is none.",
+    savedAtMs === undefined ? -1 : Math.max(0, clock.wall() - savedAtMs) / 1000,
+  )
 }
 
 function backupOverdue({ broker, clock }: MemberFacts): Family {
-  return {
-    type: 'gauge',
-    name: `${PREFIX}backup_overdue`,
-    help: "1 if the group's last backup is older than backup.ageHoursMax, or if that is set and there is none.",
-    samples: [{ value: backupWarnings(broker, clock.wall()).length }],
-  }
+  return gauge(
+    'backup_overdue',
+    "1 if the group's last backup is older than backup.ageHoursMax, or if that is set and there is none.",
+    backupWarnings(broker, clock.wall()).length,
+  )
 }
 
 function processGauges({ broker, clock, startedMono, indexBehind }: MemberFacts): readonly Family[] {
@@ -319,10 +296,12 @@ function processGauges({ broker, clock, startedMono, indexBehind }: MemberFacts)
   ]
 }
 
-function gauge(name: string, help: string, value: number): Family {
-  return { type: 'gauge', name: `${PREFIX}${name}`, help, samples: [{ value }] }
+function gauge(name: string, help: string, value: number | readonly Sample<number>[]): Family {
+  const samples = typeof value === 'number' ? [{ value }] : value
+  return { type: 'gauge', name: `${PREFIX}${name}`, help, samples }
 }
 
-function counter(name: string, help: string, value: number): Family {
-  return { type: 'counter', name: `${PREFIX}${name}`, help, samples: [{ value }] }
+function counter(name: string, help: string, value: number | readonly Sample<Counter | number>[]): Family {
+  const samples = typeof value === 'number' ? [{ value }] : value
+  return { type: 'counter', name: `${PREFIX}${name}`, help, samples }
 }

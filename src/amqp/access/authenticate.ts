@@ -1,6 +1,6 @@
 /** Authenticates an AMQP client through the SASL exchange of its connection. */
 import type { AccessControl } from '../../auth/access-control.ts'
-import type { Credentials } from '../../auth/credentials.ts'
+import { type Credentials, unauthenticated } from '../../auth/credentials.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import { plainCredentials } from '../../auth/sasl-plain.ts'
 import { type ScramExchange, ScramServer } from '../../auth/sasl-scram.ts'
@@ -121,8 +121,4 @@ function mechanismsOf(mode: AccessControl['mode'], isTls: boolean): string[] {
 
 function failed({ reason, message }: AccessRefusal): SaslStep {
   return { type: 'failed', isTransient: reason === 'unavailable', text: message }
-}
-
-function unauthenticated(message: string): AccessRefusal {
-  return new AccessRefusal('unauthenticated', message)
 }

@@ -25,7 +25,7 @@ import { ECOSYSTEM_LEVEL, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } f
 import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
-import { expectReply, topicMissing } from './name-resolver.ts'
+import { expectReply, requireTopic } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -199,8 +199,7 @@ export class CatalogAdmin {
   }
 
   describeTopic(name: string): TopicDescription {
-    const topic = this.#view.topic(name)
-    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+    const topic = requireTopic(this.#view, name)
     const groups = [...this.#view.groups()].filter((group) =>
       [...topicsReadBy(this.#view, group)].some(({ id }) => id === topic.id),
     )

@@ -16,6 +16,7 @@ import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { CLUSTER_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
@@ -47,9 +48,7 @@ export class NameResolver {
     const known = view.topic(name)
     if (known !== undefined) return known
     await this.confirm()
-    const topic = view.topic(name)
-    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    return topic
+    return requireTopic(view, name)
   }
 
   /** Throws GROUP_NOT_FOUND, but never on a deposed leader. */
@@ -127,6 +126,13 @@ export class NameResolver {
     }
     return offsets
   }
+}
+
+/** Throws TOPIC_NOT_FOUND if this member's state has no such topic. */
+export function requireTopic(view: Pick<MachineView, 'topic'>, name: string): TopicView {
+  const topic = view.topic(name)
+  if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
+  return topic
 }
 
 /** The error message for a missing topic, with the remedy. */

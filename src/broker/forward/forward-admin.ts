@@ -1,11 +1,11 @@
 /** Administration of forwards. The leader starts and stops them, whichever member received the request. */
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { expectReply, topicMissing } from '../catalog/name-resolver.ts'
+import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
 import type { Command } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import type { ForwardView, TopicView } from '../machine/view.ts'
+import type { ForwardView } from '../machine/view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { isReadable, isWritable } from '../catalog/topic-rules.ts'
 
@@ -43,13 +43,17 @@ export class ForwardAdmin {
     if (!isEarliest && start !== 'latest') {
       throw new BrokerError('BAD_REQUEST', `a forward starts at earliest or latest: ${start}`)
     }
-    const ids = { from: this.#topic(from).id, to: this.#topic(to).id }
+    const ids = { from: requireTopic(this.#view, from).id, to: requireTopic(this.#view, to).id }
     return this.#change({ type: 'startForward', ...ids, start: isEarliest ? 'earliest' : 'latest' })
   }
 
   /** Succeeds if there is no such forward. Throws TOPIC_NOT_FOUND. */
   async stop({ from, to }: Pick<ForwardingRequest, 'from' | 'to'>): Promise<LogIndex> {
-    return this.#change({ type: 'stopForward', from: this.#topic(from).id, to: this.#topic(to).id })
+    return this.#change({
+      type: 'stopForward',
+      from: requireTopic(this.#view, from).id,
+      to: requireTopic(this.#view, to).id,
+    })
   }
 
   list(): readonly ForwardSummary[] {
@@ -69,12 +73,6 @@ export class ForwardAdmin {
     const closedFrom = isReadable(from) ? '' : from.name
     const closedTopic = isWritable(to) ? closedFrom : to.name
     return { from: from.name, to: to.name, startedMs: startedAt, forwarded, missed, waiting, closedTopic }
-  }
-
-  #topic(name: string): TopicView {
-    const topic = this.#view.topic(name)
-    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    return topic
   }
 
   async #change(command: Command): Promise<LogIndex> {

@@ -7,10 +7,10 @@ import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { INDEX_CANDIDATES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import { messageUnits, QUERIES } from '../../base/scheduler.ts'
-import { topicMissing } from '../catalog/name-resolver.ts'
+import { requireTopic } from '../catalog/name-resolver.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import type { QueueView, TopicView } from '../machine/view.ts'
+import type { QueueView } from '../machine/view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
 import { arrivalTime } from '../queue/arrival-time.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -102,7 +102,7 @@ export class Queries {
   /** Messages with this id, in all topics unless one is named: a dead letter has the id of its message. */
   async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly MessageMatch[]> {
     const { view, index } = this.#options
-    const topics = topic === null ? [...view.topics()] : [this.#topic(topic)]
+    const topics = topic === null ? [...view.topics()] : [requireTopic(this.#options.view, topic)]
     await index.caughtUp(
       topics.flatMap((one) => [...allQueuesOf(view, one)]),
       signal,
@@ -122,7 +122,7 @@ export class Queries {
   /** Messages of a topic with this key, the newest first. Throws TOPIC_NOT_FOUND and BUSY. */
   async byKey(query: KeyQuery, signal: AbortSignal): Promise<readonly MessageMatch[]> {
     const { view, reader, index } = this.#options
-    const topic = this.#topic(query.topic)
+    const topic = requireTopic(this.#options.view, query.topic)
     await index.caughtUp([...allQueuesOf(view, topic)], signal)
     const messagesMax = countOf(query.messagesMax)
     const search = new KeySearch({
@@ -145,7 +145,7 @@ export class Queries {
 
   /** The message at an offset; `undefined` if there is none. Throws TOPIC_NOT_FOUND. */
   async at(topic: string, queueId: number, offset: number): Promise<FoundMessage | undefined> {
-    const queue = queueOf(this.#options.view, this.#topic(topic), queueId)
+    const queue = queueOf(this.#options.view, requireTopic(this.#options.view, topic), queueId)
     const live = queue === undefined ? undefined : this.#options.view.queue(queue)
     if (queue === undefined || live === undefined) return undefined
     const isThere = Number.isSafeInteger(offset) && offset >= live.minOffset && offset < live.nextOffset
@@ -156,7 +156,7 @@ export class Queries {
   /** The queue id of a lite topic. Throws TOPIC_NOT_FOUND, also for a missing lite topic. */
   liteQueueId(topic: string, liteTopic: string): number {
     const { view } = this.#options
-    const lite = view.liteTopic(this.#topic(topic).id, liteTopic)
+    const lite = view.liteTopic(requireTopic(this.#options.view, topic).id, liteTopic)
     if (lite === undefined) {
       throw new BrokerError('TOPIC_NOT_FOUND', `topic "${topic}" has no lite topic "${liteTopic}"`)
     }
@@ -208,7 +208,7 @@ export class Queries {
 
   async #lanes({ topic, queueId, start }: BrowseQuery): Promise<Lane[]> {
     const { view, reader } = this.#options
-    const known = this.#topic(topic)
+    const known = requireTopic(this.#options.view, topic)
     const named = queueId === null ? undefined : queueOf(view, known, queueId)
     if (queueId !== null && named === undefined) {
       const last = known.queues.length - 1
@@ -229,12 +229,6 @@ export class Queries {
       lanes.push({ queue: still, offset: Math.max(offset, minOffset), head: undefined })
     }
     return lanes
-  }
-
-  #topic(name: string): TopicView {
-    const topic = this.#options.view.topic(name)
-    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    return topic
   }
 
   async #read(location: MessageLocation): Promise<FoundMessage | undefined> {

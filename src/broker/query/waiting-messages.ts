@@ -3,11 +3,10 @@
  * search scans them up to a limit: first the half messages, then the timers by due time.
  */
 import type { LogPosition, Millis } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { QUERY_BYTES_MAX, WAITING_BYTES_MAX, WAITING_SCANNED_MAX } from '../../base/limits.ts'
 import { messageUnits, QUERIES } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
-import { topicMissing } from '../catalog/name-resolver.ts'
+import { requireTopic } from '../catalog/name-resolver.ts'
 import type { Pointer, Timer, TopicId } from '../machine/commands.ts'
 import { encodeTransactionId, readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/index.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -144,8 +143,7 @@ export class WaitingMessages {
     signal: AbortSignal,
   ): Promise<DelayedPage> {
     const { view, reader, timersScannedMax = WAITING_SCANNED_MAX } = this.#options
-    const topicId = view.topic(topic)?.id
-    if (topicId === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
+    const topicId = requireTopic(view, topic).id
     const messages: DelayedPage['messages'][number][] = []
     let scanned = 0
     let bytes = 0

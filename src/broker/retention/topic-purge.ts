@@ -1,8 +1,7 @@
 /** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
-import { BrokerError } from '../../base/errors.ts'
 import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
-import { topicMissing } from '../catalog/name-resolver.ts'
+import { requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { Purge, Timer } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -43,7 +42,7 @@ export class TopicPurge {
   /** What `run` would delete now. Throws TOPIC_NOT_FOUND. */
   async preview(name: string): Promise<PurgeCounts> {
     await readBarrier(this.#options.log)
-    return this.#counts(this.#topic(name))
+    return this.#counts(requireTopic(this.#options.view, name))
   }
 
   /** Messages that arrive meanwhile may be deleted too. Throws TOPIC_NOT_FOUND, and as `propose` does. */
@@ -51,7 +50,7 @@ export class TopicPurge {
     const { log, logger, exclusively } = this.#options
     await readBarrier(log)
     return exclusively(async () => {
-      const topic = this.#topic(name)
+      const topic = requireTopic(this.#options.view, name)
       const counts = this.#counts(topic)
       // Timers go first, because one that fires meanwhile enters a queue.
       if (counts.delayedMessages > 0) await this.#purgeTimers(topic)
@@ -77,12 +76,6 @@ export class TopicPurge {
       if (timers.push(timer) === TIMERS_PER_COMMAND) await propose()
     }
     if (timers.length > 0) await propose()
-  }
-
-  #topic(name: string): TopicView {
-    const topic = this.#options.view.topic(name)
-    if (topic === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(name))
-    return topic
   }
 
   #queues(topic: TopicView): QueueView[] {

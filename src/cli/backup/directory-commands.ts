@@ -13,6 +13,7 @@ import { PROBES_MS_MAX, responsiveFirst } from '../clients/member-discovery.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
+import { timeText } from '../output/client-facts.ts'
 import { sentenceOf } from '../output/error-text.ts'
 import { bytesText, countText } from '../output/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
@@ -163,7 +164,9 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
   const texts = groups.map(({ group, bytes, times, backups }) =>
     [
       `Group ${group}: ${countText(backups.length, 'backup')} in ${bytesText(bytes)}.`,
-      ...times.map(({ firstMs, lastMs }) => `Restores any time from ${iso(firstMs)} to ${iso(lastMs)}.`),
+      ...times.map(
+        ({ firstMs, lastMs }) => `Restores any time from ${timeText(firstMs)} to ${timeText(lastMs)}.`,
+      ),
       tableText(columns, backups, terminalWidth()),
     ].join('\n'),
   )
@@ -183,8 +186,4 @@ async function prune(root: string, options: DirectoryOptions & { readonly keep: 
 
 function prunedText(group: string, { backups, bytes }: Pruned): string {
   return `Group ${group}: pruned ${countText(backups, 'backup')} and ${bytesText(bytes)}.`
-}
-
-function iso(ms: number): string {
-  return new Date(ms).toISOString()
 }

@@ -1,6 +1,6 @@
 /** Checks the cluster before a `bench` run, and creates its temporary topic and consumer group. */
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import { type AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { type AdminClient, tolerate, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
 import { UsageError } from '../exit-codes.ts'
 import { binaryText } from '../output/format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
@@ -62,14 +62,5 @@ export async function deleteResources(
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return false
-  }
-}
-
-async function tolerate<T>(code: ErrorCode, call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== code) throw error
-    return undefined
   }
 }

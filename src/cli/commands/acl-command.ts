@@ -7,11 +7,10 @@ import { parseEntry } from '../../admin/access/access-changes.ts'
 import { onMqtt, type Permission, permissionText } from '../../auth/permission.ts'
 import { CLIENT_ID_VARIABLE } from '../../base/access/access.ts'
 import { parseActions, parseSelector, selectorText } from '../../base/access/access-text.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { filterFault, nameFault, splitShare } from '../../base/mqtt/names.ts'
 import type { UserPolicy } from '../../rpc/generated/access-types.ts'
 import { callAccess, changeAccess, userName } from '../clients/access-client.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { asUsage, EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { policiesText } from '../output/access-tables.ts'
 import { note, say } from '../output/terminal.ts'
@@ -104,21 +103,12 @@ function decisionOf({ deny, decision = '' }: DecisionOptions): string {
   return deny === true ? 'Deny' : decision
 }
 
-/** Reports what `parse` rejects as a fault of the command line. */
-function parsed<Value>(parse: () => Value): Value {
-  try {
-    return parse()
-  } catch (error) {
-    throw error instanceof BrokerError ? new UsageError(error.message) : error
-  }
-}
-
 async function set(user: string, resources: readonly string[], options: SetOptions): Promise<void> {
   const { actions, sourceIps = [] } = options
   const entries = resources
     .flatMap(resourcesOf)
     .map((resource) =>
-      entryText(parsed(() => parseEntry({ resource, actions, sourceIps, decision: decisionOf(options) }))),
+      entryText(asUsage(() => parseEntry({ resource, actions, sourceIps, decision: decisionOf(options) }))),
     )
   const before = await callAccess(options, 'GetUser', { name: user })
   const result = await changeAccess(options, 'SetPolicy', { user, entries })
@@ -134,7 +124,7 @@ async function set(user: string, resources: readonly string[], options: SetOptio
 
 async function remove(user: string, given: readonly string[], options: DecisionOptions): Promise<void> {
   const forms = given.map((typed) =>
-    resourcesOf(typed).map((one) => selectorText(parsed(() => parseSelector(one)))),
+    resourcesOf(typed).map((one) => selectorText(asUsage(() => parseSelector(one)))),
   )
   const entries = forms.some(({ length }) => length > 1)
     ? (await callAccess(options, 'GetUser', { name: user })).entries
@@ -166,7 +156,7 @@ async function list(user: string | undefined, options: CommonOptions): Promise<v
 }
 
 async function check(user: string, resource: string, options: CheckOptions): Promise<void> {
-  const permission = parsed(() => permissionOf(storedResource(resource), options))
+  const permission = asUsage(() => permissionOf(storedResource(resource), options))
   const detail = await callAccess(options, 'GetUser', { name: user })
   const usesClientId = detail.entries.some((entry) => entry.resource.includes(CLIENT_ID_VARIABLE))
   if (permission.resource.type === 'Mqtt' && usesClientId && options.clientId === undefined)
@@ -182,7 +172,7 @@ async function check(user: string, resource: string, options: CheckOptions): Pro
     )
   const stored = await explain(permission)
   const literal =
-    resourcesOf(resource).length > 1 ? await explain(parsed(() => permissionOf(resource, options))) : stored
+    resourcesOf(resource).length > 1 ? await explain(asUsage(() => permissionOf(resource, options))) : stored
   // MQTT does not escape its names. An entry for the name as typed decides, even without the escaped entry beside it.
   const isOnlyForMqtt =
     literal.allowed !== stored.allowed &&

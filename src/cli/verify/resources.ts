@@ -1,8 +1,8 @@
 /** Creates and deletes the topic and the consumer group of a `verify` run. Both have the same name. */
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { ATTEMPTS_MAX } from '../../base/limits.ts'
 import { MessageType } from '../../rpc/generated/apache-enums.ts'
-import type { AdminClient } from '../clients/admin-client.ts'
+import { type AdminClient, tolerate } from '../clients/admin-client.ts'
 
 /**
  * Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. Without
@@ -33,13 +33,5 @@ export async function deleteResources(admin: AdminClient, name: string): Promise
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return false
-  }
-}
-
-async function tolerate(code: ErrorCode, call: Promise<unknown>): Promise<void> {
-  try {
-    await call
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== code) throw error
   }
 }

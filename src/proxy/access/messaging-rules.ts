@@ -107,7 +107,7 @@ function sendRefusal(refusal: AccessRefusal, request?: Buffer): Uint8Array {
 
 type Named = Resource | null | undefined
 
-function nameOf(resource: Named): string {
+export function nameOf(resource: Named): string {
   return resource?.name ?? ''
 }
 

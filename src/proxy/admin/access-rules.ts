@@ -6,6 +6,7 @@ import { type AccessRules, typedRules } from '../../auth/rule.ts'
 import type { ApacheAdminCalls, SubscriptionInfo } from '../../rpc/generated/apache-admin-types.ts'
 import type { Resource, Status } from '../../rpc/generated/apache-definition.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
+import { nameOf } from '../access/messaging-rules.ts'
 import { statusReply } from '../status-reply.ts'
 
 type Named = Resource | null | undefined
@@ -93,10 +94,6 @@ function sees(caller: Principal, request: Subscription, subscription: Subscripti
 
 function reads(topic: Named): Permission {
   return onTopic(nameOf(topic), 'Sub', 'Get')
-}
-
-function nameOf(resource: Named): string {
-  return resource?.name ?? ''
 }
 
 function refusal({ reason, message }: AccessRefusal): Uint8Array {

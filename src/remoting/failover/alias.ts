@@ -3,9 +3,9 @@
  * alias reports nothing: its queues are those of the real name. Pure.
  */
 import type { Command, Reply } from '../codec/command.ts'
-import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import type { Call, EntryCall, Handler } from '../api.ts'
+import { success } from '../names/name-requests.ts'
 
 const NO_RATE = { sum: 0, tps: 0, avgpt: 0 }
 
@@ -42,8 +42,4 @@ export function withAliasAnswers(handlers: readonly Handler[]): Handler[] {
         call.listener === 'alias' ? empty : handler.handle(call, command),
     }
   })
-}
-
-function success(body: unknown): Reply {
-  return { code: ResponseCode.SUCCESS, body: encodeFastjson(body) }
 }

@@ -83,7 +83,7 @@ function answer({ routes, listenPort }: NameFacts, command: Command): Reply {
   }
 }
 
-function success(body: unknown): Reply {
+export function success(body: unknown): Reply {
   return { code: ResponseCode.SUCCESS, body: encodeFastjson(body) }
 }
 

@@ -202,7 +202,7 @@ function isSameSelector(a: ResourceSelector, b: ResourceSelector): boolean {
   return a.type === b.type && a.pattern === b.pattern && a.name === b.name
 }
 
-function entryKey({ resource, decision }: PolicyEntry): string {
+export function entryKey({ resource, decision }: PolicyEntry): string {
   return `${decision} ${selectorText(resource)}`
 }
 
