@@ -2,9 +2,7 @@
  * Bounds the replay of a signature by the time that it signs. Several official clients write their local time followed
  * by a literal `Z`, so the compact form can be in any time zone. Only the RFC 3339 form states its offset.
  */
-
-const MINUTE_MS = 60_000
-const HOUR_MS = 60 * MINUTE_MS
+import { HOUR_MS, MINUTE_MS } from '../base/units.ts'
 
 /** How far the clocks of a client and a member may differ. */
 export const CLOCK_SKEW_MS_MAX = 15 * MINUTE_MS

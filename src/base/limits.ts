@@ -3,9 +3,7 @@
  * limited here.
  */
 import { assert } from './assert.ts'
-
-const KIB = 1024
-const MIB = 1024 * KIB
+import { KIB, MIB } from './units.ts'
 
 // Messages (RocketMQ 5 proxy defaults)
 export const MESSAGE_BODY_BYTES_MAX = 4 * MIB

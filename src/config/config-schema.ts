@@ -5,6 +5,7 @@
 import { isIP } from 'node:net'
 import { z } from 'zod'
 import { CLIENT_MEMORY_BYTES_MIN, MEMORY_LIMIT_BYTES_MIN } from '../base/limits.ts'
+import { HOUR_MS, MIB } from '../base/units.ts'
 import { amqp } from './amqp-schema.ts'
 import { CONFIG_DEFAULTS as DEFAULTS, TRANSPORTS } from './config.ts'
 import { mqtt } from './mqtt-schema.ts'
@@ -33,9 +34,6 @@ import {
   size,
   structured,
 } from './value-types.ts'
-
-const MIB = 1024 * 1024
-const HOUR_MS = 3_600_000
 
 const memberId = integer(1, 65_535)
 

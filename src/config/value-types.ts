@@ -14,9 +14,9 @@ import {
   parseList,
   parseSizeBytes,
 } from '../base/text/human-input.ts'
+import { HOUR_MS } from '../base/units.ts'
 import { splitEndpoint } from './config.ts'
 
-const HOUR_MS = 3_600_000
 const NAME_EXPECTED = '1 to 100 letters, digits, ".", "@", "_" or "-"'
 const PATH_EXPECTED = 'the path of a file or directory'
 const ENDPOINT_EXPECTED = 'an address as host:port'

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { INDEX_FOLDER } from '../admin/member-queries.ts'
 import { rethrowInvariant } from '../base/assert.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
+import { HOUR_MS } from '../base/units.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
@@ -170,7 +171,6 @@ function emptyFolder(config: BrokerConfig): BrokerError {
   )
 }
 
-const HOUR_MS = 3_600_000
 /** The scrub reads retained data at least this many times before retention deletes it. */
 const READS_MIN = 3
 

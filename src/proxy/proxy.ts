@@ -43,8 +43,8 @@ import { messageGroupsOf } from './send/send-order.ts'
 import { writeOf } from './send/send-quotas.ts'
 import { sendTargetOf } from './send/send-target.ts'
 import { Heartbeats } from './session/heartbeats.ts'
-import { notTaken, OK, statusOf } from './status.ts'
-import { statusReply } from './status-reply.ts'
+import { notTaken, statusOf } from './status.ts'
+import { OK_REPLY, statusReply } from './status-reply.ts'
 import { Tasks } from './tasks.ts'
 import { Telemetry } from './session/telemetry.ts'
 import { isRetryable } from '../routing/retry.ts'
@@ -58,7 +58,6 @@ const RELEASE_MS_MAX = 2_000
 const NOTHING = new Uint8Array(0)
 /** The caller of calls that the member itself originates. */
 const INTERNAL_CALLER: Caller = { clientId: '', language: '', clientVersion: '', userAgent: '' }
-const OK_REPLY = statusReply(OK)
 const refuseUntaken: NotTakenReply = (reason, message) => statusReply(notTaken(reason, message))
 
 /** The limits default to those of `base/limits.ts`. Only tests override them. */

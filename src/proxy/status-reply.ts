@@ -2,7 +2,7 @@
  * Encodes status-only responses. Every unary response of apache.rocketmq.v2 has its status in field 1, so one encoder
  * serves them all. A streaming response consists of items. Pure.
  */
-import type { ClientStatus } from './status.ts'
+import { type ClientStatus, OK } from './status.ts'
 import { WireWriter, writeMillis } from '../base/encoding/wire-writer.ts'
 
 /** Encodes a `Status`. */
@@ -20,3 +20,5 @@ export function deliveryTimestampItem(ms: number): Uint8Array {
   const content = writeMillis(new WireWriter(16), ms).view()
   return new WireWriter(32).bytes(3, content).done()
 }
+
+export const OK_REPLY: Uint8Array = statusReply(OK)

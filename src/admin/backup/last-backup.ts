@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { LAST_BACKUP_KEY } from '../../base/attributes/settings.ts'
 import type { Logger } from '../../base/ports.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import { expectReply } from '../../broker/catalog/name-resolver.ts'
 import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
 import { encodeCommand } from '../../broker/machine/index.ts'
@@ -18,7 +19,6 @@ import type { Calls } from '../../routing/calls/calls.ts'
 import { EMPTY, json } from '../../routing/calls/codecs.ts'
 
 const CALL_MS_MAX = 10_000
-const HOUR_MS = 3_600_000
 /** Allows for a daily backup. */
 const AGE_HOURS_MAX_DEFAULT = 26
 

@@ -9,11 +9,10 @@ import { z } from 'zod'
 import type { UserType } from '../../base/access/access.ts'
 import { secretFault, selectorFault, userNameFault } from '../../base/access/access-limits.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { AclEntry } from '../../rpc/generated/access-types.ts'
 import { parseShape } from './parse-shape.ts'
 
-const RETRY_PREFIX = '%RETRY%'
-const DEAD_LETTER_PREFIX = '%DLQ%'
 const READS = ['Sub', 'Get']
 /** PUB on a group permits nothing in ACL 1.0. Here it would permit sends to the group's dead letters. */
 const ACTIONS = { Topic: ['Pub', ...READS], Group: READS }

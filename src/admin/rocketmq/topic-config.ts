@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { queueCountsOf, TOPIC_TYPES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { MINUTE_MS } from '../../base/units.ts'
 import {
   MESSAGE_TYPE_LITE,
   messageTypeName,
@@ -12,7 +13,6 @@ import {
 } from '../../broker/machine/catalog/topics.ts'
 import { parseShape } from './parse-shape.ts'
 
-const MINUTE_MS = 60_000
 const READ_BIT = 4
 const WRITE_BIT = 2
 /** Attribute values that describe what every topic does. */

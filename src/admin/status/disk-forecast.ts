@@ -2,13 +2,13 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { timesOf } from '../../broker/machine/codec/entry-codec.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { DiskForecast } from '../../rpc/generated/admin-types.ts'
 
-const HOUR_MS = 3_600_000
 const SAMPLE_MS = 10_000
 /** The write rate is the average over 15 minutes, and unknown for the first 2. */
 const SAMPLES_MAX = 91

@@ -3,6 +3,7 @@ import { BrokerError } from '../errors.ts'
 import { parseCount, parseDurationMs, parseFlag, parseSizeBytes } from '../text/human-input.ts'
 import { checkName, type NameRule, TOPIC_NAME } from '../text/request-rules.ts'
 import { nearest } from '../text/suggest.ts'
+import { HOUR_MS } from '../units.ts'
 import {
   SETTING_SCOPES,
   type SettingChange,
@@ -12,7 +13,6 @@ import {
   type SettingScope,
 } from './settings.ts'
 
-const HOUR_MS = 3_600_000
 const SHOWN_LENGTH_MAX = 64
 
 const NAMESPACE: NameRule = {

@@ -4,10 +4,9 @@
  * it, so a key can be added, or a bound changed, without a format level.
  */
 import { DELAY_MS_MAX } from '../limits.ts'
+import { HOUR_MS, MIB } from '../units.ts'
 import type { Translation } from './attribute.ts'
 
-const MIB = 1024 * 1024
-const HOUR_MS = 3_600_000
 const UNBOUNDED = Number.MAX_SAFE_INTEGER
 
 /** Rule: the order never changes, because commands and rows store the index. */

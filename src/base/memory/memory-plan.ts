@@ -14,8 +14,8 @@ import {
   STREAM_CONNECTIONS_DEFAULT,
   TAIL_CACHE_BYTES_MAX,
 } from '../limits.ts'
+import { MIB } from '../units.ts'
 
-const MIB = 1024 * 1024
 /** What V8 does not count: Node itself, the young generation, LevelDB and thread stacks. */
 const NATIVE_BYTES = 112 * MIB
 /** Left for free memory in the allocator, socket buffers and the page cache. */

@@ -2,14 +2,10 @@
  * Parsers of durations, sizes, flags and lists as people write them in configuration files and on command lines. A parser
  * returns `undefined` for malformed text; the caller knows the key or option and reports the error. Pure.
  */
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../units.ts'
 
 /** Longer text is neither a duration nor a size. */
 const QUANTITY_LENGTH_MAX = 64
-
-const SECOND_MS = 1000
-const MINUTE_MS = 60 * SECOND_MS
-const HOUR_MS = 60 * MINUTE_MS
-const DAY_MS = 24 * HOUR_MS
 
 const DURATION_UNITS = unitTable([
   [1, 'ms millisecond milliseconds'],

@@ -6,6 +6,7 @@
  * sends share a small part of the retention size in each retention period. Only the leader counts, so a new one starts anew.
  */
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { Connection, Temporary } from '../machine/amqp/amqp-rows.ts'
 import { type Refused, refusedAs } from '../machine/amqp/operations.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -14,7 +15,6 @@ import type { May } from './destinations.ts'
 
 export const TEMPORARY_ALLOWANCE_SHARE = 0.01
 const REQUEST_TOPICS_MAX = 64
-const HOUR_MS = 3_600_000
 
 export interface TemporaryAllowanceOptions {
   readonly view: Pick<MachineView, 'amqp' | 'floors' | 'now'>

@@ -11,6 +11,7 @@ import {
   type TopicSettings,
 } from '../../base/attributes/topic.ts'
 import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { type NameSelector, selectByName } from '../../base/text/name-selector.ts'
@@ -29,8 +30,6 @@ import { expectReply, requireTopic } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-
-const HOUR_MS = 3_600_000
 
 /** A request to create a group. `start` is default, earliest, latest or time, which needs `startTimeMs`. */
 export interface GroupRequest extends PolicyUpdate {

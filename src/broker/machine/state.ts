@@ -16,7 +16,7 @@ import { AmqpState } from './amqp/amqp-state.ts'
 import type { BulkOperation } from './bulk/bulk-row.ts'
 import { Directory } from './cluster/directory.ts'
 import { ClaimHeap } from './consume/claim-heap.ts'
-import type { GroupId, Refused, TopicId } from './commands.ts'
+import type { GroupId, Refused, Reply, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { Claim, ClaimBatch, ClientClaims } from './consume/consumer.ts'
 import { CompactionRow } from './retention/compaction.ts'
@@ -238,6 +238,8 @@ export interface WindowSizes {
   readonly inFlightShared?: number
   readonly bulkStepCostMax?: number
 }
+
+export const DONE: Reply = { type: 'done' }
 
 /** The reply to a command that changed nothing. */
 export function refused(code: ErrorCode, message: string): Refused {

@@ -10,6 +10,7 @@ import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
+import { MIB } from '../../base/units.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueuePlace } from '../machine/commands.ts'
@@ -28,7 +29,6 @@ import type { PinMover } from './pin-movers.ts'
 const POLL_MS = 100
 /** How long a step waits for space, because the other members delete a segment and report it a little later. */
 const ROOM_MS_MAX = 10_000
-const MIB = 1024 * 1024
 
 export interface FloorRaiserOptions extends LiveDataOptions {
   readonly retained: RetainedLog

@@ -9,6 +9,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import { MIB } from '../../base/units.ts'
 import { type DiskGuard, LAST_SHARE, roomOf, SPARED_SHARE } from './disk-guard.ts'
 import type { EncodedCommand } from '../../dledger/replication/proposals.ts'
 import { freesSpace, isCopy } from '../machine/index.ts'
@@ -22,7 +23,6 @@ const SUCCESSOR_SHARE = 9 / 8
 const RESCUER_SHARE = 1 / 2
 /** Between polls, the members' space is estimated again whenever the log has grown by this share of the reserve. */
 const ESTIMATE_SHARE = 1 / 64
-const MIB = 1024 * 1024
 
 /** The disk of a member's data directory. */
 export interface DiskSpace {

@@ -1,5 +1,6 @@
 /** The leader's side of the grace period (`machine/grace.ts`): decides its length, and gives the time that expiry uses. */
 import { millis, type Millis } from '../../base/brand.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
@@ -8,7 +9,6 @@ import { type Grace, isExpirySuspended, unreviewedOutageMs } from '../machine/re
 import { encodeCommand } from '../machine/index.ts'
 import { RETENTION_LEVEL } from '../machine/levels.ts'
 
-const HOUR_MS = 3_600_000
 const REVIEW_EVERY_MS = 1_000
 /**
  * A new leader counts the time since the last entry as an outage. During a grace period an idle log therefore gets an

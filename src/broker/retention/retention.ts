@@ -6,6 +6,7 @@
  * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
@@ -28,7 +29,6 @@ import { TopicPurge } from './topic-purge.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
 
-const HOUR_MS = 3_600_000
 /** The rises of the floor in one round. The copies of a rise lengthen the log, which can then exceed its size again. */
 const RISES_MAX = 3
 /** How late a message in a retained segment may expire: this share of the retention time, up to the maximum. Each trim visits all queues. */

@@ -1,5 +1,6 @@
 /** Computes, on the leader, what retention would delete after a change of settings. It runs retention's own rules. */
 import { millis, type Millis } from '../../base/brand.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
@@ -9,7 +10,6 @@ import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { GroupSettings } from './group-settings.ts'
 
-const HOUR_MS = 3_600_000
 /** Stands for all MQTT subscriptions. No topic or consumer group can have these names. */
 const MQTT_READERS = { topic: '(any)', consumerGroup: '(MQTT sessions)' }
 

@@ -3,6 +3,7 @@ import { deletesData, settingName, settingText } from '../../base/attributes/set
 import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -12,7 +13,6 @@ import { readBarrier } from '../replicated-log.ts'
 import { type Deletion, previewDeletion } from './deletion-preview.ts'
 import type { GroupSettings } from './group-settings.ts'
 
-const HOUR_MS = 3_600_000
 const TOPICS_SHOWN_MAX = 5
 
 /** A setting with its value in effect, which is `undefined` if there is no limit. */

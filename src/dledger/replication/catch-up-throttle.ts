@@ -6,10 +6,10 @@
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import { CATCH_UP_BYTES_PER_SECOND } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
+import { MIB } from '../../base/units.ts'
 import type { PeerProgress } from '../../raft/types.ts'
 import type { DLedgerOptions } from '../server-options.ts'
 
-const MIB = 1024 * 1024
 const CHECK_INTERVAL_MS = 1_000
 /** The measurements are discarded after this long without a sample. */
 const FORGET_MS = 3 * CHECK_INTERVAL_MS

@@ -10,10 +10,7 @@ import { refuseHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { refuse } from '../refusal.ts'
-import { OK } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
-
-const OK_REPLY = statusReply(OK)
+import { OK_REPLY } from '../status-reply.ts'
 
 /** Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */
 export const forwardDead: LeaderPart = async (context, head, request) => {

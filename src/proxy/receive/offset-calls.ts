@@ -21,9 +21,7 @@ import { requireGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
-
-const OK_REPLY = statusReply(OK)
+import { OK_REPLY } from '../status-reply.ts'
 
 /** Commits a group's offset in a queue. */
 export const updateOffset: LeaderPart = async (context, head, request) => {

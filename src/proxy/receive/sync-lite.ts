@@ -15,10 +15,7 @@ import { syncLiteRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { refuse } from '../refusal.ts'
-import { OK } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
-
-const OK_REPLY = statusReply(OK)
+import { OK_REPLY } from '../status-reply.ts'
 
 const ACTIONS: ReadonlyMap<number, LiteAction> = new Map([
   [LiteSubscriptionAction.PARTIAL_ADD, 'add'],

@@ -9,10 +9,7 @@ import { Code, TransactionResolution } from '../../rpc/generated/apache-enums.ts
 import { endTransactionRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { refuse } from '../refusal.ts'
-import { OK } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
-
-const OK_REPLY = statusReply(OK)
+import { OK_REPLY } from '../status-reply.ts'
 
 /** Throws `Refusal` and INVALID_TRANSACTION_ID. */
 export const endTransaction: LeaderPart = async ({ operations, brokerName }, _head, request) => {

@@ -12,10 +12,7 @@ import type { AckMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
-import { OK } from '../status.ts'
-import { statusReply } from '../status-reply.ts'
-
-const OK_REPLY = statusReply(OK)
+import { OK_REPLY } from '../status-reply.ts'
 
 /** Sets the start position of a consumer's group, unless it is already set. Producers have no group. */
 export const heartbeat: LeaderPart = async (context, head, request) => {

@@ -1,6 +1,7 @@
 /** This member's runtime values under RocketMQ's names. */
 import { onCluster } from '../../auth/permission.ts'
 import { logIndex } from '../../base/brand.ts'
+import { GIB } from '../../base/units.ts'
 import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { Handler } from '../api.ts'
@@ -10,7 +11,6 @@ import { type AdminContext, adminHandler, jsonReply } from './context.ts'
 import { ALL_PULLS, EMPTY_PULLS, FOUND_PULLS, sendsUpTo } from './counters.ts'
 import { ALL_GETS, ALL_PUTS } from './rates.ts'
 
-const GIB = 2 ** 30
 const TPS_WINDOWS = ['tenSeconds', 'minute', 'tenMinutes'] as const
 /** The names of the buckets of `RequestMeter.sendTimes`. */
 const SEND_BUCKETS =

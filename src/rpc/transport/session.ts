@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { unreachable } from '../../base/assert.ts'
 import type { Turns } from '../../base/turns.ts'
+import { MIB } from '../../base/units.ts'
 import { Connection } from '../http2/connection.ts'
 import type { ConnectionUser } from '../http2/connection-user.ts'
 import type { HeaderList } from '../http2/header-field.ts'
@@ -25,7 +26,6 @@ import {
 } from './transport.ts'
 import { UnaryCall } from './unary-call.ts'
 
-const MIB = 1024 * 1024
 const LIMITS = {
   streamsMax: CALLS_PER_CONNECTION_MAX,
   // Large enough for a batch, so that it does not wait for a round trip every 64 KiB.

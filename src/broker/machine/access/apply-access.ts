@@ -14,7 +14,7 @@ import { selectorText } from '../../../base/access/access-text.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type {
   AccessCommand,
   CreateUser,
@@ -24,8 +24,6 @@ import type {
   UpdateUser,
 } from './access-commands.ts'
 import { isAdministrator } from './users.ts'
-
-const DONE: Reply = { type: 'done' }
 
 type Secrets = Pick<User, 'secret' | 'previousSecret'>
 

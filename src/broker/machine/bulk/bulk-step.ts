@@ -2,12 +2,10 @@
 import { assert } from '../../../base/assert.ts'
 import type { Reply } from '../commands.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
-import type { MachineState } from '../state.ts'
+import { DONE, type MachineState } from '../state.ts'
 import type { BulkStep, InProgress } from './bulk-commands.ts'
 import { exceedsOneStep, removeItem } from './bulk-items.ts'
 import type { BulkCommand, BulkOperation } from './bulk-row.ts'
-
-const DONE: Reply = { type: 'done' }
 
 /** Replies `done` once the operation is complete. `apply` applies the stored command. */
 export function bulkStep(state: MachineState, step: BulkStep, apply: (command: BulkCommand) => Reply): Reply {

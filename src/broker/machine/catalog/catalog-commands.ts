@@ -37,7 +37,7 @@ import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { endRetryTopics, endRetryTopicsOf } from '../consume/retry-topics.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import {
   DEAD_LETTER_PREFIX,
   firstTopicOf,
@@ -49,7 +49,6 @@ import {
 
 const NUMBERS_END = 2 ** 32 - QUEUES_PER_SMALL_TOPIC_MAX
 
-const DONE: Reply = { type: 'done' }
 const DEFAULT_START: StartPolicy = { from: 'default' }
 const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 

@@ -3,7 +3,7 @@ import type { Group } from '../catalog/groups.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { Reply } from '../commands.ts'
 import { INTEGRITY_LEVEL } from '../levels.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type { ClassicSubscription, JoinGroup, LeaveGroup, SetLocks } from './classic-commands.ts'
 import {
   CLASSIC_EXPRESSIONS_LENGTH_MAX,
@@ -14,8 +14,6 @@ import {
 } from './classic-group.ts'
 import { classicRetryTopic } from './requeue.ts'
 import { subscribesTo } from './subscriptions.ts'
-
-const DONE: Reply = { type: 'done' }
 
 /** The group's row, created if it is missing, for a caller that is about to change it. */
 export function changeClassicGroup(state: MachineState, group: Group): ClassicGroup {

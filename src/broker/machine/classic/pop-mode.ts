@@ -2,13 +2,11 @@
 import type { Group } from '../catalog/groups.ts'
 import { isRetryTopic, type Topic } from '../catalog/topics.ts'
 import type { Reply, TopicId } from '../commands.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type { SetConsumeMode, SetPopped } from './classic-commands.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from './classic-group.ts'
 import { changeClassicGroup } from './membership.ts'
 import { handToClaims, handToPulls } from './positions.ts'
-
-const DONE: Reply = { type: 'done' }
 
 export function setConsumeMode(state: MachineState, group: Group, command: SetConsumeMode): Reply {
   const { topicId, isPop, shareCount } = command

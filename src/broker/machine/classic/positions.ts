@@ -12,14 +12,12 @@ import type { Consumer } from '../consume/consumer.ts'
 import { commitPullOffset, forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import { resetPlace } from '../consume/reset-offsets.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type { PullOffsetView } from '../view.ts'
 import type { CommitOffset, SetProtocol } from './classic-commands.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { changeClassicGroup } from './membership.ts'
 import { classicRetryTopic } from './requeue.ts'
-
-const DONE: Reply = { type: 'done' }
 
 export function setProtocol(state: MachineState, group: Group, { isClassic }: SetProtocol): Reply {
   if ((group.classic?.isClassic ?? false) === isClassic) return DONE

@@ -5,12 +5,10 @@ import { isSamePlacement } from '../../../base/cluster/placement.ts'
 import type { Reply } from '../commands.ts'
 import { beforeRecording } from '../lease/home-group.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'
 import { clusterCommandFault, groupNamesOf } from './cluster-rules.ts'
 import { putPlacement, removePlacement } from './placements.ts'
-
-const DONE: Reply = { type: 'done' }
 
 export function applyCluster(state: MachineState, command: ClusterCommand): Reply {
   const fault = clusterCommandFault(command)

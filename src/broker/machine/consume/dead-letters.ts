@@ -9,9 +9,7 @@ import { deadLetterTopic } from '../catalog/topic-lifecycle.ts'
 import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import { countLoss } from '../retention/losses.ts'
 import { heldDelivery, isOfNow } from './pop.ts'
-import { type MachineState, refused } from '../state.ts'
-
-const DONE: Reply = { type: 'done' }
+import { DONE, type MachineState, refused } from '../state.ts'
 
 /**
  * Moves the listed messages that are visible and exhausted, and skips the rest. It also skips a message below the

@@ -31,9 +31,8 @@ import {
   openBatch,
 } from './claim-ownership.ts'
 import { endSubscription } from '../lite/lite-cursors.ts'
-import { keyText, type MachineState, refused } from '../state.ts'
+import { DONE, keyText, type MachineState, refused } from '../state.ts'
 
-const DONE: Reply = { type: 'done' }
 const NO_DEADLINE = 0 as Millis
 
 /** Delivers messages to one receiver. A part that is no longer valid is skipped entirely. */

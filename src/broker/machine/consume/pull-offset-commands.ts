@@ -6,9 +6,7 @@ import type { UpdateOffset } from './consume-commands.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { PullOffset } from './pull-offset.ts'
-import { type MachineState, refused } from '../state.ts'
-
-const DONE: Reply = { type: 'done' }
+import { DONE, type MachineState, refused } from '../state.ts'
 
 /** A retried request does not overwrite the offset of a later request. */
 export function updateOffset(state: MachineState, command: UpdateOffset): Reply {

@@ -5,11 +5,9 @@ import type { Reply } from '../commands.ts'
 import type { Forward, StartForward, StopForward } from './forward-commands.ts'
 import { forwardFault, TopicForward } from './forwards.ts'
 import { queueOf } from '../queue/send.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import { orderHashOf, TYPED_VERSION } from '../queue/stored-message.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL, type Topic } from '../catalog/topics.ts'
-
-const DONE: Reply = { type: 'done' }
 
 /** Fixes the start positions of a forward. An existing forward continues unchanged. */
 export function startForward(state: MachineState, command: StartForward): Reply {

@@ -24,10 +24,9 @@ import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.t
 import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { resetPlace } from '../consume/reset-offsets.ts'
-import { keyText, type MachineState, refused } from '../state.ts'
+import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 
-const DONE: Reply = { type: 'done' }
 const CHANGED: Reply = { type: 'changedMeanwhile' }
 
 /** Creates the lite topics that are missing. */

@@ -2,10 +2,8 @@
 import { NAME_VALUES_BYTES_MAX, NAME_VALUES_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import { nameValueFault, type SetNameValue } from './name-values.ts'
-
-const DONE: Reply = { type: 'done' }
 
 export function setNameValue(
   { requests, nameValues, timeWithLeader }: MachineState,

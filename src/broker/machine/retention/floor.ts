@@ -17,12 +17,11 @@ import { isLightQueue } from '../queue/light-queues.ts'
 import type { Compact, PassFloor } from './compaction.ts'
 import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
-import type { MachineState } from '../state.ts'
+import { DONE, type MachineState } from '../state.ts'
 import { dropLeftBehind, dropStranded, strand } from '../fifo/stranded.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
 import { pinnedFrom } from './pins.ts'
 
-const DONE: Reply = { type: 'done' }
 /** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
 const PARKED_PER_COST = 16
 

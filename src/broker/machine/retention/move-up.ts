@@ -8,13 +8,11 @@ import type { Queue } from '../queue/consume-queue.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { Moved } from './moved.ts'
-import type { MachineState } from '../state.ts'
+import { DONE, type MachineState } from '../state.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
 
 /** The size of each item in the list that precedes the stored messages of a `moveUp`. */
 const MOVED_ITEM_BYTES = 24
-
-const DONE: Reply = { type: 'done' }
 
 /** `bodyPosition` is the log position of the command's body. Items that changed since they were read are skipped. */
 export function moveUp(state: MachineState, command: MoveUp, bodyPosition: number): Reply {

@@ -5,11 +5,9 @@ import type { Purge, PurgeTimers, Reply } from '../commands.ts'
 import { dropStranded } from '../fifo/stranded.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
-import type { MachineState } from '../state.ts'
+import { DONE, type MachineState } from '../state.ts'
 import { claimsBefore, trimQueue, trimStep, unfinished } from './floor.ts'
 import { consumersOf } from './move-up.ts'
-
-const DONE: Reply = { type: 'done' }
 
 /** Raises the minimum offsets of queues, and drops the in-flight and parked messages below them. */
 export function purge(state: MachineState, command: Purge): Reply {

@@ -9,10 +9,9 @@ import { ROUTE_GRACE_LEASE } from '../lease/leases.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import { type ChangeSettings } from './settings-codec.ts'
 
-const DONE: Reply = { type: 'done' }
 const KEY = /^[a-zA-Z0-9.]{1,64}$/
 
 export function changeSettings(state: MachineState, { request, changes }: ChangeSettings): Reply {

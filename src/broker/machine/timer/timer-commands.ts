@@ -2,11 +2,10 @@
 import type { LogPosition } from '../../../base/brand.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import { isPostponedRetry } from './time-set-back.ts'
 import { timerListBytes } from './timer-codec.ts'
 
-const DONE: Reply = { type: 'done' }
 const TOO_LATE = 'the message is due and cannot be recalled any more'
 
 /**

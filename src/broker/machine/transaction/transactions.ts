@@ -11,7 +11,7 @@ import {
 } from '../../../base/limits.ts'
 import type { Pointer, Reply } from '../commands.ts'
 import { OpenTransaction } from './open-transactions.ts'
-import { type MachineState, refused } from '../state.ts'
+import { DONE, type MachineState, refused } from '../state.ts'
 import type { Topic } from '../catalog/topics.ts'
 import {
   type CheckTransactions,
@@ -21,8 +21,6 @@ import {
   type MoveTransactions,
 } from './transaction-commands.ts'
 import type { DeferChecks } from '../classic/classic-commands.ts'
-
-const DONE: Reply = { type: 'done' }
 
 /** Opens a transaction for a new half message. `afterMs` is the delay until its first check; 0 selects the default. */
 export function openTransaction(
