@@ -12,7 +12,6 @@ import { registration } from '../admin/status/registration.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
-import type { Clock, Logger } from '../base/ports.ts'
 import { groupOrigin } from '../broker/access/group-origin.ts'
 import { Broker, type BrokerEvents } from '../broker/broker.ts'
 import { catalogOf } from '../broker/catalog/auto-creation.ts'
@@ -36,9 +35,10 @@ import type { RoleChange } from '../raft/types.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import { LiteTakeovers } from '../routing/groups/lite-takeovers.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
-import { type AccessSetup, MemberAccess } from './access.ts'
+import { MemberAccess } from './access.ts'
 import { MemberBrokerGroups } from './broker-groups.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
+import type { ProcessParts } from './console.ts'
 import { LeaderPriorities } from './leader-priorities.ts'
 import { FrontEnds } from './front-ends.ts'
 import { MemberMemory } from './memory/member-memory.ts'
@@ -59,15 +59,10 @@ export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effec
 }
 
 /** What the process gives to each member that it opens. */
-export interface MemberSetup {
-  readonly config: BrokerConfig
-  readonly clock: Clock
-  readonly logger: Logger
+export interface MemberSetup extends ProcessParts {
   readonly events: MemberEvents
   readonly rebuilds: Rebuilds
   readonly monitoring: Monitoring
-  readonly tls: MemberTls
-  readonly access: AccessSetup
   readonly journal: Journal
 }
 

@@ -11,8 +11,8 @@ import { serveReadCounts } from '../routing/groups/read-counts.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
 import { memberCounters } from './admin/counters.ts'
 import { Rates } from './admin/rates.ts'
-import type { Handler, Members } from './api.ts'
-import { consumerFeature } from './consumer/consumers.ts'
+import type { Members } from './api.ts'
+import { type ConsumerFeature, consumerFeature } from './consumer/consumers.ts'
 import { producerHandlers } from './producer/handlers.ts'
 import type { ProducerOptions } from './producer/options.ts'
 import { classicCheckRelay } from './producer/transactions.ts'
@@ -31,17 +31,10 @@ export interface FeatureParts {
   readonly logger: Logger
 }
 
-export interface RemotingFeatures {
-  readonly handlers: readonly Handler[]
+export interface RemotingFeatures extends ConsumerFeature {
   readonly clients: LocalClients
   /** Checks the transactions of classic producers, and passes the others to `grpc`. */
   checkRelay(grpc: CheckRelay): CheckRelay
-  /** Call it once the broker has started. */
-  start(): void
-  /** Call it when clients may have lost their connections to broker id 0. */
-  restartLostPulls(): void
-  /** Call it before the connections close. */
-  stop(): void
 }
 
 export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {

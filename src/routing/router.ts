@@ -20,7 +20,7 @@ export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint
 ) => Promise<Reply>
 
 /** The fields of a call's head that the router reads. */
-interface RoutedHead {
+export interface RoutedHead {
   readonly method: string
   readonly remainingMs: number
 }

@@ -14,7 +14,7 @@ import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 import { callSettings, changeSettings, listSettings } from '../clients/settings-client.ts'
 import { asUsage, UsageError } from '../exit-codes.ts'
 import { isConfirmed } from '../input/confirmation.ts'
-import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
 import { binaryText, countText } from '../output/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
@@ -27,11 +27,6 @@ const EXAMPLES = `Examples:
 `
 const GROUP = { scope: 'group', name: '' } as const
 
-interface ChangeOptions extends CommonOptions {
-  readonly dryRun?: true
-  readonly yes?: true
-}
-
 /** Adds the command with its verbs. */
 export function addConfigCommand(program: Command): void {
   const config = program
@@ -43,10 +38,10 @@ export function addConfigCommand(program: Command): void {
     .action(get)
   withChangeOptions(config.command('set <KEY=VALUE...>'))
     .description('set keys on all members, overriding their configuration files')
-    .action((words: string[], options: ChangeOptions) => change(parseAssignments(words), options))
+    .action((words: string[], options: ConfirmedOptions) => change(parseAssignments(words), options))
   withChangeOptions(config.command('unset <KEY...>'))
     .description('let the configuration files decide again')
-    .action((keys: string[], options: ChangeOptions) =>
+    .action((keys: string[], options: ConfirmedOptions) =>
       change(
         checkKeys(keys).map((key) => ({ ...GROUP, key, value: undefined })),
         options,
@@ -84,7 +79,7 @@ async function get(keys: readonly string[], options: CommonOptions): Promise<voi
   say(tableText([...columnsOf(settings), help], settings, terminalWidth()))
 }
 
-async function change(changes: readonly SettingChange[], options: ChangeOptions): Promise<void> {
+async function change(changes: readonly SettingChange[], options: ConfirmedOptions): Promise<void> {
   const { coverage, ...preview } = await callSettings(options, 'Preview', { changes: updatesOf(changes) })
   for (const warning of preview.warnings) note(`warning: ${warning}`)
   if (options.dryRun) return say(options.json ? JSON.stringify({ preview, coverage }) : previewText(preview))

@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
-import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
 import { countText } from '../output/format.ts'
 import {
   filtersText,
@@ -42,11 +42,6 @@ interface SessionOptions extends FilterOptions {
   readonly protocol?: string
   readonly subscription?: string
   readonly lost?: true
-}
-
-interface DeleteOptions extends CommonOptions {
-  readonly dryRun?: true
-  readonly yes?: true
 }
 
 export function addMqttCommand(program: Command): void {
@@ -151,7 +146,7 @@ async function disconnect(clientId: string, options: CommonOptions): Promise<voi
   )
 }
 
-async function deleteSession(clientId: string, options: DeleteOptions): Promise<void> {
+async function deleteSession(clientId: string, options: ConfirmedOptions): Promise<void> {
   const id = JSON.stringify(clientId)
   if (options.yes !== true) {
     const { session, subscriptions } = await call(options, 'GetSession', { clientId })
@@ -177,7 +172,7 @@ async function showRetained(name: string, options: CommonOptions & { readonly ra
   )
 }
 
-async function deleteRetained(filter: string, options: DeleteOptions): Promise<void> {
+async function deleteRetained(filter: string, options: ConfirmedOptions): Promise<void> {
   const run = async (dryRun: boolean): Promise<number> =>
     (await call(options, 'DeleteRetained', { filter, dryRun }, dryRun ? undefined : DELETE_RETAINED_MS))
       .messages

@@ -15,7 +15,12 @@ import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import { EXIT } from '../exit-codes.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import {
+  type CommonOptions,
+  type ConfirmedOptions,
+  endpointsOf,
+  withCommonOptions,
+} from '../options/cli-options.ts'
 import { bytesText } from '../output/format.ts'
 import { bytesProgressText, progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
@@ -56,11 +61,6 @@ interface MemberResult {
   readonly isComplete?: boolean
 }
 
-interface PurgeOptions extends CommonOptions {
-  readonly dryRun?: true
-  readonly yes?: true
-}
-
 interface CompactOptions extends CommonOptions {
   readonly dryRun?: true
   readonly ignoreLagging?: true
@@ -88,7 +88,7 @@ function openStorage(options: CommonOptions): Client {
   return openFailoverClient(endpointsOf(options).addresses, 'dledger.v1.Storage')
 }
 
-async function purge(name: string, options: PurgeOptions): Promise<void> {
+async function purge(name: string, options: ConfirmedOptions): Promise<void> {
   const call = (dryRun: boolean): Promise<PurgeTopicResponse> =>
     withAdmin(options, (admin) =>
       withTopicHint(admin, name, async () => {

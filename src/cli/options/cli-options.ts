@@ -20,6 +20,12 @@ export interface CommonOptions {
   readonly addresses?: readonly string[]
 }
 
+/** The options of a command that asks before it changes something. */
+export interface ConfirmedOptions extends CommonOptions {
+  readonly dryRun?: true
+  readonly yes?: true
+}
+
 /** What `locateMembers` reads. */
 export interface LocateOptions extends CommonOptions {
   readonly namesrv?: string

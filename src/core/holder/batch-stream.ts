@@ -8,6 +8,7 @@ import { asBrokerError } from '../../base/health/defects.ts'
 import { HOLDER_LEASE_MS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
+import type { HolderBatch } from '../../broker/machine/lease/holders.ts'
 import { isRetryable } from '../../routing/retry.ts'
 
 const BATCH_OPERATIONS_MAX = 1_024
@@ -30,13 +31,6 @@ export interface BatchProtocol<Request, Result> {
   readonly requiring?: (operation: Request, position: number) => Request
 }
 
-interface Batch<Request> {
-  readonly member: string
-  readonly incarnation: number
-  readonly sequence: number
-  readonly operations: readonly Request[]
-}
-
 interface Submitted<Result> {
   readonly index: number
   /** The results of the operations that the leader took, a prefix of the batch; `undefined` if the member's lease has expired. */
@@ -45,7 +39,7 @@ interface Submitted<Result> {
 
 export interface BatchStreamOptions<Request, Result> {
   readonly protocol: BatchProtocol<Request, Result>
-  readonly store: { submit(batch: Batch<Request>, signal: Signal): Promise<Submitted<Result>> }
+  readonly store: { submit(batch: HolderBatch<Request>, signal: Signal): Promise<Submitted<Result>> }
   /** The broker group and id of this member. */
   readonly member: string
   /** A random number below 2^48. */

@@ -14,6 +14,7 @@ import { sendBackHandler } from './send-back.ts'
 
 export interface ConsumerFeature {
   readonly handlers: readonly Handler[]
+  /** Call it once the broker has started. */
   start(): void
   /** Call it when clients may have lost their connections to broker id 0. */
   restartLostPulls(): void

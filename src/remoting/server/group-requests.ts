@@ -16,7 +16,7 @@ import type { Leadership } from '../../routing/cluster.ts'
 import { Deadline, DeadlineExceeded } from '../../routing/deadline.ts'
 import { RequestKeys } from '../../routing/request-keys.ts'
 import { isRetryable } from '../../routing/retry.ts'
-import { Router } from '../../routing/router.ts'
+import { type RoutedHead, Router } from '../../routing/router.ts'
 import type { Members } from '../api.ts'
 import { bodyOf, type Command, commandOf, type Reply, type Request } from '../codec/command.ts'
 import { checkFields } from '../codec/field-rules.ts'
@@ -59,11 +59,6 @@ interface Pending {
 interface Batch {
   readonly byteLength: 0
   readonly requests: readonly Pending[]
-}
-
-interface Head {
-  readonly method: string
-  readonly remainingMs: number
 }
 
 const NO_PEER = { host: '', port: 0 }
@@ -111,7 +106,7 @@ export class GroupRequests implements Members {
   readonly ownId: NodeId
   readonly keys = new RequestKeys()
   readonly #options: GroupRequestsOptions
-  readonly #router: Router<Head, Batch, void>
+  readonly #router: Router<RoutedHead, Batch, void>
   readonly #unlimited = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
   readonly #lanes = new WeakMap<object, OrderedLanes<Pending>>()
   readonly #deadlines = new Set<Deadline>()
@@ -125,7 +120,7 @@ export class GroupRequests implements Members {
     calls.serve(MEMBER_CALL, async (request, signal, from) => [
       await this.#handleAsMember(nodeId(from.id), commandOf(request), signal),
     ])
-    this.#router = new Router<Head, Batch, void>({
+    this.#router = new Router<RoutedHead, Batch, void>({
       clock,
       cluster: {
         leaderPlace: () => cluster.leaderPlace(),
@@ -269,7 +264,7 @@ export class GroupRequests implements Members {
     }
   }
 
-  async #forward({ remainingMs }: Head, batch: Batch, signal: Signal): Promise<void> {
+  async #forward({ remainingMs }: RoutedHead, batch: Batch, signal: Signal): Promise<void> {
     const chunks = encodeBatch(
       remainingMs,
       batch.requests.filter(({ isSettled }) => !isSettled),

@@ -3,16 +3,9 @@
  * each operation is applied once and in order. A member sends `Request`s, and the leader converts each into the
  * `Operation` at the same position. Connections, links, subscriptions and temporaries take their ids from one counter.
  */
+import type { HolderBatch } from '../lease/holders.ts'
 
-export interface Batch<Item> {
-  /** The broker group and id of the member. */
-  readonly member: string
-  /** A random number that the member replaces whenever it has lost its connections. */
-  readonly incarnation: number
-  /** The number of the batch, from 0. Batch 0 is empty, because a late repeat of it cannot be recognized. */
-  readonly sequence: number
-  readonly operations: readonly Item[]
-}
+export type Batch<Item> = HolderBatch<Item>
 
 /**
  * Opens a connection. The result is `opened`, or the refusal `inUse` if another connection has the container id. The member may

@@ -10,6 +10,17 @@ import { HOLDER_LEASE_MS } from '../../../base/limits.ts'
 import type { NumberedRow } from '../rows/numbered-row.ts'
 import type { RowTracker } from '../rows/rows.ts'
 
+/** The operations of one member's connections. */
+export interface HolderBatch<Item> {
+  /** The broker group and id of the member. */
+  readonly member: string
+  /** A random number that the member replaces whenever it has lost its connections. */
+  readonly incarnation: number
+  /** The number of the batch, from 0. Batch 0 is empty, because a late repeat of it cannot be recognized. */
+  readonly sequence: number
+  readonly operations: readonly Item[]
+}
+
 export interface HolderFields<Result> {
   readonly member: string
   readonly incarnation: number

@@ -3,6 +3,7 @@
  * so each operation is applied once and in order. Sessions, connections, subscriptions, filters and held messages all
  * take their ids from one counter.
  */
+import type { HolderBatch } from '../lease/holders.ts'
 
 export type Qos = 0 | 1 | 2
 
@@ -10,15 +11,7 @@ export type Qos = 0 | 1 | 2
  * The operations of one member's connections. `Message` is `Publication` on the way to the leader, and `StoredPublication` in
  * the log.
  */
-export interface Batch<Message> {
-  /** The broker group and id of the member. */
-  readonly member: string
-  /** A random number that the member replaces whenever it has lost its connections. */
-  readonly incarnation: number
-  /** The number of the batch, from 0. Batch 0 is empty, because a late repeat of it cannot be recognized. */
-  readonly sequence: number
-  readonly operations: readonly Operation<Message>[]
-}
+export type Batch<Message> = HolderBatch<Operation<Message>>
 
 /** The reply is `mqttResults`, or `changedMeanwhile` if the connections of this incarnation have been ended. */
 export interface MqttBatch extends Batch<StoredPublication> {
