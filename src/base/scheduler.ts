@@ -9,6 +9,7 @@
  *   if (scheduler.mustWait(owner)) await scheduler.wait(owner) // Any state may have changed.
  *   scheduler.charge(step())
  */
+import { appendTo } from './collections.ts'
 import type { Clock } from './ports.ts'
 
 /** The budget of a turn. A unit is about the work of visiting one pointer or one node of a tree. */
@@ -95,9 +96,7 @@ export class Scheduler {
   /** As `wait`, with a callback. The limits on requests and connections bound the number of waiters. */
   later(owner: Owner, resume: () => void): void {
     this.#beginTurn()
-    const queue = this.#waiting.get(owner)
-    if (queue === undefined) this.#waiting.set(owner, [resume])
-    else queue.push(resume)
+    appendTo(this.#waiting, owner, resume)
     this.waitingCount++
   }
 

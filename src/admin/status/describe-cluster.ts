@@ -1,6 +1,7 @@
 /** What a member of a joined group reports about the cluster: its directory, its links and its part of the catalog. */
 import { createHash } from 'node:crypto'
 import type { Setting } from '../../base/attributes/settings.ts'
+import { appendTo } from '../../base/collections.ts'
 import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
@@ -37,9 +38,7 @@ export function catalogSummary(
   const settings = new Map<string, Setting[]>()
   for (const setting of view.settings()) {
     const topic = setting.scope === 'topic' ? setting.name : ''
-    const known = settings.get(topic) ?? []
-    known.push(setting)
-    settings.set(topic, known)
+    appendTo(settings, topic, setting)
   }
   const settingsDigest = (topic: string): string => (settings.has(topic) ? digestOf(settings.get(topic)) : '')
   return {

@@ -3,6 +3,7 @@
  * budget only after they have been read.
  */
 import { assert } from '../../base/assert.ts'
+import { appendTo } from '../../base/collections.ts'
 
 const READS_MAX = 32
 /** Further slots for users without a running read, because another user's scans may wait long for the scheduler. */
@@ -18,9 +19,7 @@ export class ReadQueue {
   readonly #running: string[] = []
 
   add(user: string, read: Read): void {
-    const reads = this.#waiting.get(user)
-    if (reads === undefined) this.#waiting.set(user, [read])
-    else reads.push(read)
+    appendTo(this.#waiting, user, read)
     this.#startNext()
   }
 

@@ -4,6 +4,7 @@
  * `isExhausted` only if those requests cannot make more messages available.
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
+import { getOrAdd } from '../../base/collections.ts'
 import { TURN_UNITS } from '../../base/scheduler.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
@@ -288,14 +289,4 @@ function placeIn({ places }: LinkMemory, position: Position): SelectorPlace {
   places.set(position.queue, place)
   place.forgetConsumed(position)
   return place
-}
-
-function getOrAdd<Key, Value>(
-  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
-  key: Key,
-  create: () => Value,
-): Value {
-  const value = map.get(key) ?? create()
-  map.set(key, value)
-  return value
 }

@@ -1,5 +1,6 @@
 /** A group's position in one queue as it will be after the grants that were planned so far for one batch. */
 import { queueOffset } from '../../base/brand.ts'
+import { appendTo } from '../../base/collections.ts'
 import type { Position } from '../machine/amqp/positions.ts'
 import { MESSAGE_TYPE_FIFO } from '../machine/catalog/topics.ts'
 import { orderHashOf, readStoredHeader } from '../machine/queue/stored-message.ts'
@@ -128,8 +129,6 @@ export class QueueDraft {
 
   #join(lanes: Map<number, DraftClaim[]>, claim: DraftClaim, note: ClaimNote): void {
     this.#notes.set(claim.offset, note)
-    const lane = lanes.get(note.orderHash)
-    if (lane === undefined) lanes.set(note.orderHash, [claim])
-    else lane.push(claim)
+    appendTo(lanes, note.orderHash, claim)
   }
 }

@@ -4,6 +4,7 @@
  * advances log time at least twice a second, so that a new leader resumes close to where the old one stopped.
  */
 import { millis, type Millis } from '../../base/brand.ts'
+import { appendTo } from '../../base/collections.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { RENEW_BELOW_MS, RENEW_MS } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
@@ -134,9 +135,7 @@ export class DeadlineDriver {
     const byQueue = new Map<string, ClaimView[]>()
     for (const claim of exhausted) {
       const key = `${claim.groupId}:${claim.queue}`
-      const list = byQueue.get(key)
-      if (list === undefined) byQueue.set(key, [claim])
-      else list.push(claim)
+      appendTo(byQueue, key, claim)
     }
     const unreadable: ClaimView[] = []
     let proposed = false

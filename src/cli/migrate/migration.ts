@@ -1,4 +1,5 @@
 /** One run of `migrate`: surveys the old cluster, creates its topics and groups, and migrates each topic. */
+import { appendTo } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ownerOf } from '../../broker/classic/message-copies.ts'
 import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
@@ -151,9 +152,7 @@ async function findAllDelayed(old: OldCluster, { progress }: MigrationOptions, o
   }
   for (const broker of old.brokers) {
     for (const one of await findDelayed(old, broker, events)) {
-      const list = byTopic.get(one.target.topic) ?? []
-      byTopic.set(one.target.topic, list)
-      list.push(one)
+      appendTo(byTopic, one.target.topic, one)
     }
   }
   return byTopic

@@ -2,6 +2,7 @@
  * Migrates one topic: reads back what the new cluster has, copies the rest, moves positions, and counts from a second
  * reading. It keeps no state of its own, so a run can end at any point.
  */
+import { sum } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { IllegalMessage } from '../../remoting/message/illegal-message.ts'
 import type { MessageRecord } from '../../remoting/message/record-reader.ts'
@@ -327,8 +328,4 @@ async function readOne(peer: Peer, queue: Queue, offset: number): Promise<Messag
 
 function sizeOf({ start, end }: Range): number {
   return Math.max(0, end - start)
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0)
 }

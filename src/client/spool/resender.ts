@@ -3,6 +3,7 @@
  * merged into batches, so that the spool drains faster than a producer can fill it.
  */
 import { join } from 'node:path'
+import { appendTo } from '../../base/collections.ts'
 import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import type { Connection } from '../connection.ts'
 import { DledgerError, type ErrorCode } from '../dledger-error.ts'
@@ -113,9 +114,7 @@ function batchesOf(all: readonly Spooled[]): Batch[] {
     messageCount += messages.length
     const isSameSender = clientId === all[0]?.send.clientId && namespace === all[0].send.namespace
     if (batches.size > 0 && (!isSameSender || messageCount > BATCH_MESSAGES_MAX)) break
-    const batch = batches.get(topic)
-    if (batch === undefined) batches.set(topic, [spooled])
-    else batch.push(spooled)
+    appendTo(batches, topic, spooled)
   }
   return [...batches.values()]
 }

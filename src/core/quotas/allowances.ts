@@ -1,4 +1,5 @@
 /** Divides a quota among the members of a broker group by their demands, with max-min fairness. Pure. */
+import { sum } from '../../base/collections.ts'
 
 /** Rule: the allowances add up to `limit`. What no member demands is divided evenly, as headroom. */
 export function divideRate(limit: number, demands: readonly number[]): number[] {
@@ -27,8 +28,4 @@ function fairShares(limit: number, demands: readonly number[], round: (share: nu
     left -= share
   }
   return shares
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0)
 }

@@ -2,6 +2,7 @@
  * Keeps the order of one connection's requests that share a key, and batches them. A key is in at most one running
  * batch, so a request that is retried at a new leader is never overtaken. Different keys do not wait for each other.
  */
+import { appendTo } from '../../base/collections.ts'
 import type { Command } from '../codec/command.ts'
 
 /** A batch takes no further request at either limit. */
@@ -24,9 +25,7 @@ export class OrderedLanes<Item extends { readonly command: Command }> {
   }
 
   add(key: string, item: Item): void {
-    const lane = this.#waiting.get(key)
-    if (lane === undefined) this.#waiting.set(key, [item])
-    else lane.push(item)
+    appendTo(this.#waiting, key, item)
     if (this.#isScheduled || this.#running.has(key)) return
     // The other frames of the same read join the batch.
     this.#isScheduled = true

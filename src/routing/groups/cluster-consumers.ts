@@ -1,6 +1,7 @@
 /** Decides which broker groups of a cluster get a consumer's calls, for any protocol. */
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { ownerOf } from '../../base/cluster/placement.ts'
+import { appendTo } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { checkTopic } from '../../base/text/request-rules.ts'
@@ -80,9 +81,7 @@ export class ClusterConsumers {
     const parts = new Map<string, Entry[]>()
     for (const entry of entries) {
       const group = this.issuerOf(entry.receiptHandle)
-      const part = parts.get(group) ?? []
-      part.push(entry)
-      parts.set(group, part)
+      appendTo(parts, group, entry)
     }
     return parts
   }

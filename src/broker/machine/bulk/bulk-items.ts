@@ -8,6 +8,7 @@
 import { unreachable } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { uint32At, Writer } from '../../../base/bytes.ts'
+import { appendTo } from '../../../base/collections.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../base/limits.ts'
 import type { BulkItem } from './bulk-commands.ts'
 import type { BulkCommand } from './bulk-row.ts'
@@ -261,9 +262,7 @@ function removeParked(state: MachineState, group: Group, topicId: number, laneKe
     const consumer = group.consumers.get(queue)
     if (consumer === undefined) break
     unpark(state, consumer, lane)
-    const offsets = removed.get(consumer)
-    if (offsets === undefined) removed.set(consumer, [offset])
-    else offsets.push(offset)
+    appendTo(removed, consumer, offset)
   }
   laneSet.relist(lane)
   for (const [consumer, offsets] of removed) {

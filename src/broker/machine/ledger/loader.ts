@@ -4,6 +4,7 @@
  */
 import { ledgerIndex, type Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
+import { appendTo } from '../../../base/collections.ts'
 import { readRowVersion } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { Ledger } from './ledger.ts'
@@ -76,9 +77,7 @@ export class LedgerLoader {
     const firstIndex = reader.uint64()
     reader.end()
     const page = LedgerPage.read(ledgerId, ledgerIndex(firstIndex), value)
-    const pages = this.#pages.get(ledgerId)
-    if (pages === undefined) this.#pages.set(ledgerId, [page])
-    else pages.push(page)
+    appendTo(this.#pages, ledgerId, page)
     this.#state.rows.restore(page, key, value)
   }
 

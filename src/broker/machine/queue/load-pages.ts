@@ -3,6 +3,7 @@
  * The pages of a deleted queue do not count, and their deletion is resumed.
  */
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
+import { appendTo } from '../../../base/collections.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
 import {
@@ -101,9 +102,7 @@ export class PageLoader {
   }
 
   #addLate(queue: QueueNumber, page: LatePage): void {
-    const pages = this.#late.get(queue)
-    if (pages === undefined) this.#late.set(queue, [page])
-    else pages.push(page)
+    appendTo(this.#late, queue, page)
   }
 
   /** Attaches the newest page to each queue. Returns the problems found. */

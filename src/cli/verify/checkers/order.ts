@@ -4,6 +4,7 @@
  * after it, acknowledged or not; what is acknowledged together with all before it never comes again. Keys are
  * `LANE:NUMBER`, numbers count from 0 in the order in which the log took the sends. Pure.
  */
+import { appendTo, getOrAdd } from '../../../base/collections.ts'
 import type { HistoryEvent, Operation, SeenMessage } from './history.ts'
 
 /** `overtaken`: a later message was delivered before `key`. `repeated`: `key` was delivered again after it was done. */
@@ -140,12 +141,13 @@ class Lane {
   }
 
   #known(number: number): Known {
-    let known = this.#messages.get(number)
-    if (known === undefined) {
-      known = { attempt: 0, since: -1, mayBeAcked: false, acked: false, doneAt: Number.POSITIVE_INFINITY }
-      this.#messages.set(number, known)
-    }
-    return known
+    return getOrAdd(this.#messages, number, () => ({
+      attempt: 0,
+      since: -1,
+      mayBeAcked: false,
+      acked: false,
+      doneAt: Number.POSITIVE_INFINITY,
+    }))
   }
 }
 
@@ -153,9 +155,7 @@ function byLane(seen: readonly SeenMessage[]): Map<string, Numbered[]> {
   const lanes = new Map<string, Numbered[]>()
   for (const { key, attempt } of seen) {
     const { lane, number } = partsOf(key)
-    const batch = lanes.get(lane) ?? []
-    batch.push({ number, attempt })
-    lanes.set(lane, batch)
+    appendTo(lanes, lane, { number, attempt })
   }
   return lanes
 }
