@@ -101,7 +101,13 @@ const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
 /** Folders whose files reach nothing outside, and the exceptions: the checksum uses `node:zlib`, and the others use promises. */
 const PURE_FOLDERS = ['base', 'raft', 'broker/machine']
 const PURE_FILES = ['config/config.ts']
-const IMPURE_FILES = ['base/crc32.ts', 'base/scheduler.ts', 'base/tasks/mutex.ts', 'base/tasks/repeat.ts']
+const IMPURE_FILES = [
+  'base/crc32.ts',
+  'base/scheduler.ts',
+  'base/tasks/mutex.ts',
+  'base/tasks/repeat.ts',
+  'base/tasks/unless.ts',
+]
 
 /** The programs: what they do not reach is dead. */
 const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/main.tsx']

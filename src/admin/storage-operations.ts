@@ -1,6 +1,6 @@
 /** Purges and compaction, on any member. Every operation runs on the leader. */
 import { z } from 'zod'
-import { BrokerError } from '../base/errors.ts'
+import { unless } from '../base/tasks/unless.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { json } from '../routing/calls/codecs.ts'
@@ -54,10 +54,7 @@ export class StorageOperations {
   /** Compacts one segment. */
   async compact({ target, ignoreLagging }: CompactRequest): Promise<CompactResponse> {
     const floor = await this.#calls.toLeader(COMPACT, { target, ignoreLagging })
-    const members = await this.#calls.toLeader(MEMBER_LOGS, {}).catch((error: unknown) => {
-      if (error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED') return []
-      throw error
-    })
+    const members = (await unless(['NOT_IMPLEMENTED'], this.#calls.toLeader(MEMBER_LOGS, {}))) ?? []
     return { floor, members }
   }
 }

@@ -13,18 +13,14 @@ import {
 import { allowedNames, isName, TOPIC_NAME } from '../base/text/request-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
-import type {
-  Message as WireMessage,
-  Resource,
-  SystemProperties,
-} from '../rpc/generated/apache-definition.ts'
-import { Code, DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
+import type { Message as WireMessage, Resource } from '../rpc/generated/apache-definition.ts'
+import { Code, DigestType, Encoding } from '../rpc/generated/apache-enums.ts'
 import type { SendResult } from './api.ts'
 import { BYTES, parseArgument } from './arguments.ts'
 import type { Connection, RunOptions } from './connection.ts'
 import { DledgerError } from './dledger-error.ts'
 import { checkStatus } from './error-mapping.ts'
-import { resource } from './messaging.ts'
+import { resource, typeOf } from './messaging.ts'
 
 /** The broker deduplicates by client id, topic, message id and body, so a retry changes none of them. */
 export interface Send {
@@ -141,15 +137,4 @@ function wireMessage(topic: Resource, message: PreparedMessage, bornHost: string
     },
     body,
   }
-}
-
-export function typeOf(
-  { messageGroup, priority }: Pick<PreparedMessage, 'messageGroup' | 'priority'>,
-  deliverAtMs: number | undefined,
-): Draft<SystemProperties> {
-  if (deliverAtMs !== undefined)
-    return { messageType: MessageType.DELAY, deliveryTimestamp: durationOf(deliverAtMs) }
-  if (messageGroup !== undefined) return { messageType: MessageType.FIFO, messageGroup }
-  if (priority !== undefined) return { messageType: MessageType.PRIORITY, priority }
-  return { messageType: MessageType.NORMAL }
 }

@@ -4,3 +4,9 @@
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code
 }
+
+/** A rejection handler that turns a missing file into `undefined`. */
+export function ignoreMissing(error: unknown): undefined {
+  if (hasCode(error, 'ENOENT')) return undefined
+  throw error
+}

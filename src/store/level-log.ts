@@ -15,7 +15,7 @@
  */
 import { open, readdir, readFile, rm, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from './has-code.ts'
+import { ignoreMissing } from './has-code.ts'
 import { maskedCrc } from './level-crc.ts'
 import { NodeDisk } from './node-disk.ts'
 
@@ -60,10 +60,7 @@ export async function cutAtGap(folder: string): Promise<void> {
  */
 export async function syncLogs(folder: string): Promise<void> {
   for (const name of await logsIn(folder)) {
-    const log = await open(join(folder, name), 'r+').catch((error: unknown) => {
-      if (hasCode(error, 'ENOENT')) return undefined
-      throw error
-    })
+    const log = await open(join(folder, name), 'r+').catch(ignoreMissing)
     try {
       await log?.datasync()
     } finally {

@@ -9,7 +9,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BytesError } from '../base/bytes.ts'
-import { hasCode } from './has-code.ts'
+import { hasCode, ignoreMissing } from './has-code.ts'
 import { maskedCrc } from './level-crc.ts'
 import { recordsOf } from './level-log.ts'
 
@@ -56,10 +56,7 @@ export async function verifyTableFile(
  */
 export async function liveTables(folder: string): Promise<TableFile[]> {
   const files = new Map<number, TableFile>()
-  const current = await readFile(join(folder, 'CURRENT'), 'latin1').catch((error: unknown) => {
-    if (hasCode(error, 'ENOENT')) return ''
-    throw error
-  })
+  const current = (await readFile(join(folder, 'CURRENT'), 'latin1').catch(ignoreMissing)) ?? ''
   if (!/^MANIFEST-\d+\n$/.test(current)) return []
   for (const record of recordsOf(await readFile(join(folder, current.trim())))) {
     // An edit lists its deletions first, so a file that moves to another level stays.

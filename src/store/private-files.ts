@@ -2,7 +2,7 @@
 import { chmod, lstat, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '../base/errors.ts'
-import { hasCode } from './has-code.ts'
+import { ignoreMissing } from './has-code.ts'
 
 const OWNER_BITS = 0o700
 const OTHERS_BITS = 0o077
@@ -55,9 +55,4 @@ async function sharedEntryOf(directory: string): Promise<string | undefined> {
     if (stats !== undefined && (stats.mode & OTHERS_BITS) !== 0) return name
   }
   return undefined
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (hasCode(error, 'ENOENT')) return undefined
-  throw error
 }

@@ -1,10 +1,10 @@
 /** Only a fault that cannot pass by itself gets the exit code that the systemd units do not restart. */
 import { expect, test } from 'vitest'
+import { DAY_MS } from '../../src/base/units.ts'
 import { EXIT, exitCodeOf } from '../../src/cli/exit-codes.ts'
 import { listenError } from '../../src/rpc/bind-address.ts'
 import { createAuthority } from '../../src/rpc/tls/authority.ts'
 import { checkTlsFiles } from '../../src/rpc/tls/tls-material.ts'
-import { DAY_MS } from '../../src/rpc/tls/validity.ts'
 
 test.each([
   ['EADDRNOTAVAIL', EXIT.failed],

@@ -102,7 +102,7 @@ export class Queries {
   /** Messages with this id, in all topics unless one is named: a dead letter has the id of its message. */
   async byId(id: string, topic: string | null, signal: AbortSignal): Promise<readonly MessageMatch[]> {
     const { view, index } = this.#options
-    const topics = topic === null ? [...view.topics()] : [requireTopic(this.#options.view, topic)]
+    const topics = topic === null ? [...view.topics()] : [requireTopic(view, topic)]
     await index.caughtUp(
       topics.flatMap((one) => [...allQueuesOf(view, one)]),
       signal,
@@ -156,7 +156,7 @@ export class Queries {
   /** The queue id of a lite topic. Throws TOPIC_NOT_FOUND, also for a missing lite topic. */
   liteQueueId(topic: string, liteTopic: string): number {
     const { view } = this.#options
-    const lite = view.liteTopic(requireTopic(this.#options.view, topic).id, liteTopic)
+    const lite = view.liteTopic(requireTopic(view, topic).id, liteTopic)
     if (lite === undefined) {
       throw new BrokerError('TOPIC_NOT_FOUND', `topic "${topic}" has no lite topic "${liteTopic}"`)
     }

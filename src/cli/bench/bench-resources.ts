@@ -1,6 +1,7 @@
 /** Checks the cluster before a `bench` run, and creates its temporary topic and consumer group. */
 import { BrokerError } from '../../base/errors.ts'
-import { type AdminClient, tolerate, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { unless } from '../../base/tasks/unless.ts'
+import { type AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
 import { UsageError } from '../exit-codes.ts'
 import { binaryText } from '../output/format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
@@ -22,20 +23,20 @@ export function bytesMaxOf({
 /** Changes nothing. A check that the user has no permission for is left out. Throws `BrokerError`. */
 export async function checkCluster(admin: AdminClient, plan: BenchPlan): Promise<void> {
   const { topic, group } = plan
-  const member = await tolerate('FORBIDDEN', admin.call('DescribeMember', {}))
+  const member = await unless(['FORBIDDEN'], admin.call('DescribeMember', {}))
   if (member !== undefined && member.diskTotalBytes > 0 && bytesMaxOf(plan) > member.diskFreeBytes / 2) {
     throw new UsageError(
       `the run could write ${binaryText(bytesMaxOf(plan))}, more than half of the ${binaryText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
     )
   }
   if (plan.isTemporary) return
-  await tolerate(
-    'FORBIDDEN',
+  await unless(
+    ['FORBIDDEN'],
     withTopicHint(admin, topic, () => admin.call('DescribeTopic', { name: topic })),
   )
   if (group === '') return
-  await tolerate(
-    'FORBIDDEN',
+  await unless(
+    ['FORBIDDEN'],
     withGroupHint(admin, group, () => admin.call('DescribeGroup', { name: group })),
   )
 }
@@ -45,9 +46,9 @@ export async function createResources(
   admin: AdminClient,
   { mode, topic, group, queues }: BenchPlan,
 ): Promise<void> {
-  await tolerate('TOPIC_EXISTS', admin.call('CreateTopic', { name: topic, queueCount: queues }))
+  await unless(['TOPIC_EXISTS'], admin.call('CreateTopic', { name: topic, queueCount: queues }))
   if (mode === 'produce') return
-  await tolerate('GROUP_EXISTS', admin.call('CreateGroup', { name: group, start: 'earliest' }))
+  await unless(['GROUP_EXISTS'], admin.call('CreateGroup', { name: group, start: 'earliest' }))
 }
 
 /** Returns whether they are gone. The topic goes first, so that a late receive cannot create the group again. */
@@ -56,8 +57,8 @@ export async function deleteResources(
   { mode, topic, group }: BenchPlan,
 ): Promise<boolean> {
   try {
-    await tolerate('TOPIC_NOT_FOUND', admin.call('DeleteTopic', { name: topic }))
-    if (mode !== 'produce') await tolerate('GROUP_NOT_FOUND', admin.call('DeleteGroup', { name: group }))
+    await unless(['TOPIC_NOT_FOUND'], admin.call('DeleteTopic', { name: topic }))
+    if (mode !== 'produce') await unless(['GROUP_NOT_FOUND'], admin.call('DeleteGroup', { name: group }))
     return true
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error

@@ -1,5 +1,5 @@
 /** What topic and group commands share: a client for dledger.v1.Admin and better words for unknown names. */
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
 import { openFailoverClient } from './connections.ts'
@@ -111,15 +111,5 @@ export async function namesOrNone(names: Promise<string[]>): Promise<string[]> {
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return []
-  }
-}
-
-/** The result of `call`, or `undefined` if it fails with `code`. */
-export async function tolerate<T>(code: ErrorCode, call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== code) throw error
-    return undefined
   }
 }

@@ -1,5 +1,6 @@
 /** `dlq list|show|redrive`: messages that a consumer group could not consume. */
 import type { Command } from 'commander'
+import { unless } from '../../base/tasks/unless.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
@@ -99,11 +100,8 @@ async function oldest(group: string, options: MaxOption): Promise<StoredMessage[
   const { max = 20 } = options
   const topic = `${PREFIX}${group}`
   const browse = (request: Draft<BrowseMessagesRequest>): Promise<MessagesResponse | undefined> =>
-    query(options, 'BrowseMessages', { topic, ...request }).catch((error: unknown) => {
-      // The first dead letter creates the topic.
-      if (error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND') return undefined
-      throw error
-    })
+    // The first dead letter creates the topic.
+    unless(['TOPIC_NOT_FOUND'], query(options, 'BrowseMessages', { topic, ...request }))
   const first = await browse({ messagesMax: 1 })
   if (first === undefined) return []
   const messages: StoredMessage[] = []

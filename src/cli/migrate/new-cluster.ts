@@ -1,6 +1,7 @@
 /** The broker groups of the new cluster, as classic clients reach them. */
 import { z } from 'zod'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import { ownerOf } from '../../broker/classic/message-copies.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
 import { RequestCode, ResponseCode } from '../../remoting/codes.ts'
@@ -82,7 +83,7 @@ export class NewCluster {
 
   /** The topic's queues, in the order in which clients list them; none if the topic is missing and not created on demand. */
   async queuesOf(topic: string): Promise<NewQueue[]> {
-    const existing = (await unlessMissing(this.#admin.call('DescribeTopic', { name: topic })))?.queues ?? []
+    const existing = (await unless(MISSING, this.#admin.call('DescribeTopic', { name: topic })))?.queues ?? []
     const onDemand = await this.#countOnDemand(topic)
     return [...this.#peers].flatMap(([name, peer]) => {
       const length = existing.filter(({ brokerGroup = name }) => brokerGroup === name).length || onDemand
@@ -93,17 +94,8 @@ export class NewCluster {
   /** The queues of a retry or dead letter topic, which each broker group creates for its first message. */
   async #countOnDemand(topic: string): Promise<number> {
     if (!isRetryTopic(topic)) return isDeadLetterTopic(topic) ? 1 : 0
-    const group = await unlessMissing(this.#admin.call('DescribeGroup', { name: ownerOf(topic) }))
+    const group = await unless(MISSING, this.#admin.call('DescribeGroup', { name: ownerOf(topic) }))
     return group?.summary?.retryQueueCount ?? 1
-  }
-}
-
-async function unlessMissing<Description>(call: Promise<Description>): Promise<Description | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (error instanceof BrokerError && MISSING.includes(error.code)) return undefined
-    throw error
   }
 }
 

@@ -8,12 +8,13 @@ import { parseEntry } from '../../admin/access/access-changes.ts'
 import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { userNameFault } from '../../base/access/access-limits.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import type { AclEntry, UserSummary } from '../../rpc/generated/access-types.ts'
 import type { Command, Handler, Reply } from '../api.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
-import { type AdminContext, adminHandler, jsonReply, SUCCESS, unless } from './context.ts'
+import { type AdminContext, adminHandler, jsonReply, SUCCESS } from './context.ts'
 
 const USER = z.object({
   password: z.string().nullish(),

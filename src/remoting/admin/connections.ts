@@ -1,6 +1,7 @@
 /** Lists the classic clients of all members, and relays the requests of tools to them. */
 import { onCluster, onGroup } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import type { Call, Command, Handler, Reply, Request } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { decodeFastjson } from '../codec/fastjson.ts'
@@ -8,7 +9,7 @@ import { booleanField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import type { Subscription } from '../session/bodies.ts'
 import type { ClassicClient } from '../session/classic-clients.ts'
-import { type AdminContext, adminHandler, jsonReply, unless } from './context.ts'
+import { type AdminContext, adminHandler, jsonReply } from './context.ts'
 import { recordOfToken } from './messages.ts'
 
 const CLIENT_MS = 10_000

@@ -5,7 +5,6 @@ import type { QueryAdmin } from '../../admin/query-admin.ts'
 import type { MemberFacts } from '../../admin/status/describe-member.ts'
 import type { AccessControl } from '../../auth/access-control.ts'
 import { queueOffset } from '../../base/brand.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -67,16 +66,6 @@ export function jsonReply(value: unknown): Reply {
 /** Resolves once this member has applied everything that was acknowledged before the call. */
 export function caughtUp({ admin }: AdminContext): Promise<void> {
   return admin.broker.caughtUp(AbortSignal.timeout(READ_MS))
-}
-
-/** The result of `work`, or `undefined` if it fails with one of `codes`. */
-export async function unless<T>(codes: readonly ErrorCode[], work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work
-  } catch (error) {
-    if (error instanceof BrokerError && codes.includes(error.code)) return undefined
-    throw error
-  }
 }
 
 /** 0 if there is no such message. */

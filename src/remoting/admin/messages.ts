@@ -2,6 +2,7 @@
 import { onTopic } from '../../auth/permission.ts'
 import type { LogPosition } from '../../base/brand.ts'
 import { QUERY_BYTES_MAX } from '../../base/limits.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import {
   offsetOfToken,
   parseToken,
@@ -21,7 +22,7 @@ import { RemotingError } from '../codec/command.ts'
 import { bigintField, booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord } from '../message/record.ts'
-import { type AdminContext, adminHandler, unless } from './context.ts'
+import { type AdminContext, adminHandler } from './context.ts'
 
 export function messageHandlers(context: AdminContext): Handler[] {
   return [

@@ -5,11 +5,12 @@ import { type ChangeRequest, commandOf, parseEntry } from '../../admin/access/ac
 import { type AccountUser, parsePlainAccount, plainAccountOf } from '../../admin/rocketmq/plain-account.ts'
 import { userNameFault } from '../../base/access/access-limits.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import type { AclEntry } from '../../rpc/generated/access-types.ts'
 import type { Command, Handler, Reply } from '../api.ts'
 import { booleanField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
-import { type AdminContext, adminHandler, caughtUp, jsonReply, SUCCESS, unless } from './context.ts'
+import { type AdminContext, adminHandler, caughtUp, jsonReply, SUCCESS } from './context.ts'
 
 const superUser = (): 'superUser' => 'superUser'
 const nameOf = (command: Command): string => textField(command, 'accessKey')

@@ -3,6 +3,7 @@ import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
 import { BrokerError } from '../../base/errors.ts'
+import { DAY_MS } from '../../base/units.ts'
 import {
   type AltName,
   type CertificateContent,
@@ -10,7 +11,7 @@ import {
   signCertificate,
 } from './certificate-maker.ts'
 import { identityUri, type ServerIdentity } from './server-identity.ts'
-import { DAY_MS, lifetimeMs, notAfterMs, validityFault } from './validity.ts'
+import { lifetimeMs, notAfterMs, validityFault } from './validity.ts'
 
 /** The default lifetime of a CA. */
 export const AUTHORITY_DAYS = 10 * 365

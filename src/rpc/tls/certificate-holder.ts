@@ -11,6 +11,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import { DAY_MS } from '../../base/units.ts'
 import {
   type CertificateUse,
   type CheckedMaterial,
@@ -21,7 +22,7 @@ import {
   type TlsPaths,
   type TlsTexts,
 } from './tls-material.ts'
-import { DAY_MS, notAfterMs, renewAtMs, timeText, warnAtMs } from './validity.ts'
+import { notAfterMs, renewAtMs, timeText, warnAtMs } from './validity.ts'
 
 /** The interval at which the files are compared. */
 export const CERTIFICATE_POLL_MS = 2_000

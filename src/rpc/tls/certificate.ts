@@ -6,6 +6,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { DAY_MS } from '../../base/units.ts'
 import {
   altNameOf,
   AUTHORITY_DAYS,
@@ -18,7 +19,7 @@ import {
 import { type CertificatePair, Signer } from './certificate-maker.ts'
 import { replacePemFile, writeCertificatePair } from './pem-files.ts'
 import { isIssuedBy } from './tls-material.ts'
-import { DAY_MS, notAfterMs, renewAtMs, validityFault } from './validity.ts'
+import { notAfterMs, renewAtMs, validityFault } from './validity.ts'
 
 /** The DER encodings of the object identifiers 2.5.29.14 and 2.5.29.35. Node does not expose these extensions. */
 const SUBJECT_KEY_ID = Buffer.from('0603551d0e', 'hex')

@@ -1,7 +1,6 @@
 /** The validity period of a certificate, and when it is time to renew it or to warn about it. */
 import type { X509Certificate } from 'node:crypto'
-
-export const DAY_MS = 24 * 3600_000
+import { DAY_MS } from '../../base/units.ts'
 
 const RENEW_DAYS = 60
 const WARN_DAYS = 30

@@ -1,6 +1,7 @@
 /** Issued certificates pass OpenSSL's strict checks and carry the right identity. */
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
+import { DAY_MS } from '../../../src/base/units.ts'
 import {
   createAuthority,
   issueCertificate,
@@ -8,7 +9,7 @@ import {
   renewCertificate,
 } from '../../../src/rpc/tls/authority.ts'
 import { serverIdentities } from '../../../src/rpc/tls/server-identity.ts'
-import { DAY_MS, notAfterMs } from '../../../src/rpc/tls/validity.ts'
+import { notAfterMs } from '../../../src/rpc/tls/validity.ts'
 import { TlsDirectory } from './tls-directory.ts'
 
 const now = Math.floor(Date.now() / 1000) * 1000

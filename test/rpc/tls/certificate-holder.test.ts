@@ -1,11 +1,11 @@
 /** The holder follows its files, keeps what works, renews with the CA key and warns before expiry. */
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { DAY_MS } from '../../../src/base/units.ts'
 import { createAuthority, issueCertificate } from '../../../src/rpc/tls/authority.ts'
 import { CERTIFICATE_POLL_MS, CertificateHolder } from '../../../src/rpc/tls/certificate-holder.ts'
 import type { CertificatePair } from '../../../src/rpc/tls/certificate-maker.ts'
 import type { TlsPaths } from '../../../src/rpc/tls/tls-material.ts'
-import { DAY_MS } from '../../../src/rpc/tls/validity.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { TlsDirectory } from './tls-directory.ts'
 

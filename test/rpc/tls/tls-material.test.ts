@@ -1,13 +1,13 @@
 /** Files with which handshakes would fail are refused with their cause. OpenSSL creates them. */
 import { inspect } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
+import { DAY_MS } from '../../../src/base/units.ts'
 import {
   type CertificateUse,
   type CheckedMaterial,
   checkTlsFiles,
   readTlsFiles,
 } from '../../../src/rpc/tls/tls-material.ts'
-import { DAY_MS } from '../../../src/rpc/tls/validity.ts'
 import { TlsDirectory } from './tls-directory.ts'
 
 const directory = new TlsDirectory()
