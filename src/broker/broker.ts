@@ -278,7 +278,14 @@ export class Broker {
     // The disk guard starts first, so that no other job runs before the free space is known.
     this.diskGuard = jobs.add(
       'member',
-      new DiskGuard(options.disk, options.diskReserveBytes, clock, logger, options.diskSharedBy),
+      new DiskGuard(
+        options.disk,
+        options.diskReserveBytes,
+        clock,
+        logger,
+        options.diskSharedBy,
+        () => options.log.unwrittenBytes,
+      ),
     )
     this.clocks = jobs.add('member', new ClockMonitor(options.peerClocks, clock, logger))
     const log = this.log

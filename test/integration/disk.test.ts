@@ -122,7 +122,8 @@ describe.runIf(NO_SMALL_DISKS === '')('with a reserve of 24 MiB', () => {
     await sendMany('b')
     await until('it is seen to lack that', WAIT_MS_MAX, async () => {
       const [behind, ahead] = [await full.admin.describeMember(), await leader.admin.describeMember()]
-      return (behind?.commitIndex ?? Infinity) < (ahead?.commitIndex ?? 0) - 50
+      // The restart has released the ballast, so the disk holds up to 136 of the 160 messages.
+      return (behind?.commitIndex ?? Infinity) < (ahead?.commitIndex ?? 0) - 20
     })
     clear(full.dataFolder)
     await running.healthy()

@@ -41,13 +41,24 @@ export class DiskGuard {
   readonly #logger: Logger
   readonly #clock: Clock
   #measuredBytes = Number.POSITIVE_INFINITY
-  /** The measured free space, less the entries that were appended since. */
+  readonly #unwrittenBytes: () => number
+  #appendedBytesTotal = 0
+  /** The measured free space, less the appended entries that the measurement may not include. */
   #freeBytes = Number.POSITIVE_INFINITY
   #refusedMono = Number.NEGATIVE_INFINITY
   #totalBytes = 0
   readonly #checks: Repeater
 
-  constructor(disk: Disk, reserveBytes: number, clock: Clock, logger: Logger, sharedBy = 1) {
+  /** `unwrittenBytes` returns the size of the log entries that are still only in memory. */
+  constructor(
+    disk: Disk,
+    reserveBytes: number,
+    clock: Clock,
+    logger: Logger,
+    sharedBy = 1,
+    unwrittenBytes = (): number => 0,
+  ) {
+    this.#unwrittenBytes = unwrittenBytes
     this.#sharedBy = sharedBy
     this.#disk = disk
     this.#reserveBytes = reserveBytes
@@ -90,6 +101,7 @@ export class DiskGuard {
 
   /** Counts log entries at once, because a fast writer can fill the reserve between two measurements. */
   appended(bytes: number): void {
+    this.#appendedBytesTotal += bytes
     this.#freeBytes = Math.max(0, this.#freeBytes - bytes)
   }
 
@@ -126,10 +138,11 @@ export class DiskGuard {
 
   async #check(): Promise<void> {
     const wasLow = this.#measuredBytes < this.#reserveBytes
+    const writtenBytesTotal = this.#appendedBytesTotal - this.#unwrittenBytes()
     try {
       const { freeBytes, totalBytes } = await this.#disk.space()
       this.#measuredBytes = Math.floor(freeBytes / this.#sharedBy)
-      this.#freeBytes = this.#measuredBytes
+      this.#freeBytes = Math.max(0, this.#measuredBytes - (this.#appendedBytesTotal - writtenBytesTotal))
       this.#totalBytes = Math.floor(totalBytes / this.#sharedBy)
       this.health.clear()
     } catch (error) {

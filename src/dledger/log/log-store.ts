@@ -149,6 +149,11 @@ export class LogStore {
     return this.#index.end
   }
 
+  /** The size of the records that are not durable yet. */
+  get unwrittenBytes(): number {
+    return Math.max(0, this.end - this.#safeEnd())
+  }
+
   /** The record before the first one that is kept. */
   get base(): EntryMark {
     const { index, term: baseTerm } = this.#index.base

@@ -69,12 +69,15 @@ test('connections of one container that are open together do not repeat each oth
   for (const connection of pool) expect(await stored(world, connection, JOB)).toBe(1)
 })
 
-test('an open connection is repeated only by one of the same user', async () => {
+test('a lost connection is repeated only by one of the same user', async () => {
   const world = await AmqpWorld.start()
   await world.send(await world.open(), ['creates the topic'])
   const counts = []
-  for (const user of ['ann', 'bob', 'ann'])
-    counts.push(await stored(world, await world.open({ containerId: 'c', user }), JOB))
+  for (const user of ['ann', 'bob', 'ann']) {
+    const connection = await world.open({ containerId: 'c', user })
+    counts.push(await stored(world, connection, JOB))
+    await world.submit({ type: 'close', connection, isLost: true })
+  }
   expect(counts).toEqual([1, 1, 0])
 })
 

@@ -60,3 +60,19 @@ test('a follower uses its last reserve only for a backlog that fits half of its 
   await guard.currentSpace()
   expect([guard.admit(100, 401), guard.admit(100, 400)]).toEqual([false, true])
 })
+
+test('a measurement does not free the space of appends that have not reached the disk', async () => {
+  const disk = new SimDisk()
+  disk.capacityBytes = 13_000
+  let unwrittenBytes = 0
+  const guard = new DiskGuard(disk, 16_000, new ManualClock(), new QuietLogger(), 1, () => unwrittenBytes)
+  await guard.start()
+  expect(guard.admit(8_000, 16_000)).toBe(true)
+  unwrittenBytes = 8_000
+  const measuring = guard.currentSpace()
+  expect(guard.admit(4_000, 8_000)).toBe(true)
+  // The write ends after the file system has answered.
+  unwrittenBytes = 0
+  expect(await measuring).toMatchObject({ freeBytes: 1_000 })
+  expect(guard.admit(4_000, 4_000)).toBe(false)
+})
