@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 
 const FILLER = 'filler'
 const CHUNK_BYTES = 1024 * 1024
@@ -51,6 +52,14 @@ export function fill(folder: string, leaveBytes: number): void {
   } finally {
     closeSync(file)
   }
+}
+
+/** As `fill`, but yields after each chunk, so that the clients in this process keep running. */
+export async function fillGradually(folder: string, leaveBytes: number): Promise<void> {
+  do {
+    fill(folder, Math.max(leaveBytes, freeBytes(folder) - CHUNK_BYTES))
+    await setImmediate()
+  } while (freeBytes(folder) > leaveBytes)
 }
 
 /** Removes the data that `fill` wrote. */

@@ -5,7 +5,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { createTopic, purgeTopic } from '../clients/admin.ts'
 import { LightClient, newMessageId } from '../clients/light.ts'
 import { extentOf } from '../cluster/log-extent.ts'
-import { clear, fill } from '../cluster/small-disk.ts'
+import { clear, fillGradually } from '../cluster/small-disk.ts'
 import { ownName } from '../own-name.ts'
 import { RESERVE_BYTES, SEGMENT_BYTES } from '../cluster/sizes.ts'
 import { disksOf } from './disk-faults.ts'
@@ -48,7 +48,7 @@ function fullDisks(name: string, target: Target, freeBytes: number): Fault {
     const end = await closeSegment(context)
     const members = await chosen(target, context, prng)
     const folders = members.map(({ id }) => disksOf(context).folder(id))
-    for (const folder of folders) fill(folder, freeBytes)
+    for (const folder of folders) await fillGradually(folder, freeBytes)
     const undo = async (): Promise<void> => {
       try {
         if (target === 'all') await eventually(() => expectRefusal(context))
