@@ -1,12 +1,14 @@
 /** "Did you mean": the known name that is nearest to a mistyped one. Pure. */
+import { displayName } from './display-names.ts'
 
-/** The nearest name, or `undefined` if none is close enough. */
+/** The nearest name, or `undefined` if none is close enough. Stored names are compared as people type them. */
 export function nearest(typed: string, known: Iterable<string>): string | undefined {
-  const limit = Math.max(1, Math.floor(typed.length / 3))
+  const shown = displayName(typed).toLowerCase()
+  const limit = Math.max(1, Math.floor(shown.length / 3))
   let best: string | undefined
   let least = limit + 1
   for (const name of known) {
-    const steps = distance(typed.toLowerCase(), name.toLowerCase())
+    const steps = distance(shown, displayName(name).toLowerCase())
     if (steps < least && name !== typed) {
       best = name
       least = steps
