@@ -29,7 +29,7 @@ import { TopicPurge } from './topic-purge.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
 
-/** The rises of the floor in one round. The copies of a rise lengthen the log, which can then exceed its size again. */
+/** The rises of the floor in one round. A rise that moved ledger entries is repeated, because their copies lengthen the log. */
 const RISES_MAX = 3
 /** How late a message in a retained segment may expire: this share of the retention time, up to the maximum. Each trim visits all queues. */
 const AGED_SLACK_SHARE = 1 / 100
@@ -170,9 +170,10 @@ export class Retention extends LeaderJob {
     const trimmer = new QueueTrimmer(view, log, reader, logger)
     await this.#steps.run(() => new TransactionMover(view, log, reader).expireParked(since, logger))
     try {
-      for (let rise = 0, floor = -1; rise < RISES_MAX && view.floors.position > floor; rise++) {
-        floor = view.floors.position
+      for (let rise = 0; rise < RISES_MAX; rise++) {
+        const oldestEntry = view.lowestPinned('ledgers')
         await this.#raiseFloor(trimmer, since)
+        if (oldestEntry >= view.floors.position) break
       }
     } finally {
       // Messages expire even while the floor cannot rise, which reduces the copies that have no room.
