@@ -61,6 +61,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'a million timers and keys, a backlog of 10 million, minutes (--timers N --keys N --backlog N --folder PATH)',
   ],
   ['failover', 'kill -9 of the leader under load: time without an accepted send (--rounds 10)'],
+  [
+    'holder-exit',
+    'kill -9 of a member: time until its wills are published and its JMS clients resume (--rounds 3)',
+  ],
   ['restart', 'time until a node with much log serves again after kill -9 (--rounds 3 --megabytes 1024)'],
   [
     'catch-up',

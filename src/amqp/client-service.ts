@@ -1,4 +1,5 @@
 /** The part of the front end that holds connections. Only a member with an `amqp` section loads it. */
+import { holderName } from '../broker/machine/lease/holders.ts'
 import { randomInt } from 'node:crypto'
 import {
   MESSAGE_BODY_BYTES_MAX,
@@ -31,7 +32,7 @@ export class ClientService {
     )
     this.holder = new AmqpHolder({
       store,
-      member: `${config.group}/${core.ownId}`,
+      member: holderName(config.group, core.ownId),
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),
       messageBytesMax: () => MESSAGE_BYTES_MAX,
       memory: clientMemoryOf(core.overload.budget),

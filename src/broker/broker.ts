@@ -79,6 +79,7 @@ import { Usage } from './usage/usage.ts'
 import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 import { readRestorePoint } from './classic/restore-point.ts'
+import { exitedHoldersJob, type ExitedHoldersOptions } from './lease/exited-holders.ts'
 import { Leases } from './lease/leases.ts'
 import { MqttLeader } from './mqtt/mqtt-leader.ts'
 import { mqttMaintenanceJob } from './mqtt/mqtt-maintenance.ts'
@@ -159,6 +160,8 @@ export class Broker {
   readonly amqp: AmqpStore
   /** Set by the member's wiring once access control exists. It is asked only about clients that have a user. */
   amqpMay: May = () => false
+  /** Set by the member's wiring once the links to its peers exist. */
+  exitedMembers: ExitedHoldersOptions['exitedMembers'] = () => []
   readonly leases: Leases
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
@@ -413,7 +416,10 @@ export class Broker {
     jobs.add('leader', windowExpiryJob({ ...context, timeWithLeader, canWrite }))
     this.leases = jobs.add('leader', new Leases({ ...context, timeWithLeader, canWrite }))
     this.#mqttChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    jobs.add('leader', mqttMaintenanceJob({ ...context, timeWithLeader, expiryTime, canWrite }))
+    const mqttJob = jobs.add(
+      'leader',
+      mqttMaintenanceJob({ ...context, timeWithLeader, expiryTime, canWrite }),
+    )
     const mqttLeader = new MqttLeader({
       ...context,
       directory: this.brokerGroups,
@@ -428,7 +434,12 @@ export class Broker {
       ...mqttReads({ ...context, journal: this.#mqttChanges }),
     }
     this.#amqpChanges = new ChangeJournal(machine.appliedIndex, this.clientClock)
-    jobs.add('leader', amqpMaintenanceJob({ ...context, timeWithLeader }))
+    const amqpJob = jobs.add('leader', amqpMaintenanceJob({ ...context, timeWithLeader }))
+    const revoked = (): void => {
+      mqttJob.poke()
+      amqpJob.poke()
+    }
+    jobs.add('leader', exitedHoldersJob({ ...context, exitedMembers: () => this.exitedMembers(), revoked }))
     this.#amqpLeader = new AmqpLeader({
       ...context,
       matcher,

@@ -227,8 +227,10 @@ export async function assemble(
   broker.amqpMay = ({ user, peerAddress }, action, topic) =>
     memberAccess.mayUseTopic(user, peerAddress, action, topic)
 
+  const connections = new ConnectionMonitor(broker.log, clock)
   const groups = new MemberBrokerGroups({
     config,
+    connections,
     nameServerAddresses: () => parts.currentConfig.nameServers,
     clusterId: storage.identity.identity.clusterId,
     broker,
@@ -313,7 +315,7 @@ export async function assemble(
     memberAccess,
     changes,
     groups,
-    connections: new ConnectionMonitor(broker.log, clock),
+    connections,
     founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
     events,
     countLimits: new CountLimits({

@@ -1,9 +1,12 @@
 /** Wires a member's links to the other broker groups of its cluster. */
 import type { AccessControl } from '../auth/access-control.ts'
+import { nodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { Broker } from '../broker/broker.ts'
+import { holderName } from '../broker/machine/lease/holders.ts'
 import type { BrokerConfig } from '../config/config.ts'
+import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
 import type { CallHost } from '../routing/calls/calls.ts'
 import { ConsumerGroupCopies } from '../routing/groups/consumer-group-copies.ts'
@@ -28,6 +31,7 @@ export interface BrokerGroupsOptions {
   readonly broker: Broker
   readonly cluster: GroupCluster
   readonly link: PeerLink
+  readonly connections: Pick<ConnectionMonitor, 'hasExited'>
   readonly access: AccessControl
   /** A read barrier in this member's group. */
   readonly barrier: (signal: AbortSignal) => Promise<void>
@@ -81,6 +85,11 @@ export class MemberBrokerGroups {
       clock: options.clock,
     })
     broker.names.peers = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
+    broker.exitedMembers = () =>
+      [...new Set([group, ...broker.brokerGroups.groups.keys()])].flatMap((name) => {
+        const report = name === group ? this.#report() : this.links.leaderReport(name)
+        return report?.exited.map((exited) => holderName(name, exited)) ?? []
+      })
     broker.brokerGroups.onChange(() => this.links.followDirectory())
   }
 
@@ -108,13 +117,14 @@ export class MemberBrokerGroups {
   }
 
   #report(): GroupReport {
-    const { broker, clusterId, link } = this.#options
+    const { broker, clusterId, link, connections } = this.#options
     return {
       clusterId,
       term: broker.log.role.term,
       isLeading: broker.log.leading,
       state: broker.brokerGroups.groups.get(this.links.ownGroup)?.state ?? 'active',
       members: link.members.members.map(({ id, peer, client }) => ({ id, peer, client })),
+      exited: link.members.members.map(({ id }) => nodeId(id)).filter((id) => connections.hasExited(id)),
     }
   }
 

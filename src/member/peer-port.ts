@@ -22,9 +22,10 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
     onConnection: (event) => {
       const hadExited = parts.connections.hasExited(event.peer)
       parts.connections.changed(event)
+      const hasExited = parts.connections.hasExited(event.peer)
+      if (hasExited !== hadExited) parts.groups.links.ownGroupChanged()
       const isSilent = event.type === 'down' && event.channel === 'raft' && event.ending === 'silent'
-      if (isSilent || (!hadExited && parts.connections.hasExited(event.peer)))
-        parts.frontEnds.tell((frontEnd) => frontEnd.memberLost?.())
+      if (isSilent || (!hadExited && hasExited)) parts.frontEnds.tell((frontEnd) => frontEnd.memberLost?.())
       founding.connectionChanged(event)
       const isChange = (event.type === 'up' || event.type === 'down') && event.channel === 'raft'
       // Only the registration for classic clients lists the unreachable members.

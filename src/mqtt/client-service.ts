@@ -1,4 +1,5 @@
 /** The part of the front end that holds connections. Only a member with an `mqtt` section loads it. */
+import { holderName } from '../broker/machine/lease/holders.ts'
 import { randomInt } from 'node:crypto'
 import { MQTT_LEVEL } from '../broker/machine/levels.ts'
 import type { MqttStore } from '../broker/mqtt/mqtt-store.ts'
@@ -23,7 +24,7 @@ export class ClientService {
     )
     this.holder = new MqttHolder({
       store,
-      member: `${config.group}/${core.ownId}`,
+      member: holderName(config.group, core.ownId),
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),
       memory: clientMemoryOf(core.overload.budget),
       random: () => randomInt(2 ** 48 - 1),

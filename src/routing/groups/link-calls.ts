@@ -3,7 +3,7 @@
  * calls/envelope.ts.
  *
  * A report is u64 version, cluster id, u64 term, u8 flags (1 leading, 2 draining), u8 count of members, and for each
- * member u32 id, peer address and client address.
+ * member u32 id, peer address and client address. Then, unless the sender is older, u8 count and u32 id of exited members.
  */
 import type { GroupMember, GroupState } from '../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
@@ -26,6 +26,8 @@ export interface GroupReport {
   readonly isLeading: boolean
   readonly state: GroupState
   readonly members: readonly GroupMember[]
+  /** The ids of the members whose process the reporting member has seen exit. */
+  readonly exited: readonly number[]
 }
 
 /** Where a member is dialed. */
@@ -102,6 +104,8 @@ function encodeReport({ version, report }: VersionedReport): Uint8Array {
   const writer = new Writer(256).uint64(version).text16(report.clusterId).uint64(report.term).uint8(flags)
   writer.uint8(report.members.length)
   for (const { id, peer, client } of report.members) writer.uint32(id).text16(peer).text16(client)
+  writer.uint8(report.exited.length)
+  for (const id of report.exited) writer.uint32(id)
   return writer.done()
 }
 
@@ -119,6 +123,7 @@ function decodeReport(body: Uint8Array): VersionedReport {
     peer: readText(reader),
     client: readText(reader),
   }))
+  const exited = Array.from({ length: reader.left > 0 ? reader.uint8() : 0 }, () => reader.uint32())
   const state = (flags & DRAINING) === 0 ? 'active' : 'draining'
-  return { version, report: { clusterId, term, isLeading: (flags & LEADING) !== 0, state, members } }
+  return { version, report: { clusterId, term, isLeading: (flags & LEADING) !== 0, state, members, exited } }
 }

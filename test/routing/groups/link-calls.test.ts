@@ -18,6 +18,7 @@ const report = fc.record({
   clusterId: text,
   term: fc.maxSafeNat(),
   isLeading: fc.boolean(),
+  exited: fc.array(fc.nat(), { maxLength: 3 }),
   state: fc.constantFrom('active', 'draining'),
   members: fc.array(fc.record({ id, peer: text, client: text }), { maxLength: 7 }),
 })

@@ -124,7 +124,14 @@ export class Node {
 
   get report(): GroupReport {
     const { clusterId, members } = this.own
-    return { clusterId, members, term: this.term, isLeading: this.leader === this.id, state: this.state }
+    return {
+      clusterId,
+      members,
+      term: this.term,
+      isLeading: this.leader === this.id,
+      state: this.state,
+      exited: [],
+    }
   }
 
   record(groups: readonly KnownGroup[]): void {

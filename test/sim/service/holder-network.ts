@@ -62,6 +62,7 @@ export class HolderNetwork implements Network {
         this.disturb(member)
         if (!losesPower) for (const reset of this.#hosts.get(member)?.resets ?? []) reset()
         this.#hosts.delete(member)
+        if (!losesPower) this.#reportExit(member)
       })
     }
   }
@@ -141,6 +142,13 @@ export class HolderNetwork implements Network {
   disturb({ id }: ServiceMember): void {
     const { nowMs } = this.#cluster
     this.disturbances.push({ startMs: nowMs, endMs: nowMs, member: id })
+  }
+
+  /** The running members see the exit, until the member starts again. */
+  #reportExit(member: ServiceMember): void {
+    for (const { service } of this.#cluster.members)
+      if (service !== null)
+        service.broker.exitedMembers = () => (member.service === null ? [`simulated/${member.id}`] : [])
   }
 
   #hostOf(member: ServiceMember, service: Service): Host {

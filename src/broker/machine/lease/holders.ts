@@ -33,6 +33,10 @@ export interface HolderFields<Result> {
 
 const LEASE_REVOKED = 0
 
+export function holderName(group: string, memberId: number): string {
+  return `${group}/${memberId}`
+}
+
 /** Whether the holder's lease was revoked, after it expired or its member started a new incarnation. A revocation is final. */
 export function isHolderLost({ fields }: { readonly fields: HolderFields<unknown> }): boolean {
   return fields.leaseDue === LEASE_REVOKED
