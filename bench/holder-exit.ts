@@ -4,7 +4,7 @@ import { connectAsync } from 'mqtt'
 import rhea, { type Connection } from 'rhea'
 import { JoinedGroups } from '../harness/joined-groups.ts'
 import type { Member } from '../harness/member.ts'
-import { sleep } from '../harness/wait.ts'
+import { eventually, sleep } from '../harness/wait.ts'
 import { withOptions } from './options.ts'
 import { median, printTable, short } from './report.ts'
 
@@ -55,6 +55,10 @@ async function killOnce(victim: Member, survivor: Member, name: string): Promise
   resumed.close()
   await Promise.all([watcher.endAsync(), device.endAsync(true)])
   victim.start()
+  // A member answers `status` shortly before its MQTT and AMQP ports are open.
+  await eventually(async () =>
+    (await connectAsync(`mqtt://${victim.mqttEndpoint}`, { reconnectPeriod: 0 })).endAsync(),
+  )
   return [willMs, redeliveryMs]
 }
 
