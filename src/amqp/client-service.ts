@@ -1,11 +1,8 @@
 /** The part of the front end that holds connections. Only a member with an `amqp` section loads it. */
 import { holderName } from '../broker/machine/lease/holders.ts'
 import { randomInt } from 'node:crypto'
-import {
-  MESSAGE_BODY_BYTES_MAX,
-  MESSAGE_OVERHEAD_BYTES_MAX,
-  MESSAGE_PROPERTIES_BYTES_MAX,
-} from '../base/limits.ts'
+import { APPLICATION_PROPERTIES_BYTES_MAX } from '../base/amqp/amqp-limits.ts'
+import { MESSAGE_BODY_BYTES_MAX, MESSAGE_OVERHEAD_BYTES_MAX } from '../base/limits.ts'
 import type { AmqpStore } from '../broker/amqp/amqp-store.ts'
 import { AMQP_LEVEL } from '../broker/machine/levels.ts'
 import type { AmqpConfig } from '../config/config.ts'
@@ -17,7 +14,8 @@ import { AmqpHolder } from './endpoint/holder.ts'
 import { AmqpListeners } from './listeners.ts'
 
 /** The limit on a whole encoded message. The leader also checks the body and the properties against their own limits. */
-const MESSAGE_BYTES_MAX = MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX
+const MESSAGE_BYTES_MAX =
+  MESSAGE_BODY_BYTES_MAX + APPLICATION_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX
 
 export class ClientService {
   readonly listeners: AmqpListeners
@@ -35,6 +33,7 @@ export class ClientService {
       member: holderName(config.group, core.ownId),
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),
       messageBytesMax: () => MESSAGE_BYTES_MAX,
+      idleTimeoutMs: amqp.idleTimeoutMs,
       memory: clientMemoryOf(core.overload.budget),
       random: () => randomInt(2 ** 48 - 1),
       clock,

@@ -1,5 +1,6 @@
 /** The `amqp` section of a member, and the defaults that follow from other keys. */
 import type { z } from 'zod'
+import { IDLE_TIMEOUT_MS_DEFAULT } from '../base/amqp/amqp-limits.ts'
 import { STREAM_CONNECTIONS_DEFAULT } from '../base/limits.ts'
 import { AMQP_DEFAULTS as DEFAULTS, type AmqpConfig, joinEndpoint, splitEndpoint } from './config.ts'
 import { flag, integer, listenAddress, section } from './value-types.ts'
@@ -22,6 +23,13 @@ export const amqp = section({
       'Create the topic of a JMS destination at its first use. The value of the leader of the home group applies.',
     defaultText: '`topics.autoCreate`',
   }),
+  idleTimeoutMs: integer(1_000, 86_400_000)
+    .optional()
+    .meta({
+      description:
+        'The silence after which a connection is closed. Raise it for clients that send no heartbeats while they handle a message, such as Proton.',
+      defaultText: `\`${IDLE_TIMEOUT_MS_DEFAULT}\``,
+    }),
   connectionsMax: integer(1, 1_000_000)
     .optional()
     .meta({

@@ -172,6 +172,7 @@ export const MQTT_DEFAULTS = { port: 1883, tlsPort: 8883 } as const
 
 /** The listeners for AMQP 1.0 clients. Rule: at least one has an address. */
 export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen'> {
+  readonly idleTimeoutMs?: number | undefined
   /** Whether the first use of a destination creates its topic. `undefined`: as `topics.autoCreate`. */
   readonly autoCreateTopics?: boolean | undefined
 }

@@ -97,14 +97,15 @@ test('PLAIN needs TLS and the right secret, and nobody connects without it', asy
   await expect(connect({ password: undefined })).rejects.toThrow()
 })
 
-test('a user keeps to its topics, creates them only with Create, and is disconnected by a revocation', async () => {
+test('a user keeps to its topics, creates them only with Create, and loses a link by a revocation', async () => {
   await createUser('app', 'Topic:orders*', 'Pub,Sub')
   const app = await connect({ username: 'app' })
   expect(await refusalOf(app.open_sender('orders'))).toMatch(/not-found|unauthorized-access/)
   await run('acl set app Topic:orders* --actions Pub,Sub,Create,List')
   const sender = app.open_sender('orders')
   expect(await send(sender, { body: 'first' })).toBe('accepted')
-  const [{ message }] = await once(app.open_receiver('orders'), 'message')
+  const receiver = app.open_receiver('orders')
+  const [{ message }] = await once(receiver, 'message')
   expect(message.body).toBe('first')
 
   const durable = { address: 'orders', durable: 2, expiry_policy: 'never', capabilities: ['topic'] }
@@ -120,10 +121,9 @@ test('a user keeps to its topics, creates them only with Create, and is disconne
   const { text } = await cli('amqp', 'queue', 'list', '--profile', profile, '-e', group.endpoints.join(','))
   expect([text.includes('orders'), text.includes('hidden')], text).toEqual([true, false])
 
-  const closed = once(app, 'connection_error')
+  const closed = refusalOf(receiver)
   await run('acl set app Topic:orders* --actions Pub')
-  await closed
-  expect(app.error?.condition).toBe(DENIED)
+  expect([await closed, await send(sender, { body: 'second' })]).toEqual([DENIED, 'accepted'])
 })
 
 test('a message beyond the quota of its user is rejected, and the link stays', async () => {

@@ -19,6 +19,7 @@ export const AMQP_ALLOW_ALL: Permissions = {
   isSuspended: false,
   pace: () => undefined,
   targetFault: allowed,
+  quotaWaitMs: () => 0,
   admit: allowed,
   sourceFault: allowed,
   review: allowed,

@@ -37,12 +37,14 @@ export class ClientPermissions implements Permissions {
     return faultOf(this.#access.check('amqp/attach', toSend(address)))
   }
 
+  quotaWaitMs(address: string): number {
+    return this.#context.quotas.isAnySet ? this.#access.quotaWaitMs(chargedTopic(address)) : 0
+  }
+
   admit(address: string, bytes: number): Fault | undefined {
     const fault = this.#access.checkPublish('amqp/transfer', address, toSend)
     if (fault !== undefined || !this.#context.quotas.isAnySet) return faultOf(fault)
-    return faultOf(
-      this.#access.charge(isTemporaryAddress(address) ? undefined : topicOfAddress(address), bytes),
-    )
+    return faultOf(this.#access.charge(chargedTopic(address), bytes))
   }
 
   sourceFault(source: Source, containerId: string): Fault | undefined {
@@ -57,6 +59,10 @@ export class ClientPermissions implements Permissions {
   close(): void {
     this.#access.close()
   }
+}
+
+function chargedTopic(address: string): string | undefined {
+  return isTemporaryAddress(address) ? undefined : topicOfAddress(address)
 }
 
 function toSend(address: string): Permission[] {

@@ -14,7 +14,7 @@ import { type Open, ProtocolFault } from '../codec/performatives.ts'
 import { CONDITION, CONNECTION_ENDED, faultOf, faultOfError, isPassing, NO_MEMORY } from './faults.ts'
 import { FrameWriter } from './frame-writer.ts'
 import { Handshake } from './handshake.ts'
-import { checkOpen, faultOfOpen, IDLE_MS_MAX, isSole, openOf } from './open.ts'
+import { checkOpen, faultOfOpen, isSole, openOf } from './open.ts'
 import type { Fault, Permissions } from './ports.ts'
 import { Requests } from './requests.ts'
 import { Reservation } from './reservation.ts'
@@ -27,10 +27,11 @@ export const AUTHENTICATION_MS_MAX = 10_000
  * its earlier connection is in the log.
  */
 export const IN_USE_MS_MAX = 2_000
+/** The idle timeouts that may pass before `open`, which Qpid JMS delays until the application uses the connection. */
+const UNOPENED_TIMEOUTS_MAX = 60
 const READ_SLICE_MS = 5
 
 const NOT_AUTHENTICATED = faultOf(CONDITION.limit, `not authenticated within ${AUTHENTICATION_MS_MAX} ms`)
-const SILENT = faultOf(CONDITION.limit, `nothing was received for ${IDLE_MS_MAX} ms`)
 
 export class Connection implements HeldConnection<Fault> {
   readonly #transport: Transport
@@ -52,6 +53,8 @@ export class Connection implements HeldConnection<Fault> {
   #isPaused = false
   /** The client has closed its side of the transport. The input that arrived earlier is still handled. */
   #isInputEnded = false
+  /** See `Host.defer`. */
+  #deferred: Task | undefined
   #heardMono: number
   #heartbeat: Repeater | undefined
 
@@ -120,9 +123,12 @@ export class Connection implements HeldConnection<Fault> {
     if (this.#state === 'open' && this.#isPaused && !this.#output.isCongested) this.#heardMono = now
     const silentMs = now - this.#heardMono
     if (permissions === undefined && silentMs > AUTHENTICATION_MS_MAX) return this.end(NOT_AUTHENTICATED)
-    // Qpid JMS delays `open` until the application uses the connection, so that wait has no limit.
-    if (this.#state === 'open' && silentMs > IDLE_MS_MAX) return this.end(SILENT)
-    const fault = permissions?.review(() => this.#sessions?.sources ?? [], this.#containerId)
+    const silentMsMax = this.#shared.idleTimeoutMs * (this.#state === 'open' ? 1 : UNOPENED_TIMEOUTS_MAX)
+    if (silentMs > silentMsMax)
+      return this.end(
+        faultOf(CONDITION.limit, `nothing was received for ${silentMsMax} ms (see amqp.idleTimeoutMs)`),
+      )
+    const fault = this.#sessions === undefined ? permissions?.review(() => [], '') : this.#sessions.review()
     if (fault !== undefined) this.end(fault)
     else if (this.#isPaused) this.#read()
   }
@@ -131,9 +137,14 @@ export class Connection implements HeldConnection<Fault> {
     return this.#state === 'ending' || this.#state === 'closed'
   }
 
+  /** Whether input that has been read waits for memory or for a quota. */
+  get #isWaiting(): boolean {
+    return this.#buffers.isWaiting || this.#deferred !== undefined
+  }
+
   get #mayRead(): boolean {
     if (this.#cause !== undefined || this.#state === 'opening' || this.#handshake.isBusy) return false
-    if (this.#buffers.isWaiting) return false
+    if (this.#isWaiting) return false
     if (this.#requests.isFull || this.#handshake.permissions?.isSuspended === true) return false
     return !this.#output.isCongested || this.#isInputEnded
   }
@@ -151,22 +162,31 @@ export class Connection implements HeldConnection<Fault> {
     const endMono = clock.mono() + READ_SLICE_MS
     let needsInput = false
     try {
+      this.#retryDeferred()
       while (this.#mayRead && !needsInput && clock.mono() < endMono) needsInput = !this.#readNext()
     } catch (error) {
       this.end(faultOfError(error))
     }
-    if (needsInput && this.#isInputEnded) this.#finish('lost', true)
+    if ((needsInput || this.#deferred !== undefined) && this.#isInputEnded) this.#finish('lost', true)
     if (this.#isOver) return
     const next = needsInput ? this.#memory.awaitInput(this.#frames) : 'pause'
     if (next === 'close') return this.#abort(NO_MEMORY)
     const isPaused = next === 'pause' || !this.#mayRead
     if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
-    if (this.#buffers.isWaiting || (needsInput && isPaused)) retries.add(this.#read)
+    if (this.#isWaiting || (needsInput && isPaused)) retries.add(this.#read)
     else if (isPaused && this.#mayRead) work.add(this.#read)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
     if (isPaused) this.#transport.pause()
     else this.#transport.resume()
+  }
+
+  #retryDeferred(): void {
+    const deferred = this.#deferred
+    if (deferred === undefined) return
+    this.#deferred = undefined
+    if (this.#mayRead) deferred()
+    else this.#deferred = deferred
   }
 
   /** Handles the next frame. Returns false if that frame has not arrived completely. */
@@ -234,11 +254,12 @@ export class Connection implements HeldConnection<Fault> {
       memory: this.#memory,
       buffers: this.#buffers,
       fail: this.#fail,
+      defer: (task) => (this.#deferred = task),
     })
     shared.watch.add(connection, { ended: () => this.end(CONNECTION_ENDED) }, shared.stream.index)
-    this.#writer.send(0, openOf(shared.member, false))
+    this.#writer.send(0, openOf(shared, false))
     if (idleMs === 0) return
-    this.#heartbeat = repeat(shared.clock, Math.min(idleMs, IDLE_MS_MAX) / 2, () => {
+    this.#heartbeat = repeat(shared.clock, Math.min(idleMs, shared.idleTimeoutMs) / 2, () => {
       if (!this.#output.isBlocked) this.#output.answer(HEARTBEAT)
     })
     this.#heartbeat.start()
@@ -285,7 +306,7 @@ export class Connection implements HeldConnection<Fault> {
     this.#heartbeat?.stop()
     shared.ended(this, cause, { host: this.#transport.peer.host, containerId: this.#containerId })
     if (this.#handshake.isDone && cause !== 'lost') {
-      if (this.#sessions === undefined) this.#writer.send(0, openOf(shared.member, true))
+      if (this.#sessions === undefined) this.#writer.send(0, openOf(shared, true))
       this.#writer.send(0, {
         type: 'close',
         error: cause === 'close' ? undefined : this.#writer.errorOf(cause),

@@ -4,7 +4,6 @@ import type { Attach as AttachRequest, Lookup, Result, Source } from '../../brok
 import {
   type Attach,
   type Flow,
-  ProtocolFault,
   SENDER_SETTLE_MODE,
   type Source as WireSource,
 } from '../codec/performatives.ts'
@@ -45,7 +44,7 @@ export class ConsumerLink extends Link {
   }
 
   transfer(): void {
-    throw new ProtocolFault(CONDITION.illegalState, 'a receiver sent a transfer')
+    this.fail(faultOf(CONDITION.illegalState, 'a receiver sent a transfer'))
   }
 
   protected release(): void {
@@ -53,15 +52,16 @@ export class ConsumerLink extends Link {
     if (this.#attached === undefined) return
     const { link, source } = this.#attached
     this.host.shared.watch.delete(link)
-    if (this.host.sources.delete(link)) this.host.memory.keep(-source.selector.length)
+    if (this.host.sources.delete(this)) this.host.memory.keep(-source.selector.length)
   }
 
-  protected override leave({ isLost, isClosed }: Ending, refused: (fault: Fault) => void): void {
+  protected override leave({ isLost, isExcused, isClosed }: Ending, refused: (fault: Fault) => void): void {
     if (this.#attached === undefined) return
     const { connection, requests, settlements } = this.host
     const { link, source } = this.#attached
     const feed = this.#dispatcher?.feed
-    if (feed !== undefined) this.session.unsettled.returnAll(feed, isLost ? 'fail' : 'release')
+    if (feed !== undefined)
+      this.session.unsettled.returnAll(feed, isExcused ? 'excuse' : isLost ? 'fail' : 'release')
     settlements.flush()
     const unsubscribes = isClosed && source.subscription?.isDurable === true
     requests.submit({ type: 'detach', connection, link, unsubscribes }, (result) => {
@@ -132,7 +132,7 @@ export class ConsumerLink extends Link {
     })
     assert(this.isActive, 'only an active link starts to deliver')
     this.#dispatcher = dispatcher
-    host.sources.set(link, source)
+    host.sources.set(this, source)
     host.memory.keep(source.selector.length)
     const watched = { ready: () => dispatcher.feed?.wake(), ended: () => this.#ended() }
     host.shared.watch.add(link, watched, host.shared.stream.index)

@@ -1,7 +1,7 @@
 /** A link on which the client declares and discharges local transactions (AMQP 1.0, part 4). */
 import { decodeControl } from '../codec/decode.ts'
-import type { Attach } from '../codec/performatives.ts'
-import { CONDITION, faultOf, UNKNOWN_TRANSACTION } from './faults.ts'
+import type { Attach, TransactionControl } from '../codec/performatives.ts'
+import { CONDITION, faultOf, faultOfError, UNKNOWN_TRANSACTION } from './faults.ts'
 import { type Inbound, InboundLink } from './inbound-link.ts'
 import type { Fault } from './ports.ts'
 import { type Transaction, TRANSACTIONS_PER_CONNECTION_MAX } from './transactions.ts'
@@ -30,7 +30,12 @@ export class CoordinatorLink extends InboundLink {
 
   protected received(inbound: Inbound, bytes: Uint8Array): void {
     if (inbound.isSettled) return this.fail(PRESETTLED)
-    const control = decodeControl(bytes)
+    let control: TransactionControl
+    try {
+      control = decodeControl(bytes)
+    } catch (error) {
+      return this.reject(inbound, faultOfError(error))
+    }
     if (control.type === 'discharge') this.#discharge(inbound, control.txnId, control.fail)
     else if (control.globalId === undefined) this.#declare(inbound)
     else this.reject(inbound, NO_XA)

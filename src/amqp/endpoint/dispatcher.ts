@@ -77,10 +77,10 @@ export class Dispatcher implements Sink, Sender {
   }
 
   deliver(receipts: readonly Receipt[], messages: readonly (Outgoing | undefined)[]): number {
-    const { permissions, sources, containerId, fail } = this.#host
-    const fault = permissions.review(() => sources.values(), containerId)
+    const { permissions, review, fail } = this.#host
+    const fault = review()
     if (fault !== undefined) fail(fault)
-    if (fault !== undefined || permissions.isSuspended) return 0
+    if (fault !== undefined || this.#isClosed || permissions.isSuspended) return 0
     let count = 0
     while (count < messages.length && this.#deliverOne(receipts[count] as Receipt, messages[count])) count++
     return count

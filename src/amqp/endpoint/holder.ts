@@ -1,4 +1,5 @@
 /** The part of the holder that is specific to AMQP: the reads of links, their retries, and the changes that concern them. */
+import { IDLE_TIMEOUT_MS_DEFAULT } from '../../base/amqp/amqp-limits.ts'
 import type { AmqpStore } from '../../broker/amqp/amqp-store.ts'
 import { DONE, type Request, type Result, refusedAs } from '../../broker/machine/amqp/operations.ts'
 import { Holder, type HolderOptions, type HolderProtocol } from '../../core/holder/holder.ts'
@@ -23,6 +24,7 @@ export interface AmqpHolderOptions extends HolderOptions<Request, Result> {
   readonly authenticate: Authenticate
   /** The limit on the encoded sections of one message. */
   readonly messageBytesMax: () => number
+  readonly idleTimeoutMs?: number | undefined
 }
 
 export class AmqpHolder extends Holder<Request, Result, Fault, Connection> {
@@ -43,6 +45,7 @@ export class AmqpHolder extends Holder<Request, Result, Fault, Connection> {
     this.#shared = {
       ...options,
       ...this.parts,
+      idleTimeoutMs: options.idleTimeoutMs ?? IDLE_TIMEOUT_MS_DEFAULT,
       counters: this.counters,
       watch: new Watch({
         ...options,

@@ -24,10 +24,14 @@ export interface Host {
   readonly memory: ConnectionMemory
   /** Charges buffered messages. In a shortage, a send is refused and a delivery is read again later. */
   readonly buffers: Reservation
-  /** The source of each attached consumer link, by the link's id in the log. */
-  readonly sources: Map<number, Source>
+  /** The source of each attached consumer link. */
+  readonly sources: Map<{ fail(fault: Fault): void }, Source>
   /** The tasks to run once when the transport is no longer blocked. */
   readonly blocked: Set<Task>
+  /** Postpones the rest of the current frame's handling to the next tick at the latest. No frame is read meanwhile. */
+  readonly defer: (task: Task) => void
+  /** See `Sessions.review`. */
+  readonly review: () => Fault | undefined
   /** Ends the connection, in a later task. */
   readonly fail: (fault: Fault) => void
 }

@@ -7,7 +7,6 @@ import {
   type Coordinator,
   type DeliveryState,
   type Flow,
-  ProtocolFault,
   RECEIVER_SETTLE_MODE,
   type Target,
   type Transfer,
@@ -19,10 +18,13 @@ import type { Transaction } from './transactions.ts'
 
 /** The limit on the sum of a link's credit and its unanswered messages. */
 export const LINK_CREDIT = 1_024
+/** The same limit for a link that waits for a quota, so that few messages delay the other frames of its connection. */
+const SLOWED_CREDIT = 16
 /** The estimated memory of one buffered frame of a message, besides its payload. */
 const PART_BYTES = 128
 
 const NO_CREDIT = faultOf('amqp:link:transfer-limit-exceeded', 'a message was sent without link credit')
+const NO_ID = faultOf(CONDITION.invalidField, 'a first transfer needs a delivery-id')
 const UNKNOWN_FORMAT = faultOf(CONDITION.notImplemented, 'only message-format 0 is supported')
 
 /** A delivery from the client. */
@@ -38,6 +40,8 @@ export interface Inbound {
 export abstract class InboundLink extends Link {
   #deliveryCount: number
   #credit = 0
+  /** The current limit on credit and unanswered messages. Each grant doubles it, up to `LINK_CREDIT`. */
+  #window = LINK_CREDIT
   #unansweredCount = 0
   #messageBytesMax = 0
   /** The delivery whose last frame has not arrived. */
@@ -68,6 +72,7 @@ export abstract class InboundLink extends Link {
     const { state, more, aborted } = transfer
     const transaction = state?.type === 'transactional' ? this.host.transactions.find(state.txnId) : undefined
     if (this.#current === undefined && this.#credit === 0) this.fail(NO_CREDIT)
+    if (this.#current === undefined && transfer.deliveryId === undefined) this.fail(NO_ID)
     if (!this.isActive) return transaction?.doom('a message was sent on a link that had been detached')
     const inbound = this.#current ?? this.#begin(transfer)
     inbound.isSettled ||= transfer.settled === true
@@ -77,11 +82,10 @@ export abstract class InboundLink extends Link {
       if (transaction === undefined) inbound.fault ??= UNKNOWN_TRANSACTION
       else transaction.incompleteCount++
     }
-    if (aborted !== true && inbound.bytes > this.#messageBytesMax) {
-      const fault = faultOf(CONDITION.messageSize, `a message has at most ${this.#messageBytesMax} bytes`)
-      inbound.transaction?.doom(fault.description)
-      this.host.shared.counters.refused++
-      return this.fail(fault)
+    // The standard would detach the link, but Spring caches producers and never replaces a closed one.
+    if (inbound.bytes > this.#messageBytesMax) {
+      inbound.fault ??= faultOf(CONDITION.messageSize, `a message has at most ${this.#messageBytesMax} bytes`)
+      this.#takeParts()
     }
     if (more === true && aborted !== true) return this.#keep(inbound, payload)
     const parts = this.#takeParts()
@@ -113,13 +117,25 @@ export abstract class InboundLink extends Link {
     this.#finish()
   }
 
-  /** Rejects a delivery. A presettled delivery has no disposition, so its fault is reported by detaching the link. */
+  /** Rejects a delivery. A presettled delivery has no disposition, so the commit or else a `detach` reports its fault. */
   protected reject(inbound: Inbound, fault: Fault): void {
     const { transaction, isSettled } = inbound
     const outcome = { type: 'rejected', error: this.host.writer.errorOf(fault) } as const
     transaction?.doom(fault.description, fault.condition === CONDITION.limit ? 'excuse' : 'fail')
-    if (isSettled) return this.fail(fault)
+    if (isSettled && transaction === undefined) return this.fail(fault)
     this.answer(inbound, transaction ? { type: 'transactional', txnId: transaction.txnId, outcome } : outcome)
+  }
+
+  /** Passes a message to `received` again later, and reduces the link's further credit. */
+  protected postpone(inbound: Inbound, bytes: Uint8Array): void {
+    const { buffers, defer } = this.host
+    if (!buffers.reserveInput(bytes.length)) return this.reject(inbound, NO_MEMORY)
+    this.#window = SLOWED_CREDIT
+    defer(() => {
+      buffers.release(bytes.length)
+      if (this.isActive) this.received(inbound, bytes)
+      else inbound.transaction?.doom('a link was detached while its message waited for a quota')
+    })
   }
 
   protected release(): void {
@@ -127,8 +143,7 @@ export abstract class InboundLink extends Link {
   }
 
   #begin({ deliveryId: id, messageFormat = 0 }: Transfer): Inbound {
-    if (id === undefined)
-      throw new ProtocolFault(CONDITION.invalidField, 'a first transfer needs a delivery-id')
+    assert(id !== undefined, 'a delivery without an id was refused before it began')
     assert(this.#credit > 0, 'a delivery without credit was refused before it began')
     this.#credit--
     this.#deliveryCount = (this.#deliveryCount + 1) >>> 0
@@ -169,7 +184,7 @@ export abstract class InboundLink extends Link {
   }
 
   get #isShortOfCredit(): boolean {
-    return this.#credit + this.#unansweredCount <= LINK_CREDIT / 2
+    return this.#credit + this.#unansweredCount <= this.#window / 2
   }
 
   readonly #grant: Task = () => {
@@ -180,7 +195,8 @@ export abstract class InboundLink extends Link {
       return
     }
     memory.release(FRAME_BYTES_MAX)
-    this.#credit = LINK_CREDIT - this.#unansweredCount
+    this.#credit = this.#window - this.#unansweredCount
+    this.#window = Math.min(2 * this.#window, LINK_CREDIT)
     this.#sendFlow()
   }
 

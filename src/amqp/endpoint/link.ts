@@ -1,6 +1,6 @@
 /** The base of all links: their refusal, and their end by a `detach` or with their session (AMQP 1.0, section 2.6). */
 import type { Attach, Detach, Flow, Transfer } from '../codec/performatives.ts'
-import { faultOfResult } from './faults.ts'
+import { faultOfResult, isPassing } from './faults.ts'
 import type { Host } from './host.ts'
 import type { Outbox } from './outbox.ts'
 import type { Fault } from './ports.ts'
@@ -19,6 +19,8 @@ export interface LinkSession {
 export interface Ending {
   /** The link ended abnormally. The application may have seen the unsettled deliveries, so they use an attempt. */
   readonly isLost: boolean
+  /** No message caused the loss, so the unsettled deliveries use no attempt. */
+  readonly isExcused?: boolean
   /** The client has closed the link, which also deletes a durable subscription. */
   readonly isClosed: boolean
 }
@@ -66,7 +68,9 @@ export abstract class Link {
 
   /** Detaches the link from the server's side, with an error. */
   fail(fault: Fault): void {
-    this.#end({ isLost: true, isClosed: false }, () => this.#sendDetach(true, fault))
+    this.#end({ isLost: true, isExcused: isPassing(fault), isClosed: false }, () =>
+      this.#sendDetach(true, fault),
+    )
   }
 
   /** Ends the link without sending a `detach`, as when its session ends. */

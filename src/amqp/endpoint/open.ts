@@ -6,9 +6,8 @@ import { type AmqpError, type Open, ProtocolFault } from '../codec/performatives
 import { CONDITION, faultOf, faultOfResult } from './faults.ts'
 import { FRAME_BYTES_MIN } from './frame-writer.ts'
 import type { Fault } from './ports.ts'
+import type { Shared } from './shared.ts'
 
-/** The silence after which the server closes a connection. Its `open` announces half this time, as the standard advises. */
-export const IDLE_MS_MAX = 60_000
 export const CLIENT_IDLE_MS_MIN = 100
 
 const SOLE_CONNECTION = 'sole-connection-for-container'
@@ -26,7 +25,7 @@ export function isSole(open: Open): boolean {
 }
 
 /** The server's `open`. With `isRefused`, a property warns the client that a `close` follows. */
-export function openOf(member: string, isRefused: boolean): Open {
+export function openOf({ member, idleTimeoutMs }: Shared, isRefused: boolean): Open {
   const properties = new Map<string, Value>([['product', { type: 'string', value: 'dledger' }]])
   if (isRefused) properties.set('amqp:connection-establishment-failed', { type: 'boolean', value: true })
   return {
@@ -34,7 +33,8 @@ export function openOf(member: string, isRefused: boolean): Open {
     containerId: member,
     maxFrameSize: FRAME_BYTES_MAX,
     channelMax: SESSIONS_PER_CONNECTION_MAX - 1,
-    idleTimeOut: IDLE_MS_MAX / 2,
+    // The standard advises announcing half the actual timeout.
+    idleTimeOut: Math.floor(idleTimeoutMs / 2),
     offeredCapabilities: CAPABILITIES,
     properties,
   }

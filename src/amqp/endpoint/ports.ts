@@ -38,10 +38,12 @@ export interface Permissions {
   pace(bytes: number): void
   /** Checks the target of a sending client. */
   targetFault(address: string): Fault | undefined
+  /** The least time until the rate quotas admit a message to this address; 0 if they do now. */
+  quotaWaitMs(address: string): number
   /** Checks one message, and charges the quotas. */
   admit(address: string, bytes: number): Fault | undefined
   sourceFault(source: Source, containerId: string): Fault | undefined
-  /** Called each second and before deliveries, with the sources of the attached links. A fault ends the connection. */
+  /** Called each second and before deliveries, with the sources of the attached links. */
   review(sources: () => Iterable<Source>, containerId: string): Fault | undefined
   close(): void
 }

@@ -7,6 +7,12 @@ import type { Fault } from './ports.ts'
 import { kindOf } from './terminus.ts'
 import { WIRE_OUTCOMES } from './unsettled.ts'
 
+/**
+ * A send is refused if its rate quota is overdrawn for longer than this. A transacted send always waits, because each retry of
+ * the transaction could overdraw the quota again.
+ */
+export const QUOTA_WAIT_MS_MAX = 30_000
+
 const NO_TARGET = faultOf(CONDITION.invalidField, 'a sending link needs a target')
 const NO_ADDRESS = faultOf(
   CONDITION.invalidField,
@@ -43,6 +49,9 @@ export class ProducerLink extends InboundLink {
     const { transaction } = inbound
     const address = this.#address ?? destinationOf(bytes)
     if (address === undefined) return this.reject(inbound, NO_ADDRESS)
+    const waitMs = permissions.quotaWaitMs(address)
+    if (waitMs > 0 && (waitMs <= QUOTA_WAIT_MS_MAX || transaction !== undefined))
+      return this.postpone(inbound, bytes)
     const message = { address, bytes }
     const fault = permissions.admit(address, bytes.length) ?? transaction?.send(message)
     if (fault !== undefined) return this.reject(inbound, fault)

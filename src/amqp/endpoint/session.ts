@@ -1,5 +1,6 @@
 /** One session: its links by handle, and its flow state (AMQP 1.0, section 2.5). */
 import { LINKS_PER_CONNECTION_MAX } from '../../base/amqp/amqp-limits.ts'
+import { broken } from '../../base/assert.ts'
 import {
   type Attach,
   type Begin,
@@ -11,7 +12,7 @@ import {
 } from '../codec/performatives.ts'
 import { ConsumerLink } from './consumer-link.ts'
 import { CoordinatorLink } from './coordinator-link.ts'
-import { CONDITION } from './faults.ts'
+import { CONDITION, faultOf } from './faults.ts'
 import type { Host } from './host.ts'
 import type { Link, LinkFlow, LinkSession } from './link.ts'
 import { Outbox } from './outbox.ts'
@@ -31,6 +32,7 @@ export class Session implements LinkSession {
   readonly unsettled: Unsettled
   readonly #links = new Map<number, Link>()
   #nextIncomingId: number
+  #isEnded = false
 
   constructor(host: Host, channel: number, begin: Begin) {
     this.host = host
@@ -55,12 +57,23 @@ export class Session implements LinkSession {
     return this.#links.size
   }
 
+  /** Whether to handle a frame. A wrong handle ends the session, which then discards frames until the client's `end`. */
+  admits(frame: Attach | Detach | Disposition | Flow | Transfer): boolean {
+    const handle = frame.type === 'disposition' ? undefined : frame.handle
+    if (frame.type === 'attach' && this.#links.has(frame.handle))
+      this.end(true, faultOf('amqp:session:handle-in-use', `handle ${handle} is in use`))
+    if (frame.type !== 'attach' && handle !== undefined && !this.#links.has(handle))
+      this.end(true, faultOf('amqp:session:unattached-handle', `handle ${handle} has no link`))
+    if (!this.#isEnded) return true
+    if ('state' in frame && frame.state?.type === 'transactional')
+      this.host.transactions.find(frame.state.txnId)?.doom('it used a session that had ended')
+    return false
+  }
+
   attach(attach: Attach, refusal: Fault | undefined): void {
     const { handle, role, target } = attach
     if (handle >= HANDLES_MAX)
       throw new ProtocolFault(CONDITION.framing, `handle ${handle} exceeds handle-max`)
-    if (this.#links.has(handle))
-      throw new ProtocolFault('amqp:session:handle-in-use', `handle ${handle} is in use`)
     const Kind =
       role === 'receiver' ? ConsumerLink : target?.type === 'coordinator' ? CoordinatorLink : ProducerLink
     const link = new Kind(this, attach)
@@ -91,11 +104,13 @@ export class Session implements LinkSession {
     this.#links.delete(detach.handle)
   }
 
-  end(isLost: boolean): void {
+  end(isLost: boolean, fault?: Fault): void {
+    if (this.#isEnded) return
+    this.#isEnded = true
     const { settlements, writer } = this.host
     for (const link of this.#links.values()) link.end(isLost)
     this.unsettled.close()
-    settlements.after(() => writer.send(this.channel, { type: 'end' }))
+    settlements.after(() => writer.send(this.channel, { type: 'end', error: fault && writer.errorOf(fault) }))
   }
 
   /** The connection is ending. */
@@ -115,9 +130,6 @@ export class Session implements LinkSession {
   }
 
   #linkOf(handle: number): Link {
-    const link = this.#links.get(handle)
-    if (link === undefined)
-      throw new ProtocolFault('amqp:session:unattached-handle', `handle ${handle} has no link`)
-    return link
+    return this.#links.get(handle) ?? broken('an admitted frame names a link')
   }
 }

@@ -5,7 +5,6 @@ import {
   SESSIONS_PER_CONNECTION_MAX,
 } from '../../base/amqp/amqp-limits.ts'
 import { assert, unreachable } from '../../base/assert.ts'
-import type { Source } from '../../broker/machine/amqp/operations.ts'
 import { decodePerformative } from '../codec/decode.ts'
 import type { FrameReader } from '../codec/frame-reader.ts'
 import {
@@ -18,6 +17,7 @@ import {
 } from '../codec/performatives.ts'
 import { CONDITION, faultOf } from './faults.ts'
 import type { Host } from './host.ts'
+import type { Fault } from './ports.ts'
 import { HANDLES_MAX, Session } from './session.ts'
 import { Settlements } from './settlements.ts'
 import { Transactions } from './transactions.ts'
@@ -33,20 +33,40 @@ export class Sessions {
   /** The links of all sessions, including refused links that the client has not detached yet. */
   #linkCount = 0
 
-  constructor(host: Omit<Host, 'settlements' | 'transactions' | 'sources' | 'blocked'>) {
+  constructor(host: Omit<Host, 'settlements' | 'transactions' | 'sources' | 'blocked' | 'review'>) {
     const settlements = new Settlements({ ...host, work: host.shared.work })
     const transactions = new Transactions({ ...host, settlements })
-    this.#host = { ...host, settlements, transactions, sources: new Map(), blocked: new Set() }
+    this.#host = {
+      ...host,
+      settlements,
+      transactions,
+      sources: new Map(),
+      blocked: new Set(),
+      review: () => this.review(),
+    }
   }
 
-  get sources(): Iterable<Source> {
-    return this.#host.sources.values()
+  /**
+   * Detaches the links whose permission was revoked, and returns a fault only if the whole connection must end. Qpid JMS never
+   * reconnects after a `close` with `unauthorized-access`.
+   */
+  review(): Fault | undefined {
+    const { permissions, sources, containerId } = this.#host
+    if (permissions.review(() => sources.values(), containerId) === undefined) return undefined
+    const fault = permissions.review(() => [], containerId)
+    if (fault !== undefined) return fault
+    for (const [link, source] of sources) {
+      const revocation = permissions.sourceFault(source, containerId)
+      if (revocation !== undefined) link.fail(revocation)
+    }
+    return undefined
   }
 
   handle(channel: number, frame: Exclude<Performative, Open | Close>, payload: Uint8Array): void {
     if (frame.type === 'begin') return this.#begin(channel, frame)
     const session = this.#byChannel.get(channel)
     if (session === undefined) throw new ProtocolFault(CONDITION.framing, `channel ${channel} has no session`)
+    if (frame.type !== 'end' && !session.admits(frame)) return
     switch (frame.type) {
       case 'transfer':
         return session.transfer(frame, payload)

@@ -19,6 +19,8 @@ export interface Shared extends HolderParts<Request, Result, Fault> {
   readonly scan: (request: Omit<ScanRequest, 'index'>) => Promise<ScanPage | undefined>
   readonly authenticate: Authenticate
   readonly messageBytesMax: () => number
+  /** The silence after which the server closes a connection. */
+  readonly idleTimeoutMs: number
   readonly counters: Counters
   readonly clock: Clock
 }

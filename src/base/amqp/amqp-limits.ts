@@ -1,15 +1,23 @@
 /** The limits of AMQP 1.0 clients. `docs/reference/limits.md` lists them. */
 
 export const FRAME_BYTES_MAX = 64 * 1024
+/** The default of `amqp.idleTimeoutMs`. */
+export const IDLE_TIMEOUT_MS_DEFAULT = 60_000
 export const NESTING_MAX = 32
-export const SESSIONS_PER_CONNECTION_MAX = 256
-export const LINKS_PER_CONNECTION_MAX = 1_024
+export const SESSIONS_PER_CONNECTION_MAX = 1_024
+/** A pooled session has a coordinator and cached producers besides its consumer. Only consumers are in the log. */
+export const LINKS_PER_CONNECTION_MAX = 8_192
+export const CONSUMERS_PER_CONNECTION_MAX = 1_024
 export const TEMPORARIES_PER_CONNECTION_MAX = 1_024
 /** Container ids, subscription names and addresses. */
 export const NAME_BYTES_MAX = 255
 export const SELECTOR_BYTES_MAX = 4_096
+/** Room for a Java stack trace. Below `RESOURCES_LEVEL`, the limit of the other protocols applies. */
+export const APPLICATION_PROPERTIES_BYTES_MAX = 128 * 1024
 
-export const TRANSACTION_SENDS_MAX = 4_096
+export const TRANSACTION_SENDS_MAX = 10_000
+/** The limit below `RESOURCES_LEVEL`. */
+export const FORMER_TRANSACTION_SENDS_MAX = 4_096
 export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024
 export const TRANSACTION_RECEIPTS_MAX = 16_384
 

@@ -2,7 +2,7 @@
 import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { BATCH_BYTES_MAX } from '../../base/limits.ts'
+import { BATCH_BYTES_MAX, MESSAGE_PROPERTIES_BYTES_MAX } from '../../base/limits.ts'
 import { batchIdPrefix, hex, type MemoryAdmission } from '../lease/home-leader.ts'
 import type { Connection } from '../machine/amqp/amqp-rows.ts'
 import {
@@ -115,6 +115,7 @@ export class BatchSends {
       fallbackId: this.#idPrefix + hex(this.#count++, 6),
       nowMs: storeTime(),
       host: fields.peerAddress,
+      propertiesBytesMax: view.level >= RESOURCES_LEVEL ? undefined : MESSAGE_PROPERTIES_BYTES_MAX,
       delayMsMax: settings.value('messages.delayMsMax'),
     })
     const { stored, sectionsHash } = converted

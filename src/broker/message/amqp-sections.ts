@@ -1,5 +1,6 @@
 /** Reads and validates the sections of an AMQP 1.0 message (part 3 of the standard, 3.2). Results are views of the input. */
 import { isUtf8 } from 'node:buffer'
+import { APPLICATION_PROPERTIES_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import { DESCRIPTOR } from '../../base/amqp/descriptors.ts'
 import { AmqpReader } from '../../base/amqp/reader.ts'
 import type { Value } from '../../base/amqp/types.ts'
@@ -8,7 +9,6 @@ import { BrokerError } from '../../base/errors.ts'
 import {
   MESSAGE_BODY_BYTES_MAX,
   MESSAGE_OVERHEAD_BYTES_MAX,
-  MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../base/limits.ts'
 
@@ -59,9 +59,12 @@ export interface Sections extends Envelope {
 const NO_HEADER: Header = { isDurable: false, priority: undefined, ttlMs: undefined }
 
 /** Throws BAD_REQUEST for a malformed message, and LIMIT_REACHED for one that is too large. */
-export function readSections(bytes: Uint8Array): Sections {
+export function readSections(
+  bytes: Uint8Array,
+  propertiesBytesMax: number = APPLICATION_PROPERTIES_BYTES_MAX,
+): Sections {
   try {
-    return new SectionReader(bytes).read()
+    return new SectionReader(bytes).read(propertiesBytesMax)
   } catch (cause) {
     if (!(cause instanceof BytesError)) throw cause
     throw new BrokerError('BAD_REQUEST', `the message is malformed: ${cause.message}`, { cause })
@@ -96,7 +99,7 @@ class SectionReader {
     this.#advance()
   }
 
-  read(): Sections {
+  read(propertiesBytesMax: number): Sections {
     const { bytes } = this.#reader
     const header = this.#overhead(DESCRIPTOR.header)?.list()
     this.#overhead(DESCRIPTOR.deliveryAnnotations)?.map()
@@ -106,7 +109,7 @@ class SectionReader {
     const propertiesEnd = this.#start
     const applicationProperties = this.#take(DESCRIPTOR.applicationProperties)?.map()
     const headEnd = this.#start
-    checkBytes('the application properties', headEnd - propertiesEnd, MESSAGE_PROPERTIES_BYTES_MAX)
+    checkBytes('the application properties', headEnd - propertiesEnd, propertiesBytesMax)
     // The client rhea writes the footer before the body.
     const hasEarlyFooter = this.#overhead(DESCRIPTOR.footer)?.map() !== undefined
     const bodyStart = this.#start

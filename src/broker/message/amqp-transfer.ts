@@ -8,7 +8,12 @@ import { sha256Hex } from '../../base/encoding/sha256.ts'
 import { WIRE_BYTES } from '../../base/encoding/wire.ts'
 import { WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { MESSAGE_ID_BYTES_MAX, MESSAGE_PROPERTIES_COUNT_MAX, NAME_BYTES_MAX } from '../../base/limits.ts'
+import {
+  MESSAGE_ID_BYTES_MAX,
+  MESSAGE_PROPERTIES_BYTES_MAX,
+  MESSAGE_PROPERTIES_COUNT_MAX,
+  NAME_BYTES_MAX,
+} from '../../base/limits.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
 import { tagHash } from '../filter/tag-filter.ts'
@@ -27,7 +32,7 @@ import {
 } from '../machine/queue/stored-message.ts'
 import type { TopicView } from '../machine/view.ts'
 import { AMQP_PART, AMQP_PART_FIELD } from './amqp-part.ts'
-import { DEFAULT_PRIORITY, type Envelope, readSections } from './amqp-sections.ts'
+import { DEFAULT_PRIORITY, type Envelope, readSections, type Sections } from './amqp-sections.ts'
 import { isCopiedProperty, MESSAGE, SYSTEM, TIMESTAMP_MS_MAX } from './message-fields.ts'
 import { MessageIdentity } from './message-identity.ts'
 
@@ -48,6 +53,8 @@ export interface TransferContext {
   /** Of the sender. */
   readonly host: string
   readonly delayMsMax: number
+  /** A lower limit on the application properties, while a member may be unable to read larger ones. */
+  readonly propertiesBytesMax?: number | undefined
 }
 
 export interface ConvertedTransfer {
@@ -77,7 +84,7 @@ const nested = new WireWriter(256)
 export function storeTransfer(bytes: Uint8Array, context: TransferContext): ConvertedTransfer {
   const { topic, containerId, connection = 0, nowMs } = context
   if (bytes.length === 0) throw new BrokerError('BAD_REQUEST', 'the message has no sections')
-  const sections = readSections(bytes)
+  const sections = readSections(bytes, context.propertiesBytesMax)
   const { header, head, bodyPrefix, body, footer, properties } = sections
   const { groupId = '', subject = '', messageId, createdAtMs = 0 } = properties
   const dueMs = dueMsOf(sections, context)
@@ -179,7 +186,7 @@ function timeToLiveMsOf({ header, properties }: Envelope, nowMs: number, dueMs: 
 
 /** The application properties that RocketMQ allows, as strings. */
 function userPropertiesOf(
-  { applicationProperties }: Envelope,
+  { applicationProperties, head }: Sections,
   timeToLiveMs: number | undefined,
 ): Map<string, string> {
   const properties = new Map<string, string>()
@@ -189,7 +196,18 @@ function userPropertiesOf(
     if (properties.size < MESSAGE_PROPERTIES_COUNT_MAX && isCopiedProperty(key, text))
       properties.set(key, text)
   }
+  if (head.length > MESSAGE_PROPERTIES_BYTES_MAX) dropLargest(properties)
   return properties
+}
+
+/** Removes the largest properties until the rest fit the limit of the other protocols. */
+function dropLargest(properties: Map<string, string>): void {
+  const sizes = [...properties].map(([key, text]) => ({ key, bytes: utf8(key + text).length }))
+  let total = 0
+  for (const { key, bytes } of sizes.sort((one, other) => one.bytes - other.bytes)) {
+    total += bytes
+    if (total > MESSAGE_PROPERTIES_BYTES_MAX) properties.delete(key)
+  }
 }
 
 /** Empty for a value that has no usual text. */

@@ -13,7 +13,7 @@ import type { WriteQuotas } from '../quotas/quotas.ts'
 /** The parts of `Core` that access checks need. */
 export interface AccessContext {
   readonly access: AccessControl
-  readonly quotas: Pick<WriteQuotas, 'isAnySet' | 'tryAdmit'>
+  readonly quotas: Pick<WriteQuotas, 'isAnySet' | 'tryAdmit' | 'waitMs'>
 }
 
 export interface Client {
@@ -104,11 +104,24 @@ export class ClientAccess implements ClientConnection {
 
   /** Charges one message to the quotas. */
   charge(topic: string | undefined, bytes: number): AccessFault | undefined {
-    const { access, quotas } = this.#context
-    const caller = this.#current()
-    const user = caller instanceof AccessRefusal || access.mode === 'off' ? undefined : caller?.name
-    const exceeded = quotas.tryAdmit({ user, topic, messages: 1, bytes, connection: this })
+    const exceeded = this.#context.quotas.tryAdmit({
+      user: this.#chargedUser,
+      topic,
+      messages: 1,
+      bytes,
+      connection: this,
+    })
     return exceeded && { reason: 'quotaExceeded', text: exceeded.message }
+  }
+
+  /** See `Quotas.waitMs`. */
+  quotaWaitMs(topic: string | undefined): number {
+    return this.#context.quotas.waitMs({ user: this.#chargedUser, topic })
+  }
+
+  get #chargedUser(): string | undefined {
+    const caller = this.#current()
+    return caller instanceof AccessRefusal || this.#context.access.mode === 'off' ? undefined : caller?.name
   }
 
   /** Returns why the connection must end, if it must. Permissions are checked again only after the user or the mode has changed. */

@@ -124,6 +124,14 @@ export class RateQuota extends Quota {
     return this.#tokens > 0
   }
 
+  /** The time until a write passes if this member gets the whole rate. A wait counts as unmet demand, as a refusal does. */
+  waitMs(nowMono: number): number {
+    this.#refill(nowMono)
+    if (this.#tokens > 0) return 0
+    this.refusedMono = nowMono
+    return 1 - (1_000 * this.#tokens) / this.definition.limit
+  }
+
   charge(write: Write): void {
     assert(this.#tokens > 0, 'only an admitted write is charged')
     this.#tokens -= write[this.#unit]

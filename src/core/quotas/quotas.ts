@@ -34,7 +34,7 @@ export interface QuotasOptions {
 }
 
 /** The part of `Quotas` for front ends. A front end tests `isAnySet` first, so that requests cost nothing without quotas. */
-export type WriteQuotas = Pick<Quotas, 'isAnySet' | 'admit' | 'tryAdmit' | 'pacer'>
+export type WriteQuotas = Pick<Quotas, 'isAnySet' | 'admit' | 'tryAdmit' | 'waitMs' | 'pacer'>
 
 export class Quotas {
   readonly refusals: RefusalLog
@@ -73,15 +73,26 @@ export class Quotas {
 
   /** As `admit`, but returns the refusal. */
   tryAdmit(write: Write): BrokerError | undefined {
+    return this.#admit(write, this.#quotasFor(write))
+  }
+
+  /** The least time until the rate quotas admit a write, for a front end that slows its client; 0 if they do now. */
+  waitMs(write: Pick<Write, 'user' | 'topic'>): number {
+    let ms = 0
+    for (const quota of this.#quotasFor(write))
+      if (quota instanceof RateQuota) ms = Math.max(ms, quota.waitMs(this.#options.clock.mono()))
+    return ms
+  }
+
+  #quotasFor({ user, topic }: Pick<Write, 'user' | 'topic'>): Quota[] {
     this.#follow()
-    const { user, topic } = write
     const subjects = this.#bySubject
     const namespace = topic === undefined || subjects.namespace.size === 0 ? undefined : namespaceOf(topic)
-    return this.#admit(write, [
+    return [
       ...quotasOf(subjects.user, user),
       ...quotasOf(subjects.namespace, namespace),
       ...quotasOf(subjects.topic, topic),
-    ])
+    ]
   }
 
   /** Whether the topic has a quota of its own. */

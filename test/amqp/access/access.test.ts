@@ -12,8 +12,10 @@ import { subscriptionGroupName, temporaryAddress } from '../../../src/base/amqp/
 import type { Source } from '../../../src/broker/machine/amqp/operations.ts'
 import { Quotas, type QuotasOptions } from '../../../src/core/quotas/quotas.ts'
 import { World } from '../../auth/support/world.ts'
+import { groupRequest } from '../../support/sim-broker.ts'
 import { QuietLogger, settle } from '../../support/manual-clock.ts'
-import { admitting, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
+import { verdictOf, within } from '../../support/amqp-client.ts'
+import { admitting, numbered, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 
 const SCRAM = 'SCRAM-SHA-256'
 const DENIED = 'amqp:unauthorized-access'
@@ -310,4 +312,70 @@ test('the attaches of a user without Pub or Sub wait for their rate', async () =
   expect(permissions.isSuspended).toBe(true)
   scene.world.clock.advance(2_000)
   expect((await session.sender(TEMPORARY)).condition).toBe('amqp:not-found')
+})
+
+/** A session of the user `app`. The scene's clock follows the endpoint's. */
+async function sessionIn(scene: Scene) {
+  const amqp = await SimEndpoint.start()
+  amqp.addHolder()
+  const at = amqp.addHolder({ authenticate: admitting(await scene.connect('Pub,Sub Topic:*')) })
+  const follow = (): void => {
+    scene.world.clock.advance(100)
+    amqp.sim.clock.timer(100, follow)
+  }
+  follow()
+  return { amqp, at, session: await amqp.session({ at }) }
+}
+
+test('a revoked permission detaches only its link, and uses no attempt', async () => {
+  const scene = new Scene()
+  const { amqp, session } = await sessionIn(scene)
+  const links = [await session.receiver('a'), await session.receiver('idle'), await session.receiver('b')]
+  const [revoked, idle, kept] = links
+  await amqp.sim.finish(amqp.sim.admin.updateGroup(groupRequest('JMS_QUEUE_a', '', 0, 1)))
+  for (const link of links) link.flow(10)
+  await amqp.fill('a', ['1'])
+  await revoked.receive(1)
+  scene.world.put('app', ['Sub Topic:b', 'Sub Topic:idle'])
+  await amqp.fill('a', ['2'])
+  expect([await revoked.ended(), revoked.texts]).toEqual([DENIED, ['1']])
+  scene.world.put('app', ['Sub Topic:b'])
+  expect(await idle.ended()).toBe(DENIED)
+  await amqp.fill('b', ['3'])
+  await amqp.run(2_000, 200)
+  expect([await kept.receive(1), await amqp.empty('a')]).toEqual([['3'], ['1+', '2']])
+})
+
+test.each([false, true])(
+  'a rate quota slows sends and refuses none (transacted: %s)',
+  async (isTransacted) => {
+    const scene = new Scene('enforce', [
+      { scope: 'user', name: 'app', key: 'quota.messagesPerSecond', value: 400 },
+    ])
+    const { amqp, session } = await sessionIn(scene)
+    const [coordinator, sender] = [await session.coordinator(), await session.sender('q')]
+    const txnId = await coordinator.declare()
+    const startMono = amqp.sim.clock.mono()
+    for (const text of numbered(1_030)) {
+      if (sender.credit === 0) await session.client.wait('credit arrives', () => sender.credit > 0)
+      sender.transfer(text, { state: isTransacted ? within(txnId) : undefined })
+    }
+    expect(sender.credit).toBeLessThan(100)
+    expect(verdictOf(await coordinator.discharge(txnId))).toBe('accepted')
+    expect(amqp.sim.clock.mono() - startMono).toBeGreaterThan(1_400)
+    expect(await amqp.empty('q')).toEqual(numbered(1_030))
+  },
+)
+
+test('only a transaction waits for a rate that is overdrawn for long, until its client is lost', async () => {
+  const scene = new Scene('enforce', [{ scope: 'user', name: 'app', key: 'quota.bytesPerSecond', value: 1 }])
+  const { amqp, at, session } = await sessionIn(scene)
+  const [coordinator, sender] = [await session.coordinator(), await session.sender('q')]
+  await sender.send('x'.repeat(1_000))
+  expect(verdictOf(await sender.send('y'))).toBe('amqp:resource-limit-exceeded')
+  const id = sender.transfer('z', { state: within(await coordinator.declare()) })
+  await amqp.run(1_000, 200)
+  session.client.drop()
+  await session.client.ended()
+  expect([session.outcomes.has(id), at.holder.connectionCount]).toEqual([false, 0])
 })

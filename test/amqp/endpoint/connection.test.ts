@@ -3,12 +3,15 @@ import { encodeSasl, HEARTBEAT } from '../../../src/amqp/codec/encode.ts'
 import { PROTOCOL_HEADER } from '../../../src/amqp/codec/frame-reader.ts'
 import { type Performative, SASL_CODE } from '../../../src/amqp/codec/performatives.ts'
 import { AUTHENTICATION_MS_MAX, IN_USE_MS_MAX } from '../../../src/amqp/endpoint/connection.ts'
-import { IDLE_MS_MAX } from '../../../src/amqp/endpoint/open.ts'
 import type { Authenticate, Fault } from '../../../src/amqp/endpoint/ports.ts'
-import { LINKS_PER_CONNECTION_MAX, SESSIONS_PER_CONNECTION_MAX } from '../../../src/base/amqp/amqp-limits.ts'
+import {
+  IDLE_TIMEOUT_MS_DEFAULT,
+  LINKS_PER_CONNECTION_MAX,
+  SESSIONS_PER_CONNECTION_MAX,
+} from '../../../src/base/amqp/amqp-limits.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../src/base/limits.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
-import { verdictOf } from '../../support/amqp-client.ts'
+import { verdictOf, within } from '../../support/amqp-client.ts'
 import { recordDefects } from '../../support/defects.ts'
 import { AMQP_ALLOW_ALL, admitting, SimEndpoint } from '../../support/sim-amqp-endpoint.ts'
 
@@ -92,7 +95,7 @@ test('only the time before authentication is short', async () => {
   waiting.authenticate()
   await amqp.run(AUTHENTICATION_MS_MAX + 2_000, 200)
   expect(silent.isEnded).toBe(true)
-  await amqp.run(2 * IDLE_MS_MAX, 200)
+  await amqp.run(2 * IDLE_TIMEOUT_MS_DEFAULT, 200)
   await waiting.open()
   expect(waiting.isEnded).toBe(false)
 })
@@ -102,10 +105,10 @@ test('the server sends heartbeats, and closes a connection that sends none', asy
   const [silent, beating] = [await amqp.connect(), await amqp.connect({ idleTimeOut: 2_000 })]
   for (let round = 0; round < 2; round++) {
     beating.sendBytes(HEARTBEAT)
-    await amqp.run(IDLE_MS_MAX / 2 + 1_000, 200)
+    await amqp.run(IDLE_TIMEOUT_MS_DEFAULT / 2 + 1_000, 200)
   }
   expect([silent.error?.condition, silent.heartbeats]).toEqual(['amqp:resource-limit-exceeded', 0])
-  expect(beating.heartbeats).toBeGreaterThanOrEqual(IDLE_MS_MAX / 1_000)
+  expect(beating.heartbeats).toBeGreaterThanOrEqual(IDLE_TIMEOUT_MS_DEFAULT / 1_000)
   expect(beating.isEnded).toBe(false)
 })
 
@@ -148,18 +151,66 @@ test.each<[string, number, Performative]>([
   ['amqp:illegal-state', 0, BEGIN],
   ['amqp:connection:framing-error', SESSIONS_PER_CONNECTION_MAX, BEGIN],
   ['amqp:connection:framing-error', 1, { type: 'end' }],
-  ['amqp:session:unattached-handle', 0, { type: 'detach', handle: 9 }],
-  [
-    'amqp:session:handle-in-use',
-    0,
-    { type: 'attach', name: 'n', handle: 0, role: 'sender', sndSettleMode: 0, rcvSettleMode: 0 },
-  ],
-  ['amqp:invalid-field', 0, { type: 'transfer', handle: 0 }],
 ])('%s ends the connection after the answers to earlier sends (%#)', async (condition, channel, frame) => {
   const session = await (await SimEndpoint.start()).session()
   const id = (await session.sender('q')).transfer('a')
   session.client.send(channel, frame)
   expect([await session.client.ended(), verdictOf(session.outcomes.get(id))]).toEqual([condition, 'accepted'])
+})
+
+test.each<[string, Performative]>([
+  ['amqp:session:unattached-handle', { type: 'detach', handle: 9 }],
+  [
+    'amqp:session:handle-in-use',
+    { type: 'attach', name: 'n', handle: 0, role: 'sender', sndSettleMode: 0, rcvSettleMode: 0 },
+  ],
+])('%s ends only its session, and fails a transaction that loses a send', async (condition, frame) => {
+  const amqp = await SimEndpoint.start()
+  const client = await amqp.connect()
+  const [session, coordinator] = [client.begin(), await client.begin().coordinator()]
+  const [sender, txnId] = [await session.sender('q'), await coordinator.declare()]
+  sender.transfer('a')
+  session.send(frame)
+  sender.transfer('crossed', { state: within(txnId) })
+  expect([(await client.next('end')).error?.condition, session.outcomes.size]).toEqual([condition, 1])
+  expect(verdictOf(await coordinator.discharge(txnId))).toBe('amqp:transaction:rollback')
+  session.send({ type: 'end' })
+  await (await client.begin({}, 0).sender('q')).send('b')
+  expect([client.types.includes('end'), await amqp.empty('q')]).toEqual([false, ['a', 'b']])
+})
+
+test('an illegal transfer ends only its link, and a malformed control only its delivery', async () => {
+  const session = await (await SimEndpoint.start()).session()
+  const [sender, receiver] = [await session.sender('q'), await session.receiver('q')]
+  for (const { handle } of [sender, receiver]) session.send({ type: 'transfer', handle })
+  expect([await sender.ended(), await receiver.ended()]).toEqual(['amqp:invalid-field', 'amqp:illegal-state'])
+  const coordinator = await session.coordinator()
+  expect(verdictOf(await coordinator.send('text'))).toBe('amqp:decode-error')
+  await coordinator.declare()
+})
+
+test('a pooled connection has 500 sessions with three links each', async () => {
+  const client = await (await SimEndpoint.start()).connect()
+  for (let count = 0; count < 500; count++) {
+    const session = client.begin()
+    for (const type of ['coordinator', 'target', 'target']) session.link({ role: 'sender', target: { type } })
+  }
+  expect(verdictOf(await (await client.begin().sender('q')).send('a'))).toBe('accepted')
+})
+
+test('the idle timeout is configurable, and a multiple of it bounds the wait for open', async () => {
+  const amqp = await SimEndpoint.start()
+  amqp.addHolder({ idleTimeoutMs: 1_000 })
+  const [opened, unopened] = [amqp.client(), amqp.client()]
+  for (const client of [opened, unopened]) client.authenticate()
+  expect((await opened.open()).idleTimeOut).toBe(500)
+  await amqp.run(3_000, 200)
+  expect([opened.error?.description, unopened.isEnded]).toEqual([
+    expect.stringContaining('amqp.idleTimeoutMs'),
+    false,
+  ])
+  await amqp.run(60_000, 200)
+  expect(unopened.isEnded).toBe(true)
 })
 
 test('a frame that is too large is refused by its head', async () => {

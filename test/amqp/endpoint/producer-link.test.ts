@@ -63,16 +63,15 @@ test('a message in several frames is assembled, and an aborted one is dropped', 
   expect([session.outcomes.size, await amqp.empty('q')]).toEqual([2, ['between', 'whole']])
 })
 
-test('a message over the announced size detaches its link', async () => {
+test('a message over the announced size is rejected, and its link goes on', async () => {
   const amqp = await SimEndpoint.start()
-  amqp.addHolder({ messageBytesMax: () => 1_000 })
+  amqp.addHolder({ messageBytesMax: () => 70_000 })
   const sender = await (await amqp.session()).sender('q')
-  for (const text of ['a', 'x'.repeat(1_000), 'crossed']) sender.transfer(text)
-  expect([sender.remote?.maxMessageSize, await sender.ended()]).toEqual([
-    1_000,
-    'amqp:link:message-size-exceeded',
-  ])
-  expect([sender.session.outcomes.size, await amqp.empty('q')]).toEqual([1, ['a']])
+  expect(sender.remote?.maxMessageSize).toBe(70_000)
+  for (const bytes of [70_000, 200_000])
+    expect(verdictOf(await sender.send('x'.repeat(bytes)))).toBe('amqp:link:message-size-exceeded')
+  await sender.send('a')
+  expect(await amqp.empty('q')).toEqual(['a'])
 })
 
 test('a transfer beyond the credit detaches its link', async () => {

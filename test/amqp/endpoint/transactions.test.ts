@@ -317,3 +317,24 @@ test('XA, an unknown transaction and too many transactions are refused', async (
   ])
   expect(await amqp.empty('q')).toEqual([])
 })
+
+test('a transaction commits 5,000 sends', async () => {
+  const { at, session, coordinator, sender, txnId, state } = await moving()
+  for (let sent = 1; sent < 5_000; sent++) {
+    if (sender.credit === 0) await session.client.wait('credit arrives', () => sender.credit > 0)
+    sender.transfer('y', { state })
+  }
+  expect([verdictOf(await coordinator.discharge(txnId)), at.holder.counters.published]).toEqual([
+    'accepted',
+    5_000,
+  ])
+})
+
+test('a refused presettled send fails its transaction, and its link goes on', async () => {
+  const { coordinator, sender, txnId, state } = await moving()
+  sender.transfer('y', { state, settled: true, messageFormat: 1 })
+  expect([await coordinator.discharge(txnId), await sender.send('z')].map(verdictOf)).toEqual([
+    ROLLED_BACK,
+    'accepted',
+  ])
+})

@@ -1,7 +1,7 @@
 /** Attaches and detaches the links on which clients receive. */
 import { assert } from '../../../base/assert.ts'
 import {
-  LINKS_PER_CONNECTION_MAX,
+  CONSUMERS_PER_CONNECTION_MAX,
   NAME_BYTES_MAX,
   SELECTOR_BYTES_MAX,
 } from '../../../base/amqp/amqp-limits.ts'
@@ -74,8 +74,8 @@ function sourceRefusal({ address, mode, subscription, selector }: Source): Refus
 }
 
 function limitRefusal(state: MachineState, { links, fields }: Connection): Refused | undefined {
-  if (links.size >= LINKS_PER_CONNECTION_MAX)
-    return refusedAs('limit', `a connection has at most ${LINKS_PER_CONNECTION_MAX} links`)
+  if (links.size >= CONSUMERS_PER_CONNECTION_MAX)
+    return refusedAs('limit', `a connection has at most ${CONSUMERS_PER_CONNECTION_MAX} links`)
   return tableRefusal(state, 'links', fields)
 }
 

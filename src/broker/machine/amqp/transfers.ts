@@ -1,9 +1,14 @@
 /** Stores the messages that clients send, alone or in a transaction with its settlements. */
 import { assert } from '../../../base/assert.ts'
-import { TRANSACTION_RECEIPTS_MAX, TRANSACTION_SENDS_MAX } from '../../../base/amqp/amqp-limits.ts'
+import {
+  FORMER_TRANSACTION_SENDS_MAX,
+  TRANSACTION_RECEIPTS_MAX,
+  TRANSACTION_SENDS_MAX,
+} from '../../../base/amqp/amqp-limits.ts'
 import { viewOf } from '../../../base/bytes.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE, MESSAGE_TYPE_TRANSACTION } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'
 import { storeMessages } from '../queue/send.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
@@ -23,8 +28,9 @@ export function commit(
   { messages, settlements }: Pick<Commit<StoredTransfer>, 'messages' | 'settlements'>,
   origin: number,
 ): Result {
-  if (messages.length > TRANSACTION_SENDS_MAX || settlements.length > TRANSACTION_RECEIPTS_MAX) {
-    const limits = `${TRANSACTION_SENDS_MAX} sends and ${TRANSACTION_RECEIPTS_MAX} acknowledgements`
+  const sendsMax = state.level >= RESOURCES_LEVEL ? TRANSACTION_SENDS_MAX : FORMER_TRANSACTION_SENDS_MAX
+  if (messages.length > sendsMax || settlements.length > TRANSACTION_RECEIPTS_MAX) {
+    const limits = `${sendsMax} sends and ${TRANSACTION_RECEIPTS_MAX} acknowledgements`
     return refusedAs('limit', `a transaction has at most ${limits}`)
   }
   for (const message of messages) {

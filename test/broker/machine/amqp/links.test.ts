@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LINKS_PER_CONNECTION_MAX, SELECTOR_BYTES_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
+import { CONSUMERS_PER_CONNECTION_MAX, SELECTOR_BYTES_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
 import { millis } from '../../../../src/base/brand.ts'
 import type { Source } from '../../../../src/broker/machine/amqp/operations.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
@@ -66,6 +66,6 @@ test.each<[string, Source, string]>([
 test('a connection has a limited number of links', () => {
   const scene = new AmqpScene()
   const attach = { type: 'attach', connection: scene.open(), source: sourceOf('q') } as const
-  const results = scene.batch(Array.from({ length: LINKS_PER_CONNECTION_MAX + 1 }, () => attach))
+  const results = scene.batch(Array.from({ length: CONSUMERS_PER_CONNECTION_MAX + 1 }, () => attach))
   expect(results.slice(-2)).toMatchObject([{ type: 'attached' }, { refusal: 'limit' }])
 })

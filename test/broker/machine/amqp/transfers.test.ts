@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TRANSACTION_SENDS_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
+import { FORMER_TRANSACTION_SENDS_MAX } from '../../../../src/base/amqp/amqp-limits.ts'
 import { viewOf } from '../../../../src/base/bytes.ts'
 import type { StoredTransfer } from '../../../../src/broker/machine/amqp/operations.ts'
 import { keyAt } from '../../../../src/broker/machine/dedupe/message-key.ts'
@@ -58,7 +58,9 @@ test('a commit that names a receipt twice, is too large or meets a draining grou
   expect(scene.outcome({ ...commit, settlements: [...commit.settlements, ...commit.settlements] })).toBe(
     'staleReceipt',
   )
-  const messages = Array.from({ length: TRANSACTION_SENDS_MAX + 1 }, () => transferOf('', { topicId: T }))
+  const messages = Array.from({ length: FORMER_TRANSACTION_SENDS_MAX + 1 }, () =>
+    transferOf('', { topicId: T }),
+  )
   expect(scene.outcome({ ...commit, messages })).toBe('limit')
   scene.one(joinAs('a', 'draining'))
   expect([scene.outcome(commit), state()]).toEqual(['unavailable', [1, 0]])
