@@ -9,6 +9,7 @@ import { durationMs } from '../rpc/durations.ts'
 import type { Message } from '../rpc/generated/apache-definition.ts'
 import type { StoredMessage } from '../rpc/generated/query-types.ts'
 import { codecOf } from '../rpc/protos.ts'
+import { REASON_PROPERTY } from '../broker/message/amqp-dead-letter.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 
@@ -17,6 +18,7 @@ export interface Shown {
   readonly topic: string
   readonly queueId: number
   readonly offset: number
+  readonly reason?: string
   readonly stored: Uint8Array
 }
 
@@ -47,7 +49,11 @@ export function storedMessage(found: Shown, withBody: boolean): Draft<StoredMess
     bornMs: Math.max(0, durationMs(system?.bornTimestamp) ?? 0),
     bornHost: system?.bornHost ?? '',
     storedMs: storedAtMs,
-    properties: { ...message.userProperties, ...(compression && { [ENCODED_BODY_PROPERTY]: compression }) },
+    properties: {
+      ...message.userProperties,
+      ...(compression && { [ENCODED_BODY_PROPERTY]: compression }),
+      ...(found.reason && { [REASON_PROPERTY]: found.reason }),
+    },
     bodyBytes: message.body.byteLength,
     body: withBody ? message.body : Buffer.alloc(0),
     bodyEncoding: system?.bodyEncoding ?? 0,

@@ -1,8 +1,10 @@
 /** `AmqpStore` as calls between members, so that a member of any broker group can hold connections. */
 import { BYTES, FLAG, list, NUMBER, optional, struct, TEXT } from '../base/encoding/layout.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { AmqpStore, Changes, Outgoing, ScanPage, Submitted } from '../broker/amqp/amqp-store.ts'
 import { CHANGES_WAIT_MS } from '../broker/lease/change-journal.ts'
 import { CURSOR, RECEIPT, REQUEST_BATCH, RESULTS } from '../broker/machine/amqp/amqp-codec.ts'
+import type { Request } from '../broker/machine/amqp/operations.ts'
 import type { GroupLocator } from '../core/holder/group-locator.ts'
 import { homeStore, STORE_CALL_MS, storeCalls } from '../core/holder/store-calls.ts'
 import type { Calls } from '../routing/calls/calls.ts'
@@ -54,5 +56,22 @@ export function serveStore(calls: Calls, own: AmqpStore): void {
 /** The store of the home group, for one holder. */
 export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): AmqpStore {
   const { submitting, reading } = homeStore(calls, locator)
-  return { submit: submitting(SUBMIT), read: reading(READ), scan: reading(SCAN), changes: reading(CHANGES) }
+  return {
+    submit: toAnyLevel(submitting(SUBMIT)),
+    read: reading(READ),
+    scan: reading(SCAN),
+    changes: reading(CHANGES),
+  }
+}
+
+/** A leader of level 14 cannot decode the details of an outcome. The batch is then repeated with `nothing` in their places. */
+export function toAnyLevel(submit: AmqpStore['submit']): AmqpStore['submit'] {
+  const isDetail = ({ type }: Request): boolean => type === 'explain' || type === 'bar'
+  return (batch, signal) =>
+    submit(batch, signal).catch((error: unknown) => {
+      const isUnread = error instanceof BrokerError && error.code === 'BAD_REQUEST'
+      if (!isUnread || !batch.operations.some(isDetail)) throw error
+      const operations = batch.operations.map((one): Request => (isDetail(one) ? { type: 'nothing' } : one))
+      return submit({ ...batch, operations }, signal)
+    })
 }

@@ -440,6 +440,7 @@ export class Broker {
       amqpJob.poke()
     }
     jobs.add('leader', exitedHoldersJob({ ...context, exitedMembers: () => this.exitedMembers(), revoked }))
+    const may: May = (client, action, topic) => this.amqpMay(client, action, topic)
     this.#amqpLeader = new AmqpLeader({
       ...context,
       matcher,
@@ -453,13 +454,13 @@ export class Broker {
       space: groupSpace,
       room: this.room,
       memory: options.memory,
-      may: (client, action, topic) => this.amqpMay(client, action, topic),
+      may,
       retentionBytes: () => settings.retention.bytes ?? this.diskGuard.totalBytes,
       storeTime: () => this.storeTime(),
     })
     this.amqp = {
       submit: (batch, signal) => this.#amqpLeader.submit(batch, signal),
-      ...amqpReads({ ...context, matcher, traffic, journal: this.#amqpChanges }),
+      ...amqpReads({ ...context, matcher, may, traffic, journal: this.#amqpChanges }),
     }
     this.writePermission = new WritePermission({ ...context, settings, timeWithLeader })
     jobs.add(

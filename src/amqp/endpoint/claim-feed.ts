@@ -11,6 +11,7 @@ export class ClaimFeed extends Feed {
 
   settle(receipt: Receipt, outcome: Outcome): void {
     this.host.settlements.add(receipt, outcome)
+    if (outcome === 'excuse') this.pause()
     // The leader plans a `take` before it applies the batch. A `take` in the batch of this settlement would miss the
     // returned message and deliver newer ones first.
     if (isReturn(outcome)) this.synchronize()

@@ -227,7 +227,8 @@ export class Connection implements HeldConnection<Fault> {
     const endMono = clock.mono() + IN_USE_MS_MAX
     const attempt = (): void =>
       this.#requests.submit(request, (result) => {
-        if (result.type === 'opened') return this.#opened(result.connection, permissions, idleTimeOut)
+        if (result.type === 'opened')
+          return this.#opened(result.connection, request.isSole, permissions, idleTimeOut)
         const isInUse = result.type === 'refused' && result.refusal === 'inUse'
         if (isInUse && clock.mono() < endMono) retries.add(attempt)
         else this.end(faultOfOpen(result))
@@ -235,7 +236,7 @@ export class Connection implements HeldConnection<Fault> {
     attempt()
   }
 
-  #opened(connection: number, permissions: Permissions, idleMs: number): void {
+  #opened(connection: number, isJms: boolean, permissions: Permissions, idleMs: number): void {
     const shared = this.#shared
     if (this.#isOver) {
       const operation = { type: 'close', connection, isLost: true } as const
@@ -247,6 +248,7 @@ export class Connection implements HeldConnection<Fault> {
     this.#sessions = new Sessions({
       connection,
       containerId: this.#containerId,
+      isJms,
       permissions,
       shared,
       requests: this.#requests,

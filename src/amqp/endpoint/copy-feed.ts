@@ -1,7 +1,8 @@
 /**
  * The feed of a topic subscriber or a browser. It scans from a cursor in this member's memory, and writes nothing to the
- * log. Messages that a subscriber returns are redelivered in order, before any new message.
+ * log. Messages that a subscriber returns are redelivered in order, before any new message, until their attempts are used up.
  */
+import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
 import { type Cursor, isReturn, type Receipt } from '../../broker/machine/amqp/operations.ts'
 import { Feed, type Sink } from './feed.ts'
 import type { Host } from './host.ts'
@@ -9,8 +10,6 @@ import type { Outcome } from './settlements.ts'
 
 /** The estimated memory of a receipt that awaits delivery. */
 const RECEIPT_BYTES = 64
-/** The largest attempt number that a receipt can hold. */
-const ATTEMPT_MAX = 2 ** 16 - 1
 
 export class CopyFeed extends Feed {
   readonly isClaiming = false
@@ -32,7 +31,11 @@ export class CopyFeed extends Feed {
 
   settle(receipt: Receipt, outcome: Outcome): void {
     if (this.isClosed || !this.#redelivers || !isReturn(outcome)) return
-    const attempt = Math.min(receipt.attempt + (outcome === 'release' ? 0 : 1), ATTEMPT_MAX)
+    if (outcome === 'excuse') this.pause()
+    // One counter serves for deliveries and attempts, so an excuse only marks the message as redelivered.
+    const attempt =
+      outcome === 'fail' ? receipt.attempt + 1 : Math.max(receipt.attempt, outcome === 'excuse' ? 2 : 1)
+    if (attempt > DELIVERY_ATTEMPTS_DEFAULT) return
     this.#returned.push({ ...receipt, attempt })
     this.sink.wake()
   }

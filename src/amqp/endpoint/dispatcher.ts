@@ -95,7 +95,16 @@ export class Dispatcher implements Sink, Sender {
     if (--this.#queuedCount === 0) this.wake()
     if (feed === undefined) return
     if (this.isPresettled) feed.settle(receipt, 'accept')
-    else session.unsettled.add({ id, feed, receipt, expiresAtMs, defaultOutcome, transaction: undefined })
+    else
+      session.unsettled.add({
+        id,
+        feed,
+        ordinal: feed.sentCount++,
+        receipt,
+        expiresAtMs,
+        defaultOutcome,
+        transaction: undefined,
+      })
   }
 
   /** Stops the deliveries, and returns the messages that the client has not received to their source. */

@@ -8,6 +8,8 @@ import type { Host } from './host.ts'
 import type { Fault } from './ports.ts'
 import type { Outcome } from './settlements.ts'
 
+const PAUSE_MS = 1_000
+
 /** The link, as its feed sees it. */
 export interface Sink {
   readonly credit: number
@@ -25,10 +27,13 @@ export interface Sink {
 export abstract class Feed {
   /** Whether the log records the outcomes of this feed's deliveries. */
   abstract readonly isClaiming: boolean
+  /** How many deliveries the link has sent unsettled, and how many of those have been settled. */
+  sentCount = 0
+  settledCount = 0
   protected readonly host: Host
   protected readonly sink: Sink
   /** The id of the link in the log. */
-  protected readonly link: number
+  readonly link: number
   /** The receipts whose messages are read and delivered next. Rule: during a read, receipts are only appended. */
   protected queued: Receipt[] = []
   protected isReading = false
@@ -78,12 +83,23 @@ export abstract class Feed {
     const countMax = mayFetch ? Math.min(this.wantedCount, TAKE_COUNT_MAX) : 0
     const mayRead = this.queued.length > 0 && !this.isReading
     if ((countMax <= 0 && !mayRead) || !this.sink.checkReady()) return
+    const { pauses } = this.host.shared
+    if (pauses.size > 0 && pauses.has(this.#pauseKey)) return this.sink.retry()
     if (countMax > 0) this.#startFetch(countMax)
     if (mayRead) this.read(() => this.#readQueued())
   }
 
   close(): void {
     this.isClosed = true
+  }
+
+  /**
+   * Delays further deliveries after a rollback that uses no attempt, which would otherwise repeat at full speed. The pause
+   * covers the user's other links to the same source, because some containers attach a new link for each message.
+   */
+  protected pause(): void {
+    const { clock, pauses } = this.host.shared
+    if (!pauses.has(this.#pauseKey)) pauses.set(this.#pauseKey, clock.mono() + PAUSE_MS)
   }
 
   /** Ends the fetch in flight. After `failed`, the next fetch waits for the holder's tick. */
@@ -116,6 +132,14 @@ export abstract class Feed {
   protected deliverQueued(messages: readonly (Outgoing | undefined)[]): boolean {
     assert(this.isReading, 'only a read delivers, so the messages match the first receipts')
     return this.queued.splice(0, this.sink.deliver(this.queued, messages)).length > 0
+  }
+
+  get #pauseKey(): string {
+    const { permissions, sources } = this.host
+    const source = this.isClaiming ? sources.get(this.link) : undefined
+    return source === undefined
+      ? `${this.link}`
+      : `${permissions.user} ${source.address} ${source.subscription?.name}`
   }
 
   #startFetch(countMax: number): void {

@@ -54,6 +54,7 @@ export class AmqpHolder extends Holder<Request, Result, Fault, Connection> {
       }),
       reads: new ReadQueue(),
       retries: new Set(),
+      pauses: new Map(),
       read: (receipts) => this.tryRead((signal) => store.read({ index: this.#readIndex, receipts }, signal)),
       scan: (request) => this.tryRead((signal) => store.scan({ index: this.#readIndex, ...request }, signal)),
     }
@@ -68,7 +69,8 @@ export class AmqpHolder extends Holder<Request, Result, Fault, Connection> {
   }
 
   protected tick(): boolean {
-    const { retries, work } = this.#shared
+    const { clock, pauses, retries, work } = this.#shared
+    for (const [key, endMono] of pauses) if (clock.mono() >= endMono) pauses.delete(key)
     for (const task of retries) work.add(task)
     retries.clear()
     return false

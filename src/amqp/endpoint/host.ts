@@ -14,6 +14,8 @@ export interface Host {
   /** The id of the connection in the log. */
   readonly connection: number
   readonly containerId: string
+  /** Whether the container id is a JMS client id, which identifies Qpid JMS and its ports. */
+  readonly isJms: boolean
   readonly permissions: Permissions
   readonly shared: Shared
   readonly requests: Requests

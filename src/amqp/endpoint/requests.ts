@@ -117,6 +117,7 @@ function messageBytesOf(request: Request): number {
 function bytesOf(request: Request | undefined): number {
   if (request?.type === 'send') return bytesOfMessage(request.message)
   if (request?.type === 'settle') return REQUEST_BYTES + SETTLEMENT_BYTES * request.settlements.length
+  if (request?.type === 'explain') return REQUEST_BYTES + request.reason.length
   if (request?.type === 'attach') return REQUEST_BYTES + request.source.selector.length
   if (request?.type !== 'commit') return REQUEST_BYTES
   const bytes = REQUEST_BYTES + SETTLEMENT_BYTES * request.settlements.length

@@ -14,6 +14,8 @@ export interface Shared extends HolderParts<Request, Result, Fault> {
   readonly reads: ReadQueue
   /** Tasks that lacked memory or met a transient failure. Each runs once, at the next tick. */
   readonly retries: Set<Task>
+  /** The monotonic time until which a source delivers nothing on this member (`Feed.pause`). */
+  readonly pauses: Map<string, number>
   /** `read` and `scan` get messages from the store, and resolve to `undefined` after a failure. */
   readonly read: (receipts: readonly Receipt[]) => Promise<readonly (Outgoing | undefined)[] | undefined>
   readonly scan: (request: Omit<ScanRequest, 'index'>) => Promise<ScanPage | undefined>

@@ -1,7 +1,9 @@
 /** The deliveries of one session that the client has not settled, and what its dispositions do to them. */
+import { REASON_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import { assert } from '../../base/assert.ts'
 import type { Receipt } from '../../broker/machine/amqp/operations.ts'
-import type { Disposition, Outcome as WireOutcome } from '../codec/performatives.ts'
+import { attemptOf } from '../../broker/machine/consume/delivery-number.ts'
+import type { AmqpError, Disposition, Outcome as WireOutcome } from '../codec/performatives.ts'
 import { CONDITION, faultOf } from './faults.ts'
 import type { Feed } from './feed.ts'
 import type { Host } from './host.ts'
@@ -12,6 +14,7 @@ import type { Acquired, Transaction } from './transactions.ts'
 export const UNSETTLED_PER_SESSION_MAX = 131_072
 /** The estimated memory of an unsettled delivery. */
 const DELIVERY_BYTES = 192
+const UNDELIVERABLE = 'the consumer marked the message as undeliverable'
 
 export const WIRE_OUTCOMES: Readonly<Record<Outcome, WireOutcome>> = {
   accept: { type: 'accepted' },
@@ -24,6 +27,8 @@ export const WIRE_OUTCOMES: Readonly<Record<Outcome, WireOutcome>> = {
 export interface Delivery {
   readonly id: number
   readonly feed: Feed
+  /** The number of earlier deliveries of the link. */
+  readonly ordinal: number
   readonly receipt: Receipt
   readonly expiresAtMs: number
   /** The outcome that applies if the client settles the delivery without stating one. */
@@ -37,6 +42,8 @@ export class Unsettled {
   readonly #channel: number
   readonly #byId = new Map<number, Delivery>()
   #isClosed = false
+  /** Whether the client has ever acknowledged in a transaction. */
+  #isTransacted = false
 
   constructor(host: Host, channel: number) {
     this.#host = host
@@ -54,6 +61,7 @@ export class Unsettled {
 
   dispose({ first, last = first, settled = false, state }: Disposition): void {
     const isTransactional = state?.type === 'transactional'
+    this.#isTransacted ||= isTransactional
     const stated = isTransactional ? state.outcome : state?.type === 'received' ? undefined : state
     if (stated === undefined && !settled) return
     const count = ((last - first) >>> 0) + 1
@@ -63,13 +71,14 @@ export class Unsettled {
       transaction?.doom('it acknowledged a delivery that its link no longer held')
     const toConfirm: [number, Outcome][] = []
     for (const delivery of deliveries) {
-      if (settled) this.#delete(delivery)
       if (delivery.transaction !== undefined) {
+        if (settled) this.#delete(delivery)
         if (delivery.transaction !== transaction)
           transaction?.doom('a delivery belongs to another transaction')
         continue
       }
       const outcome = this.#outcomeOf(stated ?? delivery.defaultOutcome, delivery)
+      if (settled) this.#delete(delivery)
       if (transaction !== undefined) {
         delivery.transaction = transaction
         transaction.acquire(this.#acquired(delivery, outcome, settled))
@@ -95,7 +104,8 @@ export class Unsettled {
 
   /** Returns the claimed deliveries without using an attempt. */
   excuseAll(): void {
-    for (const { feed, receipt } of this.#byId.values()) if (feed.isClaiming) feed.settle(receipt, 'excuse')
+    for (const { feed, receipt } of this.#byId.values())
+      if (feed.isClaiming) this.#host.settlements.add(receipt, 'excuse')
   }
 
   /** The session has ended, and its channel may be reused. */
@@ -119,13 +129,43 @@ export class Unsettled {
     return found
   }
 
-  #outcomeOf(stated: WireOutcome, { expiresAtMs }: Delivery): Outcome {
+  /** Translates the client's outcome, and submits its details ahead of the settlement. */
+  #outcomeOf(stated: WireOutcome, delivery: Delivery): Outcome {
     if (stated.type === 'accepted') return 'accept'
-    if (stated.type === 'rejected') return 'reject'
-    if (stated.type !== 'modified') return 'release'
-    if (stated.undeliverableHere !== true) return stated.deliveryFailed === true ? 'fail' : 'release'
-    // Qpid JMS also sets `undeliverable-here` for a message that expired in its buffer, which must not become a dead letter.
-    return expiresAtMs > 0 && expiresAtMs <= this.#host.shared.clock.wall() ? 'accept' : 'reject'
+    if (stated.type === 'rejected') return this.#reject(delivery, stated.error && reasonOf(stated.error))
+    if (stated.type !== 'modified') return this.#hasListenerFailed(delivery) ? 'fail' : 'release'
+    if (stated.undeliverableHere === true) return this.#bar(delivery)
+    return stated.deliveryFailed === true ? 'fail' : 'release'
+  }
+
+  /**
+   * Qpid JMS releases a message whose listener threw under `AUTO_ACKNOWLEDGE`. It also releases prefetched messages that the
+   * application has not seen, but only in a transacted session or behind a delivery that is still unsettled.
+   */
+  #hasListenerFailed({ feed, ordinal }: Delivery): boolean {
+    return this.#host.isJms && !this.#isTransacted && ordinal <= feed.settledCount
+  }
+
+  /**
+   * Applies `undeliverable-here`. Qpid JMS sets it for a message that has expired by the client's clock, which another consumer
+   * may still take, and for one that it cannot decode or that exceeds its redelivery policy, which becomes a dead letter.
+   */
+  #bar(delivery: Delivery): Outcome {
+    const { feed, receipt, expiresAtMs } = delivery
+    const { isJms, requests, shared } = this.#host
+    if (expiresAtMs > 0 && expiresAtMs <= shared.clock.wall()) return 'accept'
+    const isGivenUp = isJms && (expiresAtMs === 0 || attemptOf(receipt.attempt) > 1)
+    if (isGivenUp || !feed.isClaiming) return this.#reject(delivery, UNDELIVERABLE)
+    requests.submit({ type: 'bar', link: feed.link, receipt, expiresAtMs }, () => undefined)
+    // The attempt bounds the redeliveries under a leader that does not know the bar.
+    return 'fail'
+  }
+
+  #reject({ feed, receipt }: Delivery, reason: string | undefined): Outcome {
+    const { connection, requests } = this.#host
+    if (reason !== undefined && feed.isClaiming)
+      requests.submit({ type: 'explain', connection, receipt, reason }, () => undefined)
+    return 'reject'
   }
 
   #acquired(delivery: Delivery, outcome: Outcome, isSettled: boolean): Acquired {
@@ -141,9 +181,17 @@ export class Unsettled {
     if (!this.#isClosed) this.#host.writer.settle(this.#channel, 'sender', id, WIRE_OUTCOMES[outcome])
   }
 
-  #delete({ id }: Delivery): boolean {
-    const isDeleted = this.#byId.delete(id)
-    if (isDeleted) this.#host.memory.keep(-DELIVERY_BYTES)
-    return isDeleted
+  #delete({ id, feed }: Delivery): boolean {
+    if (!this.#byId.delete(id)) return false
+    this.#host.memory.keep(-DELIVERY_BYTES)
+    feed.settledCount++
+    return true
   }
+}
+
+/** One line within the limit. The result is a copy, so it does not keep a long description in memory. */
+function reasonOf({ condition, description }: AmqpError): string {
+  const text = [condition, description].flatMap((part) => part?.slice(0, REASON_BYTES_MAX) || []).join(': ')
+  const bytes = Buffer.alloc(REASON_BYTES_MAX)
+  return bytes.toString('utf8', 0, bytes.write(text.replace(/\p{Cc}+/gu, ' ')))
 }

@@ -32,3 +32,5 @@ export const AMQP_LINKS_MAX = 1 << 18
 /** Each named subscription is a consumer group. */
 export const AMQP_SUBSCRIPTIONS_MAX = 1 << 13
 export const AMQP_TEMPORARIES_MAX = 1 << 16
+/** A longer reason for rejecting a message is cut. */
+export const REASON_BYTES_MAX = 512

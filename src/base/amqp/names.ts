@@ -59,6 +59,16 @@ export function isJmsGroup(name: string): boolean {
   return name.startsWith(QUEUE_GROUP_PREFIX) || name.startsWith(SUBSCRIPTION_GROUP_PREFIX)
 }
 
+/** The topics of the default dead letter queues of Artemis and ActiveMQ. */
+export const COMMON_DEAD_LETTER_QUEUES: readonly string[] = ['DLQ', 'ActiveMQ.DLQ'].map(topicOfAddress)
+
+/** Whether the common dead letter queues deliver a topic's messages. Their own dead letters are excluded, or they would loop. */
+export function isCommonDeadLetterSource(topic: string): boolean {
+  if (!topic.startsWith('%DLQ%')) return false
+  const group = topic.slice('%DLQ%'.length)
+  return isJmsGroup(group) && !COMMON_DEAD_LETTER_QUEUES.includes(topicOfQueueGroup(group) ?? '')
+}
+
 /** The incarnation is the random one of the owner's member, so an id that is reused after a restore gives a new address. */
 export function temporaryAddress(id: number, incarnation: number): string {
   return `${TEMPORARY_PREFIX}${incarnation}/${id}`

@@ -23,6 +23,7 @@ import {
 import type { Reply } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { ENDED_ROWS_TARGET, rowsOf } from './amqp-maintenance.ts'
 import type { Submitted } from './amqp-store.ts'
@@ -201,6 +202,8 @@ export class AmqpLeader {
     const { type } = request
     const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
     if (refusal !== undefined) return refusal
+    if (type === 'bar') conversion.planner.bar(request)
+    if (type === 'bar' || (type === 'explain' && this.#options.view.level < RESOURCES_LEVEL)) return NOTHING
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)
     if (type !== 'send' && type !== 'commit' && type !== 'attach' && type !== 'resolve') return request
     const connection = this.#options.view.amqp.connections.get(request.connection)

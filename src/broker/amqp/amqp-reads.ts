@@ -8,7 +8,6 @@ import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { AmqpStore, Changes, Outgoing } from './amqp-store.ts'
-import { canExpireIn } from '../delivery/verdict.ts'
 import { type LinkScanOptions, scanLink } from './link-scan.ts'
 import { OutgoingPage } from './outgoing-page.ts'
 
@@ -52,16 +51,14 @@ async function readReceipts(
   receipts: readonly Receipt[],
 ): Promise<(Outgoing | undefined)[]> {
   const { view, reader } = options
-  const page = new OutgoingPage()
+  const page = new OutgoingPage(view)
   const messages: (Outgoing | undefined)[] = []
   for (const receipt of receipts) {
     if (page.isFull) break
     const { queue, offset, attempt } = receipt
     const exists = offset < (view.queue(queue)?.nextOffset ?? 0)
     const stored = exists ? await reader.read(queue, queueOffset(offset)) : undefined
-    messages.push(
-      stored && (await page.add(stored, Math.max(0, attemptOf(attempt) - 1), canExpireIn(view, queue))),
-    )
+    messages.push(stored && (await page.add(stored, Math.max(0, attemptOf(attempt) - 1), queue, offset)))
     if (stored !== undefined) count(options, receipt, stored)
   }
   return messages

@@ -9,6 +9,7 @@ import { TURN_UNITS } from '../../base/scheduler.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
 import {
+  type Bar,
   type Grant,
   isReturn,
   type Operation,
@@ -19,8 +20,10 @@ import {
 import type { Position } from '../machine/amqp/positions.ts'
 import { QueueOrder } from '../delivery/queue-order.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
+import { NEVER } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
-import { selectionOf } from './link-filter.ts'
+import type { May } from './destinations.ts'
+import { mayRead, selectionOf } from './link-filter.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type ClaimNote, QueueDraft } from './queue-draft.ts'
@@ -41,6 +44,8 @@ const INEXACT_TAKES_MAX = 2
 interface LinkMemory {
   /** How far the link's selector has examined each queue, by queue number. */
   readonly places: Map<number, SelectorPlace>
+  /** The log time until which a message is barred from the link, by queue and offset. */
+  readonly bars: Map<number, Map<number, number>>
   inexactTakes: number
   /** How many of the link's takes in a row were postponed. */
   postponedTakes: number
@@ -56,6 +61,7 @@ export class PlannerMemory {
   of(link: Link): LinkMemory {
     return getOrAdd(this.#links, link, () => ({
       places: new Map(),
+      bars: new Map(),
       inexactTakes: 0,
       postponedTakes: 0,
     }))
@@ -72,6 +78,7 @@ export interface GrantPlannerOptions {
   readonly view: MachineView
   readonly reader: MessageReader
   readonly matcher: Matcher
+  readonly may: May
   readonly traffic: Pick<Traffic, 'dropped'>
   /** The current log time. */
   readonly now: () => number
@@ -149,6 +156,15 @@ export class GrantPlanner {
     return { ...empty, parts: plan.parts, isExhausted: !isInexact && (isFull || !plan.isUnfinished) }
   }
 
+  bar({ link: id, receipt, expiresAtMs }: Bar): void {
+    const link = this.#options.view.amqp.links.get(id)
+    if (link !== undefined)
+      getOrAdd(this.#memory.of(link).bars, receipt.queue, () => new Map()).set(
+        receipt.offset,
+        expiresAtMs || NEVER,
+      )
+  }
+
   /** Counts the expired messages that the batch has dropped. Call it after `apply`, which may skip a grant. */
   countExpired(taking: readonly Link[]): void {
     const { view, traffic } = this.#options
@@ -187,6 +203,7 @@ export class GrantPlanner {
       matcher,
       link,
       selection,
+      bars: memory.bars,
       allowance,
       countMax: Math.min(countMax, this.#shareOf(link)),
       now: now(),
@@ -209,7 +226,9 @@ export class GrantPlanner {
   #orderOf(link: Link): QueueOrder<QueueDraft> {
     const { view } = this.#options
     const { groupId, topicId } = link.fields
-    const drafts = this.#draftsOf(link)
+    const drafts = this.#draftsOf(link).filter(({ position }) =>
+      mayRead(this.#options, link, position.topicId),
+    )
     const retries = drafts.filter(({ position }) => position.topicId !== topicId)
     return new QueueOrder(
       view.groupById(groupId),

@@ -1,9 +1,13 @@
-/** Which stored messages a link receives, by its selector and `noLocal`. */
+/** Which stored messages a link receives, by its selector, `noLocal` and its user's permissions. */
 import type { Selection } from '../delivery/verdict.ts'
 import { parseSelector, type Selector } from '../filter/jms/selector.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import { senderOf } from '../message/amqp-part.ts'
+import { COMMON_DEAD_LETTER_QUEUES } from '../../base/amqp/names.ts'
+import { isReadable } from '../catalog/topic-rules.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { May } from './destinations.ts'
 
 const selectors = new WeakMap<Link, Selector>()
 
@@ -20,4 +24,18 @@ export function selectionOf(matcher: Matcher, link: Link): Selection {
     },
     mismatch: mode === 'queue' && selector !== undefined ? 'leave' : 'filtered',
   }
+}
+
+/** A link to a common dead letter queue reads only the topics to which its user could attach directly. */
+export function mayRead(
+  { view, may }: { readonly view: MachineView; readonly may: May },
+  { fields, connection }: Link,
+  topicId: number,
+): boolean {
+  if (topicId === fields.topicId || fields.subscription !== 0) return true
+  if (!COMMON_DEAD_LETTER_QUEUES.includes(view.topicById(fields.topicId)?.name ?? '')) return true
+  if (topicId === view.retryTopic(fields.groupId, fields.topicId)?.id) return true
+  const topic = view.topicById(topicId)
+  if (topic === undefined || !isReadable(topic)) return false
+  return connection.fields.user === '' || may(connection.fields, 'Sub', topic.name)
 }

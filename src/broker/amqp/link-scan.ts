@@ -5,13 +5,13 @@ import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
 import { QueueOrder } from '../delivery/queue-order.ts'
-import { canExpireIn, type Selection, verdictOf } from '../delivery/verdict.ts'
+import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
-import type { MachineView } from '../machine/machine-view.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
-import { selectionOf } from './link-filter.ts'
+import type { May } from './destinations.ts'
+import { mayRead, selectionOf } from './link-filter.ts'
 import { OutgoingPage } from './outgoing-page.ts'
 import { EXAMINED_BYTES_TARGET, groupOf } from './take-plan.ts'
 import type { Matcher } from '../filter/matcher.ts'
@@ -22,6 +22,7 @@ const MATCHED: Selection = { matches: () => true, mismatch: 'filtered' }
 
 export interface LinkScanOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
   readonly matcher: Matcher
+  readonly may: May
   readonly traffic: Pick<Traffic, 'delivered' | 'dropped'>
 }
 
@@ -59,7 +60,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   )
     return { messages: [], receipts: [], cursor: request.cursor, isExhausted: true, skipped: 0 }
   const cursor = new Map(request.cursor.map(({ queue, offset }) => [queue, offset]))
-  const remainders = remaindersOf(view, link, cursor)
+  const remainders = remaindersOf(options, link, cursor)
   const isBrowser = link.fields.source.mode === 'browser'
   const hasSelector = link.fields.source.selector !== ''
   const selection = selectionOf(matcher, link)
@@ -68,7 +69,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     skipped += start - (cursor.get(queue) ?? 0)
     cursor.set(queue, start)
   }
-  const page = new OutgoingPage()
+  const page = new OutgoingPage(view)
   const [countMax, now] = [Math.min(request.countMax, TAKE_COUNT_MAX), options.now()]
   const messages: Outgoing[] = []
   const receipts: Receipt[] = []
@@ -99,7 +100,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     if (!isBrowser && verdict === 'unreadable') skipped++
     if (!isBrowser && verdict !== 'deliver' && verdict !== 'leave') traffic.dropped(verdict, 1)
     if (verdict !== 'deliver' || stored === undefined) continue
-    messages.push(await page.add(stored, 0, canExpireIn(view, queue)))
+    messages.push(await page.add(stored, 0, queue, offset))
     receipts.push({ group: groupOf(link), queue, offset, attempt: 1 })
     delivered.push({ stored })
   }
@@ -114,10 +115,15 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
 }
 
 /** The unread part of each queue, in reading order. A queue that is missing from the cursor is read from its start. */
-function remaindersOf(view: MachineView, link: Link, cursor: ReadonlyMap<number, number>): Remainder[] {
+function remaindersOf(
+  options: LinkScanOptions,
+  link: Link,
+  cursor: ReadonlyMap<number, number>,
+): Remainder[] {
+  const { view } = options
   const topic = view.topicById(link.fields.topicId)
   if (link.fields.source.mode === 'browser') {
-    const positions = view.amqpPositions(link)
+    const positions = view.amqpPositions(link).filter(({ topicId }) => mayRead(options, link, topicId))
     const retries = positions.filter(({ topicId }) => topicId !== link.fields.topicId)
     const own = positions.slice(retries.length)
     return new QueueOrder(undefined, topic, retries, own).queues.map((position) => {

@@ -22,6 +22,8 @@ export interface TakePlanOptions {
   readonly matcher: Matcher
   readonly link: Link
   readonly selection: Selection
+  /** See `LinkMemory.bars`. The search deletes the bars of consumed messages. */
+  readonly bars: ReadonlyMap<number, Map<number, number>>
   /** `undefined` for a link without a selector. */
   readonly allowance: Allowance | undefined
   readonly countMax: number
@@ -91,11 +93,14 @@ export class TakePlan {
   async #searchClaims(visit: Visit): Promise<void> {
     const { draft, place, part } = visit
     const { link, now } = this.#options
+    const bars = this.#options.bars.get(part.queue)
+    for (const offset of bars?.keys() ?? [])
+      if (draft.position.claimAt(offset) === undefined) bars?.delete(offset)
     if (this.isUnfinished || (!draft.hasVisible && (place === undefined || place.end >= draft.cursor))) return
     for (const claim of draft.claims()) {
       const { offset } = claim
       if (place?.isLeft(offset, now) === true) continue
-      if (!claim.isVisible) {
+      if (!claim.isVisible || now < (bars?.get(offset) ?? 0)) {
         place?.note(offset, 0)
         continue
       }

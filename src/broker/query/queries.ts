@@ -33,6 +33,8 @@ export interface QueriesOptions {
 export interface FoundMessage extends MessageMatch {
   /** Header and raw bytes. */
   readonly stored: Uint8Array
+  /** Why a consumer rejected the message, if it is a dead letter. */
+  readonly reason?: string
 }
 
 export interface KeyQuery {
@@ -245,7 +247,9 @@ export class Queries {
     if (stored === undefined || header === undefined) return undefined
     const { storedAtMs } = header
     const arrivedAtMs = arrivalTime(stored, await reader.entry(location.queue, location.offset))
-    return { ...location, topic: topic.name, queueId: queue.queueId, stored, storedAtMs, arrivedAtMs }
+    const found = { ...location, topic: topic.name, queueId: queue.queueId, stored, storedAtMs, arrivedAtMs }
+    const reason = view.amqp.reasons.ofDeadLetter(location.queue, location.offset)
+    return reason === undefined ? found : { ...found, reason }
   }
 }
 

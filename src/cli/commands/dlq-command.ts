@@ -4,6 +4,7 @@ import { unless } from '../../base/tasks/unless.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
+import { REASON_PROPERTY } from '../../broker/message/amqp-dead-letter.ts'
 import { gunzipBody } from '../../broker/message/compression.ts'
 import { type AdminClient, namesOrNone, withAdmin, withGroupHint } from '../clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
@@ -132,6 +133,7 @@ function bodyText({ body, bodyEncoding }: StoredMessage): string {
 }
 
 function messageTable(messages: readonly StoredMessage[]): string {
+  const reasonOf = ({ properties }: StoredMessage): string => cut(properties[REASON_PROPERTY] ?? '')
   return tableText(
     [
       ...brokerGroupColumn(messages),
@@ -139,15 +141,16 @@ function messageTable(messages: readonly StoredMessage[]): string {
       { head: 'MESSAGE', worth: 9, cell: (message) => message.messageId },
       { head: 'TAG', worth: 5, cell: (message) => message.tag ?? '' },
       { head: 'KEYS', worth: 6, cell: (message) => message.keys.join(' ') },
-      { head: 'BODY', worth: 8, cell: (message) => shortText(message) },
+      { head: 'BODY', worth: 8, cell: (message) => cut(bodyText(message)) },
+      ...(messages.some(reasonOf) ? [{ head: 'REASON', worth: 8, cell: reasonOf }] : []),
     ],
     messages,
     terminalWidth(),
   )
 }
 
-function shortText(message: StoredMessage): string {
-  const text = bodyText(message).replaceAll(/\s+/g, ' ')
+function cut(lines: string): string {
+  const text = lines.replaceAll(/\s+/g, ' ')
   return text.length > BODY_TEXT_MAX ? `${text.slice(0, BODY_TEXT_MAX)}...` : text
 }
 

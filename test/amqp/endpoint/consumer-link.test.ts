@@ -84,20 +84,18 @@ test('each outcome has its effect, and returned messages come first', async () =
   receiver.flow(10)
   await receiver.receive(8)
   expect(marked(receiver.messages.slice(5))).toEqual(['released', 'failed+', 'new'])
-  expect(await amqp.empty('%DLQ%JMS_QUEUE_q')).toEqual([
-    expect.stringMatching(/^rejected/),
-    expect.stringMatching(/^undeliverable/),
-  ])
+  expect(await amqp.empty('%DLQ%JMS_QUEUE_q')).toEqual([expect.stringMatching(/^rejected/)])
+  expect(await amqp.empty('q')).toEqual(['undeliverable+'])
 })
 
 test('a message that expired in the buffer of its client is not a dead letter', async () => {
-  const { amqp, session } = await filled(['rejected'])
+  const { amqp, session } = await filled(['barred'])
   await amqp.fill('q', [textMessage('expired', { expiresAtMs: amqp.sim.clock.wall() + 2_000 })])
   expect((await (await session.receiver('q')).drain()).length).toBe(2)
   await amqp.run(2_000, 100)
   session.settle(0, 1, { type: 'modified', deliveryFailed: true, undeliverableHere: true })
   await session.client.close()
-  expect(await amqp.empty('%DLQ%JMS_QUEUE_q')).toEqual([expect.stringMatching(/^rejected/)])
+  expect([await amqp.empty('q'), await amqp.empty('DLQ')]).toEqual([['barred+'], []])
 })
 
 test('a disposition may name any range, also one that wraps', async () => {

@@ -197,13 +197,14 @@ test.each<[string, string, number, (scene: Awaited<ReturnType<typeof scarce>>) =
       session.settle(id, id, within(txnId, ACCEPTED))
       await sender.send('x'.repeat(bytes), { state: within(txnId) })
       expect(await coordinator.discharge(txnId)).toMatchObject({ error })
+      await amqp.run(1_500, 500)
     }
     expect(await amqp.empty('in')).toEqual([`a${'+'.repeat(rollbacks)}`])
   },
 )
 
 test.each(['queue', 'topic'])(
-  'after a rollback for a shortage, the messages of a %s return first and as redelivered',
+  'after a rollback for a shortage, the messages of a %s return after a pause, first and as redelivered',
   async (kind) => {
     const { amqp, exhausted, session, coordinator, sender } = await scarce()
     const receiver = await session.receiver({ address: 'in', capabilities: [kind] })
@@ -215,6 +216,8 @@ test.each(['queue', 'topic'])(
     await sender.send('x', { state: within(txnId) })
     const outcome = coordinator.discharge(txnId, true)
     receiver.flow(10)
+    await amqp.run(900, 100)
+    expect(receiver.messages).toHaveLength(2)
     await outcome
     await receiver.receive(5)
     expect(marked(receiver.messages.slice(2))).toEqual(['a+', 'b+', 'c'])

@@ -29,8 +29,15 @@ const USERS = 2
 const PAUSE_MS_MAX = 800
 const CONTAINER_IDS = ['x', 'y', 'größe']
 const SUBSCRIPTIONS = ['s', 't']
-const ADDRESSES = ['t0', 't1', 'x.订单', 'x.订单', '%DLQ%JMS_QUEUE_t0']
-const OUTCOMES: readonly Outcome[] = [ACCEPTED, ACCEPTED, RELEASED, FAILED, { type: 'rejected' }]
+const ADDRESSES = ['t0', 't1', 'x.订单', 'x.订单', '%DLQ%JMS_QUEUE_t0', 'DLQ']
+const OUTCOMES: readonly Outcome[] = [
+  ACCEPTED,
+  ACCEPTED,
+  RELEASED,
+  FAILED,
+  { type: 'rejected', error: { condition: 'app:bad' } },
+  { type: 'modified', undeliverableHere: true },
+]
 const SOURCES: readonly Source[] = [
   { capabilities: ['queue'] },
   { capabilities: ['queue'] },

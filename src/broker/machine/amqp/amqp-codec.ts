@@ -47,6 +47,7 @@ export const RECEIPT = struct<Receipt>(RECEIPT_FIELDS)
 export const CURSOR = list(struct<Cursor[number]>({ queue: NUMBER, offset: NUMBER }))
 
 const SETTLEMENTS = list(struct<Settlement>({ ...RECEIPT_FIELDS, outcome: choice(OUTCOMES) }))
+const EXPLAIN_FIELDS = { connection: NUMBER, receipt: RECEIPT, reason: TEXT }
 const REFUSED_FIELDS = { refusal: choice(REFUSALS), text: TEXT }
 
 export const RESULTS = list(
@@ -86,6 +87,8 @@ export const REQUEST_BATCH = struct<Batch<Request>>({
       commit: { connection: NUMBER, messages: list(TRANSFER), settlements: SETTLEMENTS },
       take: { connection: NUMBER, link: NUMBER, countMax: NUMBER },
       resolve: { connection: NUMBER, address: TEXT },
+      explain: EXPLAIN_FIELDS,
+      bar: { link: NUMBER, receipt: RECEIPT, expiresAtMs: NUMBER },
     }),
   ),
 })
@@ -115,6 +118,7 @@ export const BATCH = struct<Batch<Operation>>({
       send: { connection: NUMBER, message: STORED_TRANSFER },
       commit: { connection: NUMBER, messages: list(STORED_TRANSFER), settlements: SETTLEMENTS },
       grant: { connection: NUMBER, link: NUMBER, parts: list(GRANT_PART), isExhausted: FLAG },
+      explain: EXPLAIN_FIELDS,
     }),
   ),
 })

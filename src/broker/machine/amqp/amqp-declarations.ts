@@ -1,7 +1,7 @@
 /** Declares the commands of AMQP. */
 import { struct } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
-import { AMQP_LEVEL } from '../levels.ts'
+import { AMQP_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import { BATCH, STEPS } from './amqp-codec.ts'
 import { traceAmqpBatch, traceAmqpMaintain } from './amqp-trace.ts'
 import { applyAmqp } from './apply-amqp.ts'
@@ -9,7 +9,11 @@ import { applyAmqp } from './apply-amqp.ts'
 export const AMQP_COMMANDS = {
   amqpBatch: {
     kind: 129,
-    versions: [{ level: AMQP_LEVEL, layout: BATCH }],
+    versions: [
+      { level: AMQP_LEVEL, layout: BATCH },
+      { level: RESOURCES_LEVEL, layout: BATCH },
+    ],
+    versionOf: ({ operations }) => (operations.some(({ type }) => type === 'explain') ? 2 : 1),
     apply: (state, command, _position, origin) => applyAmqp(state, command, origin),
     diskSpace: 'uses',
     isBulk: false,

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { Holdings } from '../../../base/access/fair-share.ts'
-import { isJmsGroup } from '../../../base/amqp/names.ts'
+import { COMMON_DEAD_LETTER_QUEUES, isCommonDeadLetterSource, isJmsGroup } from '../../../base/amqp/names.ts'
 import type { HolderFields } from '../lease/holders.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -24,6 +24,7 @@ import {
 } from './amqp-rows.ts'
 import { LostConnections } from './lost-connections.ts'
 import type { Request, Result, Source } from './operations.ts'
+import { Reasons } from './reasons.ts'
 
 /** Estimates of the heap that a row takes. Only admission depends on them, so they are no part of the format. */
 const CONNECTION_BYTES = 1_200
@@ -54,6 +55,7 @@ export type AmqpView = Readonly<
     | 'connections'
     | 'byContainerId'
     | 'lost'
+    | 'reasons'
     | 'links'
     | 'byFeed'
     | 'subscriptions'
@@ -76,6 +78,7 @@ export class AmqpState {
   readonly connections = new Map<number, Connection>()
   readonly byContainerId = new Map<string, Set<Connection>>()
   readonly lost: LostConnections
+  readonly reasons: Reasons
   readonly links = new Map<number, Link>()
   /** The links by the topic or temporary that they read (`Link.feed`). */
   readonly byFeed = new Map<number, Set<Link>>()
@@ -104,6 +107,7 @@ export class AmqpState {
   constructor(rows: RowTracker, topics: Topics, groups: Groups) {
     this.#rows = rows
     this.lost = new LostConnections(rows)
+    this.reasons = new Reasons(rows)
     this.#topics = topics
     this.#groups = groups
   }
@@ -143,7 +147,7 @@ export class AmqpState {
 
   /** Returns and clears the ids for `Effects.amqpChanged`. `arrived` has the topics with new or returned messages. */
   takeChanged(arrived: ReadonlySet<TopicId>): readonly number[] {
-    if (this.links.size > 0) for (const id of arrived) this.markReady(-this.#originOf(id))
+    if (this.links.size > 0) for (const id of arrived) this.#markReaders(id)
     if (this.#changed.size === 0) return NO_IDS
     const changed = [...this.#changed]
     this.#changed = new Set()
@@ -268,6 +272,12 @@ export class AmqpState {
     assert(this.memoryBytes >= 0, 'a row frees no more memory than it was charged')
     this.holdings[table].add(owner, sign)
     this.holdings.memoryBytes.add(owner, sign * bytes)
+  }
+
+  #markReaders(id: TopicId): void {
+    this.markReady(-this.#originOf(id))
+    if (isCommonDeadLetterSource(this.#topics.byId.get(id)?.name ?? ''))
+      for (const name of COMMON_DEAD_LETTER_QUEUES) this.markReady(-(this.#topics.named(name)?.id ?? id))
   }
 
   #targetOf({ fields }: Link): Temporary | Subscription | undefined {

@@ -9,7 +9,7 @@ import { endConnection, open } from './connections.ts'
 import { grant } from './grant.ts'
 import { attach, detach, lookup } from './links.ts'
 import { type AmqpCommand, DONE, type Operation, refusedAs, type Result, type Step } from './operations.ts'
-import { settle } from './settle.ts'
+import { explain, settle } from './settle.ts'
 import { endSubscription, isDeletable } from './subscriptions.ts'
 import { createTemporary, deleteTemporary } from './temporaries.ts'
 import { commit } from './transfers.ts'
@@ -52,6 +52,9 @@ function applyOperation(state: MachineState, holder: Holder, operation: Operatio
       return grant(state, connection, operation)
     case 'settle':
       settle(state, connection, operation.settlements)
+      return DONE
+    case 'explain':
+      explain(state, connection, operation)
       return DONE
     case 'send':
       return commit(state, connection, { messages: [operation.message], settlements: [] }, origin)

@@ -10,6 +10,7 @@ import { utf8 } from '../../../base/bytes.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, Link, type LinkFields, Subscription } from './amqp-rows.ts'
+import { collectExisting } from './common-dead-letters.ts'
 import { readingGroup } from './jms-groups.ts'
 import {
   type Detach,
@@ -103,6 +104,7 @@ function topicTarget(state: MachineState, connection: Connection, source: Source
     return subscription instanceof Subscription ? targetOf(subscription) : subscription
   }
   const groupId = readingGroup(state, queueGroupName(topic.name), 'earliest', topic)
+  if (typeof groupId === 'number') collectExisting(state, topic)
   return typeof groupId === 'number' ? { topicId: topic.id, groupId } : groupId
 }
 

@@ -17,6 +17,7 @@ import {
   Temporary,
 } from './amqp-rows.ts'
 import { LOST } from './lost-connections.ts'
+import { REASONS } from './reasons.ts'
 
 export const AMQP_TABLES = [
   COUNTERS,
@@ -26,6 +27,7 @@ export const AMQP_TABLES = [
   TEMPORARIES,
   LINKS,
   LOST,
+  REASONS,
   DEAD_LETTER_ORIGINS,
 ].map(({ number }) => number)
 
@@ -53,6 +55,7 @@ export function amqpReaders(sink: RowSink): TableReader[] {
       ({ holder }) => loader.requireRow(HOLDERS, holder),
     ),
     loader.reader(LOST, (id, fields) => amqp.lost.add(id, fields)),
+    loader.reader(REASONS, (id, fields) => amqp.reasons.add(id, fields)),
     loader.reader(SUBSCRIPTIONS, (id, fields) => {
       const subscription = new Subscription(SUBSCRIPTIONS, id, fields)
       amqp.addSubscription(subscription)

@@ -89,6 +89,23 @@ export interface Settle {
   readonly settlements: readonly Settlement[]
 }
 
+/** Records why the client rejects a delivery that it still holds. Below level 15 the leader converts it to `Nothing`. */
+export interface Explain {
+  readonly type: 'explain'
+  readonly connection: number
+  readonly receipt: Receipt
+  readonly reason: string
+}
+
+/** Keeps a message that the link still holds from returning to that link. Only the leader's memory records the bar. */
+export interface Bar {
+  readonly type: 'bar'
+  readonly link: number
+  readonly receipt: Receipt
+  /** When the message expires, or 0. The link's takes then drop the message. */
+  readonly expiresAtMs: number
+}
+
 export interface Send<Message> {
   readonly type: 'send'
   readonly connection: number
@@ -240,10 +257,11 @@ type Unconverted =
   | CreateTemporary
   | DeleteTemporary
   | Settle
+  | Explain
   | Nothing
   | Refused
 
-export type Request = Unconverted | Attach | Resolve | Take | Send<Transfer> | Commit<Transfer>
+export type Request = Unconverted | Attach | Resolve | Bar | Take | Send<Transfer> | Commit<Transfer>
 
 export type Operation = Unconverted | Attach | Grant | Send<StoredTransfer> | Commit<StoredTransfer>
 

@@ -5,6 +5,7 @@ import { isFencedByBulk } from '../bulk/bulk-step.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Link, Temporary, TemporaryClaim } from './amqp-rows.ts'
+import { collects } from './common-dead-letters.ts'
 import { connectionOf } from './held-claims.ts'
 import type { Position, PositionClaim } from './position-view.ts'
 
@@ -16,7 +17,9 @@ export function positionsOf(state: MachineState, link: Link): Position[] {
     return temporary.fields.kind === 'queue' ? [positionOfTemporary(temporary)] : []
   const group = state.groups.byId.get(link.fields.groupId)
   const { topicId } = link.fields
-  return [group?.retryTopics.get(topicId) ?? 0, topicId]
+  const retryId = group?.retryTopics.get(topicId) ?? 0
+  const others = group?.topics.filter((id) => id !== topicId && id !== retryId) ?? []
+  return [retryId, ...others, topicId]
     .flatMap((id) => state.topics.byId.get(id)?.queues ?? [])
     .flatMap((queue) => consumerOf(state, link, queue) ?? [])
     .map((consumer) => positionOfGroup(state, consumer))
@@ -28,7 +31,12 @@ export function consumerOf(state: MachineState, { fields }: Link, queue: number)
   const consumer = group?.consumers.get(queue)
   if (group === undefined || consumer === undefined) return undefined
   const { topicId } = consumer.queue
-  if (topicId !== fields.topicId && topicId !== group.retryTopics.get(fields.topicId)) return undefined
+  if (
+    topicId !== fields.topicId &&
+    topicId !== group.retryTopics.get(fields.topicId) &&
+    !collects(state, fields, topicId)
+  )
+    return undefined
   return group.isPulled(topicId) || isFencedByBulk(state, group.id, topicId) ? undefined : consumer
 }
 

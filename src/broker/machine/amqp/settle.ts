@@ -11,7 +11,7 @@ import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Temporary, TemporaryClaim } from './amqp-rows.ts'
 import { claimsOf, connectionOf } from './held-claims.ts'
-import type { Receipt, Settlement } from './operations.ts'
+import type { Explain, Receipt, Settlement } from './operations.ts'
 import { temporaryRoom } from './positions.ts'
 import { trimTemporary } from './temporaries.ts'
 
@@ -39,6 +39,12 @@ export function settle(
     trimTemporary(state, temporary)
   }
   if (mayHaveWaited) state.amqp.markLinksReady(connection)
+}
+
+export function explain(state: MachineState, connection: Connection, { receipt, reason }: Explain): void {
+  if (state.level < RESOURCES_LEVEL || heldOfGroup(state, connection, receipt) === undefined) return
+  const { group, queue, offset } = receipt
+  state.amqp.reasons.set(state.amqp.takeId(), { group, queue, offset, text: reason })
 }
 
 /** Whether the connection holds every delivery, and none is named twice. */

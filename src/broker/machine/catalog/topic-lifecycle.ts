@@ -50,6 +50,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   for (const queue of topic.queueList) {
     forgetAllMoved(state, queue)
     state.redriven.dropBelow(queue.queue, queue.nextOffset)
+    state.amqp.reasons.dropBelow(queue.queue, queue.nextOffset)
     queue.remove(state.rows)
   }
   for (const lite of state.lite.of(topic.id).values()) endLiteTopic(state, lite)

@@ -10,6 +10,7 @@ import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import { countLoss } from '../retention/losses.ts'
 import { heldDelivery, isOfNow } from './pop.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
+import { collect } from '../amqp/common-dead-letters.ts'
 
 /**
  * Moves the listed messages that are visible and exhausted, and skips the rest. It also skips a message below the
@@ -82,7 +83,13 @@ function moveToDeadLetters(
 ): void {
   endClaim(state, held)
   const topic = deadLetterTopic(state, group)
-  topic.takeQueue().append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
+  collect(state, topic)
+  const { amqp } = state
+  const dead = topic.takeQueue()
+  const text = amqp.reasons.take({ group: group.id, queue: held.consumer.queue.queue, offset: held.offset })
+  if (text !== undefined)
+    amqp.reasons.set(amqp.takeId(), { group: 0, queue: dead.queue, offset: dead.nextOffset, text })
+  dead.append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
   state.rows.touch(topic)
   state.arrived.add(topic.id)
   state.observer?.deadLettered(group.id, held.consumer.queue.topicId)

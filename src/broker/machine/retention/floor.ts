@@ -170,6 +170,7 @@ export function trimQueue(state: MachineState, queue: Queue, to: QueueOffset, ke
   state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)
+  state.amqp.reasons.dropBelow(queue.queue, min)
   state.rows.touch(queue)
   for (const consumer of consumersOf(state, queue)) {
     strand(consumer, before)

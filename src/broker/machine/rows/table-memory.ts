@@ -70,6 +70,7 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_AMQP_COUNTERS: 'fixed',
   TABLE_AMQP_HOLDER: 'fixed',
   TABLE_AMQP_LOST: 'fixed',
+  TABLE_AMQP_REASON: 'fixed',
   TABLE_LEDGER_META: 'fixed',
   TABLE_LEDGER: 'fixed',
   TABLE_LEDGER_KEY: 'fixed',

@@ -106,6 +106,7 @@ export const TABLE_AMQP_SUBSCRIPTION = 113
 export const TABLE_AMQP_TEMPORARY = 114
 export const TABLE_AMQP_LINK = 115
 export const TABLE_AMQP_LOST = 116
+export const TABLE_AMQP_REASON = 119
 export const TABLE_DEAD_LETTER_ORIGIN = 126
 
 /** The first version of every row's value. */

@@ -16,6 +16,7 @@ import type { Position } from '../../../../src/broker/machine/amqp/positions.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
 import { partOf, sourceOf, transferOf } from './amqp-scene.ts'
 import { delayedMessage } from './messages.ts'
+import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 
 export function anyAmqpCommand(random: Prng, view: MachineView): AmqpCommand {
   if (random.chance(0.08)) return { type: 'amqpMaintain', steps: [anyStep(random, view)] }
@@ -50,6 +51,11 @@ function anyOperation(random: Prng, view: MachineView, owner: Connection): Opera
   if (draw < 28) return { type: 'close', connection, isLost: random.chance(0.5) }
   if (draw < 42 || link === undefined) return { type: 'attach', connection, source: anySource(random, view) }
   if (draw < 47) return { type: 'detach', connection, link: link.id, unsubscribes: random.chance(0.5) }
+  const [held] = settlements
+  if (draw < 50 && held !== undefined && view.level >= RESOURCES_LEVEL) {
+    const { outcome, ...receipt } = held
+    return { type: 'explain', connection, receipt, reason: outcome }
+  }
   if (draw < 60) return { type: 'settle', connection, settlements }
   if (draw < 70) return { type: 'commit', connection, messages: [anyTransfer(random, view)], settlements }
   const parts = view.amqpPositions(link).map((position) => anyPart(random, position))

@@ -523,6 +523,15 @@ export const SAMPLES: readonly Command[] = [
     ],
   },
   {
+    type: 'amqpBatch',
+    member: 'b/1',
+    incarnation: 7,
+    sequence: 1,
+    operations: [
+      { type: 'explain', connection: 2, receipt: { group: 1, queue: 2, offset: 3, attempt: 4 }, reason: 'é' },
+    ],
+  },
+  {
     type: 'amqpMaintain',
     steps: [
       { type: 'endHolder', holder: 1, connections: [2, FAR] },

@@ -1,0 +1,65 @@
+/** The common dead letter queue, and the reasons of dead letters. */
+import { expect, test } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import { Reasons, REASONS_MAX } from '../../../src/broker/machine/amqp/reasons.ts'
+import { RowTracker } from '../../../src/broker/machine/rows/rows.ts'
+import { SimBroker } from '../../support/sim-broker.ts'
+import { AmqpWorld, decode, settleOf } from '../support/amqp-world.ts'
+
+async function reject(world: AmqpWorld, address: string): Promise<void> {
+  const consumer = await world.attach({ address })
+  const { connection } = consumer
+  await world.send(connection, [address], address)
+  const { receipts } = await world.take(consumer)
+  const reasons = receipts.map(
+    (receipt) => ({ type: 'explain', connection, receipt, reason: 'why' }) as const,
+  )
+  await world.submit(...reasons, settleOf(consumer, receipts, 'reject'))
+  await world.sim.run(100)
+}
+
+async function reasonsIn(world: AmqpWorld, address: string): Promise<unknown[]> {
+  const { messages } = await world.scan(await world.attach({ address, mode: 'browser' }))
+  return messages.map((one) => Object(decode(one)['application_properties']).dlqDeliveryFailureCause)
+}
+
+test('DLQ gives each user only the dead letters that the user may read, and never its own', async () => {
+  const world = await AmqpWorld.start()
+  world.sim.broker.amqpMay = ({ user }, _, topic) => topic === 'DLQ' || topic === `%DLQ%JMS_QUEUE_${user}`
+  await reject(world, 'ann')
+  const ann = await world.attach({ address: 'DLQ' }, await world.open({ user: 'ann' }))
+  await reject(world, 'bob')
+  await world.send(ann.connection, ['direct'], 'DLQ')
+  const browser = await world.attach({ address: 'DLQ', mode: 'browser' }, ann.connection)
+  expect((await world.scan(browser)).bodies).toEqual(['ann', 'direct'])
+  const { bodies, receipts } = await world.drain(ann)
+  expect(bodies).toEqual(['ann', 'direct'])
+  await world.submit(settleOf(ann, receipts, 'reject'))
+  await world.sim.run(100)
+  expect((await world.drain(await world.attach({ address: 'DLQ' }))).bodies).toEqual(['bob'])
+})
+
+test('a reason survives a restart', async () => {
+  const world = await AmqpWorld.start()
+  await reject(world, 'q')
+  await world.sim.run(1_500, 100)
+  world.sim.crash(new Prng(1))
+  world.sim = await SimBroker.start({ after: world.sim })
+  expect([await reasonsIn(world, 'DLQ'), world.sim.broker.machine.faults()]).toEqual([['why'], []])
+})
+
+test('at level 14 DLQ is an ordinary queue, and a rejection works without its reason', async () => {
+  const world = await AmqpWorld.start({ peerLevels: { peers: () => [2], levelOf: () => 14 } })
+  await reject(world, 'q')
+  expect([await reasonsIn(world, 'DLQ'), await reasonsIn(world, '%DLQ%JMS_QUEUE_q')]).toEqual([
+    [],
+    [undefined],
+  ])
+})
+
+test('a flood of reasons displaces only the oldest of its own queue', () => {
+  const reasons = new Reasons(new RowTracker())
+  for (let id = 0; id <= REASONS_MAX; id++)
+    reasons.set(id, { group: 0, queue: Math.sign(id), offset: id, text: 'x' })
+  expect([0, 1, 2].map((id) => reasons.ofDeadLetter(Math.sign(id), id))).toEqual(['x', undefined, 'x'])
+})
