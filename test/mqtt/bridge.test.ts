@@ -198,9 +198,7 @@ describe('through a broker', () => {
     await sendClassic('default topic', { originMqttTopic: 'meters/1' })
     await sendClassic('wildcard', { originMqttTopic: 'orders/#' })
     await sendClassic('migrated', TO_DEVICE, { copy: { dueMs: undefined } })
-    await sendClassic('delayed', { ...TO_DEVICE, TIMER_DELAY_MS: '20' })
-    await mqtt.run(200)
-    expect([...(await pullAll('orders')), ...(await pullAll('archive'))]).toHaveLength(5)
+    expect([...(await pullAll('orders')), ...(await pullAll('archive'))]).toHaveLength(4)
     expect(await allReceived()).toEqual([])
   })
 
@@ -232,7 +230,7 @@ test.each<[Properties, string | undefined]>([
   [{ INNER_MULTI_DISPATCH: 'x,%LMQ%a%#%,%LMQ%a%b%,%LMQ%c%' }, 'a/b'],
   [{ INNER_MULTI_DISPATCH: '%LMQ%a%b' }, 'a/b'],
   [{ INNER_MULTI_DISPATCH: '%LMQ%' }, undefined],
-  [{ originMqttTopic: 'a', TRAN_MSG: 'true' }, undefined],
+  [{ originMqttTopic: 'a', TRAN_MSG: 'true' }, 'a'],
 ])('the properties %j address the name %s', (properties, name) => {
   expect(addressedName(storedOne(properties))).toBe(name)
 })

@@ -62,7 +62,8 @@ export async function sendStaged(
   const pointers: Uint8Array[] = []
   const keysByPart: MessageKey[][] = []
   const isForMqtt = (stored: Uint8Array): boolean =>
-    view.level >= MQTT_LEVEL && nameInTopic(stored, topic.name, (name) => view.topic(name)) !== undefined
+    view.level >= MQTT_LEVEL &&
+    nameInTopic(stored, topic.name, (name) => view.topic(name), view.level) !== undefined
   let firstHeader: Uint8Array | undefined
   for (const part of request.parts) {
     space.requireSpace()

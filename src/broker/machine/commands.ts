@@ -298,6 +298,8 @@ export interface Timer extends Pointer {
   readonly topicId: TopicId
   /** The queue that the producer chose; if absent, the queue is chosen round robin. */
   readonly queueId?: number
+  /** The message also goes to MQTT subscribers. From `RESOURCES_LEVEL` on. */
+  readonly isForMqtt?: true
 }
 
 /** Appends delayed messages that are due to the queues of their topics. */

@@ -3,7 +3,7 @@ import { utf8, Writer } from '../../base/bytes.ts'
 import { WireReader } from '../../base/encoding/wire.ts'
 import { MQTT_PROPERTIES_BYTES_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { DISALLOWED_CHARACTER } from '../../base/mqtt/names.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+import { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
 import {
   addressedName,
   DISPATCH_PROPERTY,
@@ -44,7 +44,9 @@ export function addressedMessageOf(
   const properties = userPropertiesOf(stored)
   const level = properties.get(QOS_PROPERTY)
   const qos = level === '0' ? 0 : level === '2' ? 2 : 1
-  const expiryMs = Number(properties.get(TIME_TO_LIVE_PROPERTY)) || undefined
+  // The interval is counted from the store time, so it includes a delay.
+  const expiresAt = expiresAtOf(stored)
+  const expiryMs = expiresAt === 0 ? undefined : expiresAt - header.storedAtMs
   for (const key of NOT_PASSED_ON) properties.delete(key)
   const { body, encoding } = plainBodyOf(stored, header, budget)
   const marks: [string, string][] = encoding === undefined ? [] : [[ENCODED_BODY_PROPERTY, encoding]]

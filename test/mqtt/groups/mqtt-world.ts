@@ -104,7 +104,11 @@ export class MqttWorld {
 
   /** A classic send to the topic `orders` of a group, for the name `orders/1`. */
   async send(name: string, body: string, properties: Record<string, string> = {}): Promise<void> {
-    const rest = { requestKey: Buffer.from(randomUUID()), body: Buffer.from(body) }
+    const rest = {
+      requestKey: Buffer.from(randomUUID()),
+      body: Buffer.from(body),
+      nowMs: this.world.at(name).sim.broker.storeTime(),
+    }
     const stored = storeMessages(classicSend({ originMqttTopic: 'orders/1', ...properties }, rest))
     await this.world.finish(this.world.at(name).sim.broker.classic.send(stored))
   }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { backlogPhrases } from '../../../src/admin/growth/backlog.ts'
 import { loadMachine } from '../../../src/broker/load-machine.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { relayBacklog } from '../../../src/broker/machine/mqtt/addressed-sends.ts'
 import { RELAY } from '../../../src/mqtt/groups/relay-call.ts'
 import { storeInParts } from '../../../src/remoting/message/store-message.ts'
@@ -37,6 +38,31 @@ test('sends to another group reach devices in order, and are stored only in the 
     expect(machine.mqtt.cluster.fields).toEqual(mqtt.machine(name).mqtt.cluster.fields)
   }
 })
+
+test.each(['a', 'b'])(
+  'delayed and transactional sends to group %s reach devices when they are due',
+  async (name) => {
+    const { mqtt, device } = await subscribed('a', 'b')
+    const { broker, kv } = mqtt.world.at(name).sim
+    await mqtt.send(name, 'delayed', { TIMER_DELAY_MS: '4000', MESSAGE_TTL_MS: '2000' })
+    await mqtt.send(name, 'of another topic', { TIMER_DELAY_MS: '100', originMqttTopic: 'meters/1' })
+    for (const body of ['rollback', 'commit']) await mqtt.send(name, body, { TRAN_MSG: 'true', PGROUP: 'p' })
+    await device.subscribe('meters/#')
+    await mqtt.run(2_000)
+    expect(device.payloads).toEqual([])
+    const { machine, problems } = await loadMachine(kv)
+    const open = [...machine.transactions()]
+    expect([problems, open]).toMatchObject([[], [{ isForMqtt: true }, { isForMqtt: true }]])
+    for (const [at, { transaction, topicId }] of open.entries()) {
+      const resolution = at === 0 ? 'rollback' : 'commit'
+      await mqtt.world.finish(
+        broker.log.propose(encodeCommand({ type: 'endTransaction', transaction, topicId, resolution })),
+      )
+    }
+    expect(await device.receive(2)).toEqual(['commit', 'delayed'])
+    expect(device.messages[1]?.properties?.messageExpiryInterval).toBe(2)
+  },
+)
 
 test('repeated and overlapping batches deliver each message once, and an unrecorded cluster id is refused', async () => {
   const { mqtt, device } = await subscribed('a', 'b')

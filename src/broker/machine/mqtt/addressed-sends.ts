@@ -1,6 +1,7 @@
 /**
  * Passes the messages of RocketMQ producers on to MQTT subscribers. The home group does so as it applies the send. Any
- * other group keeps a pointer in its *relay queue*, whose messages the leader relays to the home group in order.
+ * other group keeps a pointer in its *relay queue*, whose messages the leader relays to the home group in order. The
+ * name of a delayed or transactional message is not in the entry that makes it visible, so the home group relays those too.
  */
 import { isHomeGroup } from '../lease/home-group.ts'
 import { MQTT_LEVEL } from '../levels.ts'
@@ -12,14 +13,17 @@ import type { MqttView } from './mqtt-state.ts'
 import { fanOut } from './publish.ts'
 import { topicOfName } from './topic-of-name.ts'
 
-/** Routes a message with the `isAddressed` flag to MQTT subscribers, after a send has appended it to a queue of `topic`. */
-export function passOn(state: MachineState, topic: string, stored: Uint8Array, position: number): void {
-  if (state.level < MQTT_LEVEL) return
-  const name = nameInTopic(stored, topic, (first) => state.topics.named(first))
-  if (name === undefined) return
+/** The MQTT name of a message with the `isAddressed` flag that is being sent to `topic`. */
+export function nameOfSend(state: MachineState, topic: string, stored: Uint8Array): string | undefined {
+  if (state.level < MQTT_LEVEL) return undefined
+  return nameInTopic(stored, topic, (first) => state.topics.named(first), state.level)
+}
+
+/** Routes a message to MQTT subscribers, after a send has appended it to a queue. */
+export function passOn(state: MachineState, name: string, position: number, size: number): void {
   // The messages in the relay queue must not be overtaken.
-  if (isHomeGroup(state) && relayBacklog(state.mqtt) === 0) fanOut(state, name, position, stored.byteLength)
-  else keepForRelay(state, position, stored.byteLength, 0)
+  if (isHomeGroup(state) && relayBacklog(state.mqtt) === 0) fanOut(state, name, position, size)
+  else keepForRelay(state, position, size, 0)
 }
 
 /**
@@ -31,8 +35,9 @@ export function nameInTopic(
   stored: Uint8Array,
   topic: string,
   named: Parameters<typeof topicOfName>[1],
+  level: number,
 ): string | undefined {
-  const name = addressedName(stored)
+  const name = addressedName(stored, level)
   return name !== undefined && topicOfName(name, named) === topic ? name : undefined
 }
 

@@ -22,7 +22,7 @@ export function relay(
   const taken = relayedEnd(mqtt, source) ?? start
   if (end <= taken) return
   for (const { offset, stored } of messages) {
-    const name = offset < taken ? undefined : addressedName(stored)
+    const name = offset < taken ? undefined : addressedName(stored, state.level)
     if (name !== undefined) fanOut(state, name, origin + stored.byteOffset, stored.byteLength)
   }
   if (source === undefined) return relayed(state, end)

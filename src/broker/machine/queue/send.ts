@@ -13,7 +13,7 @@ import { keyAt } from '../dedupe/message-key.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
 import { ECOSYSTEM_LEVEL } from '../levels.ts'
 import { liteKey, type LiteTopic } from '../lite/lite-topics.ts'
-import { passOn } from '../mqtt/addressed-sends.ts'
+import { nameOfSend, passOn } from '../mqtt/addressed-sends.ts'
 import { refused, type MachineState } from '../state.ts'
 import {
   isAddressedBy,
@@ -113,16 +113,21 @@ export function storeMessages(
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
     state.observer?.stored(topicId, entry.getUint8(at + 1), size)
     topic.sent.add(now, 1, size)
+    const mqttName = isAddressedBy(entry.getUint8(at + 3))
+      ? nameOfSend(state, topic.name, new Uint8Array(entry.buffer, entry.byteOffset + at, size))
+      : undefined
+    const isForMqtt = mqttName !== undefined
     if (dueMs > now) {
       const pointer = { position: (position + at) as LogPosition, size, tagHash: entry.getUint32(at + 16) }
-      const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId)
+      const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId, isForMqtt)
       const timer = { id, dueMs: dueMs as Millis }
       state.observer?.timerAdded(topicId, dueMs - now)
       sent = { queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined }
     } else if (halves && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {
       const transaction = (position + at) as LogPosition
       const half = { position: transaction, size, tagHash: entry.getUint32(at + 16) }
-      openTransaction(state, topic, half, typed ? getUint64(entry, at + TYPED_VALUE_AT) : 0, chosen?.queueId)
+      const afterMs = typed ? getUint64(entry, at + TYPED_VALUE_AT) : 0
+      openTransaction(state, topic, half, afterMs, chosen?.queueId, isForMqtt)
       sent = { queueId: 0, offset: NO_OFFSET, repeated: false, timer: undefined, transaction }
     } else {
       const lite = isLite ? liteTopicAt(state, topicId, entry, at) : undefined
@@ -131,8 +136,7 @@ export function storeMessages(
       const offset = queue.append(rows, position + at, size, entry.getUint32(at + 16), 0, orderHash)
       sent = { queueId: queue.queueId, offset, repeated: false, timer: undefined, transaction: undefined }
       if (lite !== undefined) for (const consumer of lite.positions.values()) noteWork(consumer)
-      if (isAddressedBy(entry.getUint8(at + 3)))
-        passOn(state, topic.name, new Uint8Array(entry.buffer, entry.byteOffset + at, size), position + at)
+      if (isForMqtt) passOn(state, mqttName, position + at, size)
       stored = true
     }
     remember(state, key, sent, position + at)

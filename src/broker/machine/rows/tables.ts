@@ -159,6 +159,8 @@ export const LITE_IDLE_VERSION = 2
 export const CHOSEN_QUEUE_VERSION = 2
 /** The version of a timer row whose queue id needs two bytes. */
 export const TIMER_WIDE_QUEUE_VERSION = 3
+/** The version of a timer row whose message is for MQTT subscribers. */
+export const TIMER_MQTT_VERSION = 4
 /** The version of a stored offset whose clients have not caught up with a reset. */
 export const PULL_OFFSET_RESET_VERSION = 2
 /** The version of the row of a classic group that pops a topic or is told to. */
@@ -175,7 +177,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,
-  [TABLE_TIMER]: TIMER_WIDE_QUEUE_VERSION,
+  [TABLE_TIMER]: TIMER_MQTT_VERSION,
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
   [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,

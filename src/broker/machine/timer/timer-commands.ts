@@ -2,6 +2,7 @@
 import type { LogPosition } from '../../../base/brand.ts'
 import type { Fire, MoveTimers, Recall, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
+import { keepForRelay } from '../mqtt/addressed-sends.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import { isPostponedRetry } from './time-set-back.ts'
 import { timerListBytes } from './timer-codec.ts'
@@ -26,6 +27,7 @@ export function fire(state: MachineState, command: Fire): Reply {
     const { position, size, tagHash } = timer
     topic.chosenQueue(timer.queueId).append(state.rows, position, size, tagHash, Math.floor(now / 1000))
     state.rows.touch(topic)
+    if (timer.isForMqtt === true) keepForRelay(state, position, size, Math.floor(now / 1000))
     state.arrived.add(topic.id)
     state.observer?.timerFired(topic.id)
     fired++

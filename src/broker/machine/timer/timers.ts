@@ -4,7 +4,7 @@
  * as the leader read it, and `apply` compares the CRC.
  *
  * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
- * in version 2 then u8 queue id, in version 3 instead u16 queue id.
+ * in version 2 then u8 queue id, in version 3 instead u16 queue id, in version 4 u16 queue id (0xffff for none) and u8 1.
  * Timer ends row, a singleton: u8 version, u64 next timer id.
  */
 import { assert } from '../../../base/assert.ts'
@@ -19,13 +19,14 @@ import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   MACHINE_ROWS_START,
   CHOSEN_QUEUE_VERSION,
+  TIMER_MQTT_VERSION,
   TIMER_WIDE_QUEUE_VERSION,
   ROW_VERSION,
   startKey,
   TABLE_TIMER,
   TABLE_TIMER_ENDS,
 } from '../rows/tables.ts'
-import { queueIdBytes } from './timer-codec.ts'
+import { NO_WIDE_QUEUE, optionalBytes } from './timer-codec.ts'
 import { TimerSums } from './timer-sums.ts'
 
 const KEY_BYTES = 18
@@ -114,12 +115,19 @@ export class Timers {
     return this.#changes >= CHANGES_PER_DRAIN
   }
 
-  add(dueMs: Millis, topicId: TopicId, { position, size, tagHash }: Pointer, queueId?: number): Timer {
+  add(
+    dueMs: Millis,
+    topicId: TopicId,
+    { position, size, tagHash }: Pointer,
+    queueId?: number,
+    isForMqtt = false,
+  ): Timer {
     const id = this.#ends.nextId++
     this.#changes++
     this.#rows.touch(this.#ends)
     const plain: Timer = { id, dueMs, topicId, position, size, tagHash }
-    const timer = queueId === undefined ? plain : { ...plain, queueId }
+    const placed = queueId === undefined ? plain : { ...plain, queueId }
+    const timer = isForMqtt ? { ...placed, isForMqtt } : placed
     const row = new TimerRow(timer)
     this.#sums.set(id, crcOf(timer))
     this.#fresh.set(id, row)
@@ -223,13 +231,14 @@ export class Timers {
     const crc = crcOf(timer)
     row.saved = true
     row.laneA = laneA(crc)
-    row.laneB = laneB(crc, ROW_BYTES + queueIdBytes(timer))
+    row.laneB = laneB(crc, ROW_BYTES + optionalBytes(timer))
     this.#fresh.set(timer.id, row)
     return row
   }
 }
 
 function isTimerValue(value: Uint8Array): boolean {
+  if (value[0] === TIMER_MQTT_VERSION) return value.byteLength === VALUE_BYTES + 3 && value.at(-1) === 1
   if (value[0] === TIMER_WIDE_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 2
   if (value[0] === CHOSEN_QUEUE_VERSION) return value.byteLength === VALUE_BYTES + 1
   return value[0] === ROW_VERSION && value.byteLength === VALUE_BYTES
@@ -247,7 +256,9 @@ export function readTimer(key: Uint8Array, value: Uint8Array): Timer | undefined
     const position = reader.uint64() as LogPosition
     const timer = { id, dueMs, topicId, position, size: reader.uint32(), tagHash: reader.uint32() }
     if (value[0] === ROW_VERSION) return timer
-    return { ...timer, queueId: value[0] === CHOSEN_QUEUE_VERSION ? reader.uint8() : reader.uint16() }
+    const queueId = value[0] === CHOSEN_QUEUE_VERSION ? reader.uint8() : reader.uint16()
+    const placed = queueId === NO_WIDE_QUEUE ? timer : { ...timer, queueId }
+    return value[0] === TIMER_MQTT_VERSION ? { ...placed, isForMqtt: true } : placed
   } catch (error) {
     if (error instanceof BytesError) return undefined
     throw error
@@ -269,16 +280,17 @@ function writeKey(into: Writer, timer: TimerName): void {
 }
 
 function writeValue(into: Writer, timer: Timer): void {
-  const { topicId, position, size, tagHash, queueId = 0 } = timer
-  const version = ROW_VERSION + queueIdBytes(timer)
+  const { topicId, position, size, tagHash, queueId = NO_WIDE_QUEUE } = timer
+  const version = ROW_VERSION + optionalBytes(timer)
   into.uint8(version)
   into.uint32(topicId).uint64(position).uint32(size).uint32(tagHash)
   if (version === CHOSEN_QUEUE_VERSION) into.uint8(queueId)
   if (version === TIMER_WIDE_QUEUE_VERSION) into.uint16(queueId)
+  if (version === TIMER_MQTT_VERSION) into.uint16(queueId).uint8(1)
 }
 
 function crcOf(timer: Timer): number {
-  const row = new Writer(ROW_BYTES + 2)
+  const row = new Writer(ROW_BYTES + 3)
   writeKey(row, timer)
   writeValue(row, timer)
   return crc32(row.done())

@@ -3,7 +3,7 @@ import type { LogPosition, Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import type { FoundRow } from '../rows/load-rows.ts'
 import type { RingEnds } from '../rows/meta.ts'
-import { OpenTransaction } from './open-transactions.ts'
+import { FLAG_FOR_MQTT, FLAG_PARKED, OpenTransaction } from './open-transactions.ts'
 import type { MachineState } from '../state.ts'
 import { CHOSEN_QUEUE_VERSION } from '../rows/tables.ts'
 
@@ -15,7 +15,7 @@ export function readTransaction(state: MachineState, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value, VALUE_START)
   const transaction = key.uint64() as LogPosition
-  const parked = value.uint8()
+  const flags = value.uint8()
   const queueId = value.uint16()
   const topicId = value.uint32()
   const pointer = { position: value.uint64() as LogPosition, size: value.uint32(), tagHash: value.uint32() }
@@ -25,9 +25,10 @@ export function readTransaction(state: MachineState, row: FoundRow): void {
   key.end()
   value.end()
   if (!state.topics.byId.has(topicId)) throw new BytesError('a transaction refers to a missing topic')
-  if (parked > 1) throw new BytesError('the parked flag of a transaction is neither 0 nor 1')
+  if (flags > (FLAG_PARKED | FLAG_FOR_MQTT)) throw new BytesError('a transaction has an unknown flag')
   const open = new OpenTransaction(transaction, topicId, pointer, openedAt, dueAt)
-  open.parked = parked === 1
+  open.parked = (flags & FLAG_PARKED) !== 0
+  open.isForMqtt = (flags & FLAG_FOR_MQTT) !== 0
   open.checks = checks
   if (row.value[0] === CHOSEN_QUEUE_VERSION) open.queueId = queueId
   state.transactions.add(open)

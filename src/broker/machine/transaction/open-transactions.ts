@@ -2,7 +2,7 @@
  * The open transactions. Each is a row that points to a half message, which is in no queue. A transaction waits to be
  * ended or checked; a parked one waits for an operator or a late producer.
  *
- * Transaction row: u8 version, u8 parked, u16 queue id (version 2, else 0), u32 topic id, u64 position, u32 size,
+ * Transaction row: u8 version, u8 flags, u16 queue id (version 2, else 0), u32 topic id, u64 position, u32 size,
  * u32 tag CRC-32, u32 checks, u64 opened at, u64 due (the next check, or when it was parked).
  */
 import { assert } from '../../../base/assert.ts'
@@ -17,6 +17,9 @@ import { CHOSEN_QUEUE_VERSION, ROW_VERSION, startKey, TABLE_TRANSACTION } from '
 import type { TransactionNumber } from './transaction-commands.ts'
 import type { TransactionView } from '../view.ts'
 
+export const FLAG_PARKED = 1
+export const FLAG_FOR_MQTT = 2
+
 export class OpenTransaction extends Row implements Timed, Pointer, TransactionView {
   readonly transaction: TransactionNumber
   readonly topicId: TopicId
@@ -26,6 +29,8 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
   readonly tagHash: number
   readonly openedAt: Millis
   queueId: number | undefined = undefined
+  /** The message also goes to MQTT subscribers. From `RESOURCES_LEVEL` on. */
+  isForMqtt = false
   parked = false
   /** How many checks reached a producer. */
   checks = 0
@@ -70,7 +75,7 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
   override writeValue(into: Writer): void {
     into
       .uint8(this.queueId === undefined ? ROW_VERSION : CHOSEN_QUEUE_VERSION)
-      .uint8(this.parked ? 1 : 0)
+      .uint8((this.parked ? FLAG_PARKED : 0) | (this.isForMqtt ? FLAG_FOR_MQTT : 0))
       .uint16(this.queueId ?? 0)
     into.uint32(this.topicId).uint64(this.position).uint32(this.size).uint32(this.tagHash)
     into.uint32(this.checks).uint64(this.openedAt).uint64(this.dueAt)

@@ -11,6 +11,7 @@ import {
 } from '../../../base/limits.ts'
 import type { Pointer, Reply } from '../commands.ts'
 import { OpenTransaction } from './open-transactions.ts'
+import { keepForRelay } from '../mqtt/addressed-sends.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type { Topic } from '../catalog/topics.ts'
 import {
@@ -28,13 +29,15 @@ export function openTransaction(
   topic: Topic,
   half: Pointer,
   afterMs: number,
-  queueId?: number,
+  queueId: number | undefined,
+  isForMqtt: boolean,
 ): void {
   const { now, transactions, rows } = state
   const waitMs =
     afterMs === 0 ? TRANSACTION_CHECK_AFTER_MS : Math.min(afterMs, TRANSACTION_CHECK_AFTER_MS_MAX)
   const open = new OpenTransaction(half.position, topic.id, half, now, (now + waitMs) as Millis)
   open.queueId = queueId
+  open.isForMqtt = isForMqtt
   transactions.add(open)
   rows.touch(open)
 }
@@ -65,11 +68,12 @@ export function endTransaction(state: MachineState, command: EndTransaction, pos
 function commit(
   state: MachineState,
   topic: Topic,
-  { position, size, tagHash, queueId }: OpenTransaction,
+  { position, size, tagHash, queueId, isForMqtt }: OpenTransaction,
 ): { readonly queueId: number; readonly offset: QueueOffset } {
   const queue = topic.chosenQueue(queueId)
   const offset = queue.append(state.rows, position, size, tagHash, Math.floor(state.now / 1000))
   state.rows.touch(topic)
+  if (isForMqtt) keepForRelay(state, position, size, Math.floor(state.now / 1000))
   state.arrived.add(topic.id)
   return { queueId: queue.queueId, offset }
 }
