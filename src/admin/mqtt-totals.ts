@@ -10,7 +10,7 @@ export type MqttTotals = Omit<MqttSummary, 'brokerGroup' | 'members'>
 /** Sums up the MQTT state. The function yields between rows, so entries may be applied while it counts. */
 export async function mqttTotals(mqtt: MqttView, scheduler: Scheduler): Promise<MqttTotals> {
   const sums = { shares: 0, backlog: 0, inFlight: 0, retainedBytes: 0 }
-  await visitRows(scheduler, [...mqtt.sessions.values()], (session) => {
+  await visitRows(scheduler, [...mqtt.byClientId.values()], (session) => {
     sums.backlog += sessionBacklog(session)
     sums.inFlight += session.fields.deliveries.size
   })
@@ -23,7 +23,7 @@ export async function mqttTotals(mqtt: MqttView, scheduler: Scheduler): Promise<
   })
   return {
     ...sums,
-    sessions: mqtt.sessions.size,
+    sessions: mqtt.byClientId.size,
     connected: mqtt.byConnection.size,
     subscriptions: mqtt.subscriptions.size,
     filters: mqtt.filters.size,

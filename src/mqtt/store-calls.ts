@@ -17,15 +17,16 @@ import { MQTT_LEVEL } from '../broker/machine/levels.ts'
 import { batchLayout, CURSOR, DELIVERY, OPTIONS, RESULTS } from '../broker/machine/mqtt/mqtt-codec.ts'
 import { EVICTIONS } from '../broker/machine/mqtt/mqtt-rows.ts'
 import { PART_FIELDS, type Publication, type UserProperty } from '../broker/message/mqtt-message.ts'
-import type {
-  Changes,
-  FeedMessage,
-  FeedPage,
-  MqttStore,
-  StoredReceipt,
-  StoredSession,
-  StoredSubscription,
-  Submitted,
+import {
+  type Changes,
+  type FeedMessage,
+  type FeedPage,
+  type MqttStore,
+  PAGE_MESSAGES_MAX,
+  type StoredReceipt,
+  type StoredSession,
+  type StoredSubscription,
+  type Submitted,
 } from '../broker/mqtt/mqtt-store.ts'
 import type { GroupLocator } from '../core/holder/group-locator.ts'
 import { homeStore, STORE_CALL_MS, storeCalls } from '../core/holder/store-calls.ts'
@@ -70,16 +71,15 @@ const FORMER_SESSION = sessionCall(
     (packetId) => ({ packetId, fingerprint: undefined }),
   ),
 )
-const READ = call(
-  'read',
-  132,
-  struct({ index: NUMBER, feed: NUMBER, offset: NUMBER }),
-  struct<FeedPage>({
-    start: NUMBER,
-    end: NUMBER,
-    messages: list(optional(struct<FeedMessage>({ ...PART_FIELDS, payload: BYTES, order: NUMBER }))),
-  }),
-)
+const READ_FIELDS = { index: NUMBER, feed: NUMBER, offset: NUMBER }
+const PAGE = struct<FeedPage>({
+  start: NUMBER,
+  end: NUMBER,
+  messages: list(optional(struct<FeedMessage>({ ...PART_FIELDS, payload: BYTES, order: NUMBER }))),
+})
+const READ = call('read', 132, struct(READ_FIELDS), PAGE)
+/** Only members that support `RESOURCES_LEVEL` serve this call. */
+const SHORT_READ = call('read', 150, struct({ ...READ_FIELDS, countMax: NUMBER }), PAGE)
 const RETAINED = call(
   'retained',
   133,
@@ -107,6 +107,7 @@ export function serveStore(calls: Calls, own: MqttStore): void {
   calls.serve(SESSION, (request, signal) => own.session(request, signal))
   calls.serve(FORMER_SESSION, (request, signal) => own.session(request, signal))
   calls.serve(READ, (request, signal) => own.read(request, signal))
+  calls.serve(SHORT_READ, (request, signal) => own.read(request, signal))
   calls.serve(RETAINED, (request, signal) => own.retained(request, signal))
   calls.serve(CHANGES, (request, signal) => own.changes(request, signal))
 }
@@ -117,14 +118,22 @@ export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): M
   return {
     submit: submitting(SUBMIT),
     session: (request, signal) =>
-      reading(SESSION)(request, signal).catch((error: unknown) => {
-        if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
-        return reading(FORMER_SESSION)(request, signal)
-      }),
-    read: reading(READ),
+      orFormer(reading(SESSION)(request, signal), () => reading(FORMER_SESSION)(request, signal)),
+    read: (request, signal) =>
+      (request.countMax ?? PAGE_MESSAGES_MAX) < PAGE_MESSAGES_MAX
+        ? orFormer(reading(SHORT_READ)(request, signal), () => reading(READ)(request, signal))
+        : reading(READ)(request, signal),
     retained: reading(RETAINED),
     changes: reading(CHANGES),
   }
+}
+
+/** Falls back to the former call if the member does not know the newer one. */
+function orFormer<Reply>(reply: Promise<Reply>, former: () => Promise<Reply>): Promise<Reply> {
+  return reply.catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
+    return former()
+  })
 }
 
 function sessionCall(

@@ -5,7 +5,13 @@ export const MQTT_LEVELS_MAX = 32
 export const MQTT_SESSIONS_MAX = 1 << 17
 export const MQTT_FILTERS_MAX = 1 << 17
 export const MQTT_SUBSCRIPTIONS_MAX = 1 << 20
+/** The shared subscriptions of a session. Below `RESOURCES_LEVEL`, its other subscriptions count too. */
 export const MQTT_SESSION_SUBSCRIPTIONS_MAX = 256
+/** The list of a session's subscriptions fits one reply between members. An item counts its filter and a fixed size. */
+export const MQTT_SESSION_LIST_BYTES_MAX = 8 * 1024 * 1024
+export const MQTT_LIST_ITEM_BYTES = 48
+/** The unshared subscriptions of one session that a connect or the end of the session changes in one entry. */
+export const MQTT_STEP_SUBSCRIPTIONS_MAX = 1_024
 /** Wildcard shapes of the filters with the same first level. They bound the queues that one message enters. */
 export const MQTT_SHAPES_MAX = 256
 export const MQTT_FILTER_SHARES_MAX = 64
@@ -20,6 +26,7 @@ export const MQTT_IN_FLIGHT_MAX = 256
 /** The unfinished deliveries of a session, including those of suspended subscriptions. */
 export const MQTT_UNFINISHED_MAX = 1_024
 
+export const MQTT_PACKET_FILTERS_MAX = 1 << 16
 export const MQTT_CLIENT_ID_BYTES_MAX = 256
 export const MQTT_PROPERTIES_BYTES_MAX = 16 * 1024
 export const MQTT_WILL_BYTES_MAX = 64 * 1024

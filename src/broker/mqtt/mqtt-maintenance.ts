@@ -22,6 +22,8 @@ const SLOW_ROUNDS = 20
 const STEPS_PER_COMMAND = 128
 /** Ending a subscription deletes up to four rows. A command ends sessions until it has this many subscriptions. */
 const SUBSCRIPTIONS_PER_COMMAND = 1_024
+/** The commands of one round that delete the remaining subscriptions of an ended session. Wills wait meanwhile. */
+const ENDING_STEPS_MAX = 16
 /** Trimming fewer pointers than a page would free nothing. */
 const TRIMMED_MIN = 128
 /**
@@ -50,6 +52,10 @@ export function mqttMaintenanceJob(options: MqttMaintenanceOptions): LeaderJob {
     for (const sessions of byCommand(due)) {
       const steps = sessions.map(({ id }): Step => ({ type: 'expireSession', session: id }))
       await proposeSteps(log, steps)
+    }
+    for (const session of due) {
+      for (let steps = 0; steps < ENDING_STEPS_MAX && session.isEnded && !session.gone; steps++)
+        await proposeSteps(log, [{ type: 'expireSession', session: session.id }])
     }
     if (++rounds % SLOW_ROUNDS !== 0) return
     const expired: Step[] = []

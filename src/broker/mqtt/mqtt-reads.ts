@@ -10,11 +10,16 @@ import { mqttMessageOf } from '../message/mqtt-message.ts'
 import { plainMessage } from '../message/plain-message.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import type { Changes, FeedMessage, FeedPage, MqttStore } from './mqtt-store.ts'
+import {
+  type Changes,
+  type FeedMessage,
+  type FeedPage,
+  type MqttStore,
+  PAGE_MESSAGES_MAX,
+} from './mqtt-store.ts'
 import { RetainedSearches, type RetainedSearchesOptions } from './retained-searches.ts'
 
-/** A page ends with the message that reaches either limit. */
-const PAGE_MESSAGES_MAX = 128
+/** A page ends with the message that reaches this size. */
 const PAGE_BYTES_TARGET = 256 * 1024
 
 export interface MqttReadsOptions extends RetainedSearchesOptions {
@@ -51,9 +56,9 @@ export function mqttReads(options: MqttReadsOptions): Omit<MqttStore, 'submit'> 
       }
     },
 
-    async read({ index, feed, offset }, signal) {
+    async read({ index, feed, offset, countMax = PAGE_MESSAGES_MAX }, signal) {
       await applied(index, signal)
-      return readFeed(options, feed, offset)
+      return readFeed(options, feed, offset, countMax)
     },
 
     async retained(request, signal) {
@@ -81,13 +86,21 @@ function changesOf({ view }: MqttReadsOptions, ids: ReadonlySet<number> | undefi
   return { index: view.appliedIndex, isComplete: ids !== undefined, feeds, evicted }
 }
 
-async function readFeed(options: MqttReadsOptions, feed: number, offset: number): Promise<FeedPage> {
+async function readFeed(
+  options: MqttReadsOptions,
+  feed: number,
+  offset: number,
+  countMax: number,
+): Promise<FeedPage> {
   const { filters, subscriptions, held } = options.view.mqtt
   const filter = filters.get(feed)
   if (filter !== undefined) {
     const { minOffset, nextOffset: end } = filter.queue
     const start = Math.max(offset, minOffset)
-    const offsets = Array.from({ length: Math.min(PAGE_MESSAGES_MAX, end - start) }, (_, at) => start + at)
+    const offsets = Array.from(
+      { length: Math.min(PAGE_MESSAGES_MAX, countMax, end - start) },
+      (_, at) => start + at,
+    )
     return { start, messages: await readQueued(options, filter, offsets), end }
   }
   const member = subscriptions.get(feed)

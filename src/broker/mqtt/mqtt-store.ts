@@ -7,6 +7,8 @@ import type { Eviction } from '../machine/mqtt/mqtt-rows.ts'
 import type { Batch, Cursor, Delivery, Result, SubscriptionOptions } from '../machine/mqtt/operations.ts'
 import type { MqttMessage, Publication } from '../message/mqtt-message.ts'
 
+export const PAGE_MESSAGES_MAX = 128
+
 /** Every method throws `BrokerError`, and may be repeated after any error. */
 export interface MqttStore {
   submit(batch: Batch<Publication>, signal: Signal): Promise<Submitted>
@@ -15,8 +17,9 @@ export interface MqttStore {
     request: AtIndex & { readonly connection: number },
     signal: Signal,
   ): Promise<StoredSession | undefined>
+  /** `countMax` is a hint that shortens the page. */
   read(
-    request: AtIndex & { readonly feed: number; readonly offset: number },
+    request: AtIndex & { readonly feed: number; readonly offset: number; readonly countMax?: number },
     signal: Signal,
   ): Promise<FeedPage>
   /**

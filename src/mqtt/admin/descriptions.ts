@@ -73,12 +73,14 @@ export function describeSubscriptions(
   { subscriptions, fields }: Session,
   suspensionOf: SuspensionOf,
 ): MqttSubscription[] {
-  const deliveries = [...fields.deliveries.values()]
+  const inFlight = new Map<number, number>()
+  for (const { subscription } of fields.deliveries.values())
+    inFlight.set(subscription, (inFlight.get(subscription) ?? 0) + 1)
   return Array.from(subscriptions.values(), (one) => ({
     filter: one.text,
     ...one.fields.options,
     backlog: backlogOf(one),
-    inFlight: deliveries.filter(({ subscription }) => subscription === one.id).length,
+    inFlight: inFlight.get(one.id) ?? 0,
     suspension: suspensionOf(one),
   }))
 }

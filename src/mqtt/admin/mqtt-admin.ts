@@ -65,7 +65,12 @@ function sessionOperations(
               key: session.fields.clientId,
             }
           : undefined
-      const { rows, total, next } = await selectPage([...mqtt.sessions.values()], placeOf, request, scheduler)
+      const { rows, total, next } = await selectPage(
+        [...mqtt.byClientId.values()],
+        placeOf,
+        request,
+        scheduler,
+      )
       return { sessions: rows.map(describe), total, next }
     },
 

@@ -1,6 +1,6 @@
 /** Decodes the packets of clients, for MQTT 3.1.1 and 5.0. Pure. */
 import { BytesError, Reader } from '../../base/bytes.ts'
-import { MQTT_SESSION_SUBSCRIPTIONS_MAX } from '../../base/mqtt/mqtt-limits.ts'
+import { MQTT_PACKET_FILTERS_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
 import {
   type AckPacket,
@@ -196,10 +196,10 @@ function readDisconnect(from: Reader, version: Version): DisconnectPacket {
 function readFilters<Filter>(from: Reader, read: () => Filter): Filter[] {
   const filters: Filter[] = []
   while (from.left > 0) {
-    if (filters.push(read()) > MQTT_SESSION_SUBSCRIPTIONS_MAX)
+    if (filters.push(read()) > MQTT_PACKET_FILTERS_MAX)
       throw new ProtocolFault(
         'quotaExceeded',
-        `a packet has at most ${MQTT_SESSION_SUBSCRIPTIONS_MAX} topic filters`,
+        `a packet has at most ${MQTT_PACKET_FILTERS_MAX} topic filters`,
       )
   }
   allowed(filters.length > 0, 'SUBSCRIBE and UNSUBSCRIBE need a topic filter')

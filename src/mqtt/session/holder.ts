@@ -45,10 +45,10 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
       ...options,
       ...this.parts,
       counters: this.counters,
-      feeds: new FeedEnds(work),
+      feeds: new FeedEnds(),
       cache: new MessageCache({
-        read: (feed, offset) =>
-          this.tryRead((signal) => store.read({ ...this.#atIndex, feed, offset }, signal)),
+        read: (feed, offset, countMax) =>
+          this.tryRead((signal) => store.read({ ...this.#atIndex, feed, offset, countMax }, signal)),
         clientBytesMax: memory.limitBytes,
         work,
         clock,
@@ -72,7 +72,8 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
   }
 
   protected tick(): boolean {
-    const { unreported, cache } = this.#shared
+    const { unreported, cache, feeds, stream } = this.#shared
+    feeds.forgetUnwatched(stream.index)
     cache.trim()
     let reports = 0
     for (const report of unreported) {
@@ -85,6 +86,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
   protected reset(): void {
     this.#shared.byId.clear()
     this.#shared.cache.clear()
+    this.#shared.feeds.forgetUnwatched(Number.POSITIVE_INFINITY)
     this.#watchedIndex = 0
   }
 
@@ -112,7 +114,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
   #note({ index, isComplete, feeds, evicted }: Changes): void {
     const { byId } = this.#shared
     this.#watchedIndex = index
-    for (const { feed, end } of feeds) this.#shared.feeds.grew(feed, end)
+    for (const { feed, end } of feeds) this.#shared.feeds.grew(feed, end, index)
     for (const { connection, eviction } of evicted) byId.get(connection)?.evict(eviction)
     if (!isComplete) for (const connection of byId.values()) connection.refresh()
   }

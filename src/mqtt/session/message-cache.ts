@@ -35,7 +35,7 @@ export interface Gap {
 
 export interface MessageCacheOptions {
   /** Reads a page from the store. Resolves to `undefined` if the read failed. */
-  readonly read: (feed: number, offset: number) => Promise<FeedPage | undefined>
+  readonly read: (feed: number, offset: number, countMax: number) => Promise<FeedPage | undefined>
   readonly clientBytesMax: number
   readonly work: WorkQueue
   readonly clock: Clock
@@ -57,6 +57,7 @@ interface Page {
 interface Read {
   readonly feed: number
   readonly offset: number
+  readonly countMax: number
   readonly isRetained: boolean
   readonly waiters: Set<Task>
 }
@@ -81,23 +82,29 @@ export class MessageCache {
    * Returns the cached message, or else `undefined`, starts a read and runs `waiter` when that read has ended. Rule: the
    * offset is before the end of the feed.
    */
-  get(feed: number, offset: number, waiter: Task): CachedMessage | Gap | undefined {
-    return this.#get(feed, offset, false, waiter)
+  get(feed: number, offset: number, waiter: Task, countMax: number): CachedMessage | Gap | undefined {
+    return this.#get(feed, offset, false, waiter, countMax)
   }
 
   /** As `get`. The result is a gap if the message has been replaced or deleted. */
   getRetained(id: number, waiter: Task): CachedMessage | Gap | undefined {
-    return this.#get(id, 0, true, waiter)
+    return this.#get(id, 0, true, waiter, Number.POSITIVE_INFINITY)
   }
 
-  #get(feed: number, offset: number, isRetained: boolean, waiter: Task): CachedMessage | Gap | undefined {
+  #get(
+    feed: number,
+    offset: number,
+    isRetained: boolean,
+    waiter: Task,
+    countMax: number,
+  ): CachedMessage | Gap | undefined {
     const page = this.#byFeed.get(feed)?.findLast((one) => one.offset <= offset && offset < one.end)
     if (page !== undefined)
       return page.messages[offset - page.start] ?? { end: Math.max(page.start, offset + 1) }
     const key = `${feed}:${offset}`
     let read = this.#reads.get(key)
     if (read === undefined) {
-      read = { feed, offset, isRetained, waiters: new Set() }
+      read = { feed, offset, countMax, isRetained, waiters: new Set() }
       this.#reads.set(key, read)
       this.#queued.add(read)
       this.#startReads()
@@ -145,9 +152,9 @@ export class MessageCache {
     }
   }
 
-  async #read({ feed, offset, isRetained, waiters }: Read): Promise<void> {
+  async #read({ feed, offset, countMax, isRetained, waiters }: Read): Promise<void> {
     const { read, work, clock } = this.#options
-    const found = await read(feed, offset)
+    const found = await read(feed, offset, countMax)
     // A feed that ends at or before the offset is read again: the member that answered lags, or the subscription is ending.
     const page = found && (found.end > offset || isRetained) ? this.#add(feed, offset, found) : undefined
     const wake = (): void => {

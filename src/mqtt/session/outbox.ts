@@ -4,10 +4,11 @@ import { unfinishedMaxAt } from '../../broker/machine/mqtt/subscriptions.ts'
 import type { StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
 import { encodePublishHead } from '../codec/encode.ts'
 import type { AckPacket } from '../codec/packets.ts'
+import { FeedMerge } from './feed-merge.ts'
 import type { CachedMessage } from './message-cache.ts'
 import { Progress } from './progress.ts'
-import { SubscriptionReader } from './reader.ts'
-import { type Outgoing, SendWindow } from './send-window.ts'
+import { type ReaderOwner, SubscriptionReader } from './reader.ts'
+import { type Copy, type Outgoing, SendWindow } from './send-window.ts'
 import type { SessionHost } from './session-host.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
 
@@ -18,6 +19,8 @@ export class Outbox {
   readonly #host: SessionHost
   readonly #mayDeliver: () => boolean
   readonly #readers = new Map<string, SubscriptionReader>()
+  readonly #merge = new FeedMerge(() => this.wake())
+  readonly #owner: ReaderOwner
   readonly #progress: Progress
   readonly #window: SendWindow
   /** Delivery stopped for lack of a permission or of memory, and is tried again in the next `review`. */
@@ -27,12 +30,13 @@ export class Outbox {
   constructor(host: SessionHost, mayDeliver: () => boolean) {
     this.#host = host
     this.#mayDeliver = mayDeliver
-    this.#progress = new Progress(host, this.#readers, (deliveries) => {
+    this.#progress = new Progress(host, (deliveries) => {
       if (this.#isClosed) return
       this.#window.recorded(deliveries)
       this.wake()
     })
     this.#window = new SendWindow(host, this.#progress)
+    this.#owner = { wake: this.#pump, merge: this.#merge, moved: (reader) => this.#progress.moved(reader) }
   }
 
   /** How many messages the client can take at once. */
@@ -49,8 +53,10 @@ export class Outbox {
 
   /** Suspends the subscriptions that the user may not have, and resumes the others. */
   authorize(): void {
-    for (const [text, reader] of this.#readers)
+    for (const [text, reader] of this.#readers) {
       reader.isSuspended = this.#host.permissions.subscribeFault(text) !== undefined
+      this.#merge.add(reader)
+    }
     this.#window.followSuspensions()
     // Progress is reported before the suspension, because the share reassigns every message that the log has as unfinished.
     if (this.unreportedMembers.length > 0) this.#progress.report()
@@ -65,18 +71,19 @@ export class Outbox {
     if (deliveries.length > 0) this.wake()
   }
 
-  /** Adds or replaces a subscription. The caller must then pass the current end of its feed to `reached`. */
+  /** Adds or replaces a subscription. See `FeedEnds.watch` for when `reached` must follow. */
   subscribed(subscription: StoredSubscription): void {
     if (this.#isClosed) return
     const known = this.#readers.get(subscription.text)
-    if (known !== undefined) known.replace(subscription)
-    else this.#readers.set(subscription.text, new SubscriptionReader(subscription, this.#host, this.#pump))
+    known?.replace(subscription)
+    const reader = known ?? new SubscriptionReader(subscription, this.#host, this.#owner)
+    this.#readers.set(subscription.text, reader)
+    this.#merge.add(reader)
   }
 
-  /** Records the end of each subscription's feed, as read from the stored session. */
-  reached(subscriptions: readonly StoredSubscription[]): void {
-    for (const subscription of subscriptions) this.#readers.get(subscription.text)?.reached(subscription)
-    this.wake()
+  /** Records the end of a subscription's feed, as read from the stored session. */
+  reached(text: string, feed: number, feedEnd: number): void {
+    this.#readers.get(text)?.reached(feed, feedEnd)
   }
 
   unsubscribed(text: string): void {
@@ -178,33 +185,48 @@ export class Outbox {
 
   /** Moves the earliest message of all subscriptions into the window. False if there is none or no room for it. */
   #takeNext(): boolean {
-    const reader = this.#window.hasRoom ? this.#earliestReader() : undefined
+    const reader = this.#window.hasRoom ? this.#merge.earliest() : undefined
     const found = reader?.peek() ?? 'unknown'
     if (reader === undefined || typeof found === 'string') return found === 'skipped'
-    const { message, expiresMono } = found
-    const { clientId, shared } = this.#host
-    const { place, options } = reader
-    reader.advance()
-    const isOwn = options.noLocal && message.clientId === clientId
-    const isExpired = expiresMono !== undefined && expiresMono <= shared.clock.mono()
-    if (!isOwn && !isExpired) this.#window.add(reader, place, Math.min(options.qos, message.qos))
+    const others = this.#merge.overlapping(reader)
+    if (others.length > 0) this.#takeOverlapping([reader, ...others], found)
+    else {
+      const { place, options } = reader
+      reader.advance()
+      if (this.#isWanted(reader, found))
+        this.#window.add(reader, place, Math.min(options.qos, found.message.qos))
+    }
     return true
   }
 
-  /** The subscription whose next message is the oldest; `undefined` if none has a message, or a next message is still being read. */
-  #earliestReader(): SubscriptionReader | undefined {
-    let earliest: SubscriptionReader | undefined
-    let earliestOrder = 0
-    let isKnown = true
-    for (const reader of this.#readers.values()) {
-      const order = reader.peekOrder()
-      if (order === 'first') return reader
-      if (order === 'unknown') isKnown = false
-      if (typeof order === 'string' || (earliest !== undefined && ((order - earliestOrder) | 0) >= 0))
-        continue
-      earliest = reader
-      earliestOrder = order
+  /** Takes one copy, at the highest QoS, for the first subscription and those that are alike (MQTT 5.0, 3.3.4). */
+  #takeOverlapping(
+    [first, ...others]: readonly [SubscriptionReader, ...SubscriptionReader[]],
+    found: CachedMessage,
+  ): void {
+    const copies: Copy[] = []
+    for (const reader of [first, ...others.filter((other) => areAlike(first, other, found))]) {
+      if (this.#isWanted(reader, found)) copies.push({ reader, place: reader.place })
+      reader.advance()
     }
-    return isKnown ? earliest : undefined
+    const [best, ...merged] = copies.sort((one, other) => other.reader.options.qos - one.reader.options.qos)
+    if (best === undefined) return
+    this.#window.add(best.reader, best.place, Math.min(best.reader.options.qos, found.message.qos), merged)
   }
+
+  #isWanted({ options }: SubscriptionReader, { message, expiresMono }: CachedMessage): boolean {
+    const { clientId, shared } = this.#host
+    const isOwn = options.noLocal && message.clientId === clientId
+    const isExpired = expiresMono !== undefined && expiresMono <= shared.clock.mono()
+    return !isOwn && !isExpired
+  }
+}
+
+/**
+ * Whether a client could not tell the copies of two subscriptions apart. Node-RED, for one, would pass each such copy to the
+ * handlers of both.
+ */
+function areAlike(one: SubscriptionReader, other: SubscriptionReader, { message }: CachedMessage): boolean {
+  if (one.isShared || other.isShared || one.options.identifier !== other.options.identifier) return false
+  return !message.isRetained || one.options.retainAsPublished === other.options.retainAsPublished
 }

@@ -14,14 +14,18 @@ import type { Task } from '../../core/holder/work-queue.ts'
 const TRIM_REPORT_MS = 10_000
 /** The estimated size of a delivery or a cursor in a batch. */
 const ITEM_BYTES = 16
+/** This many moved cursors are reported at once, which bounds the work of applying a report. */
+const CURSORS_TARGET = 1_024
 
 export class Progress {
   readonly #host: SessionHost
-  readonly #readers: ReadonlyMap<string, SubscriptionReader>
   readonly #recorded: (deliveries: readonly Delivery[]) => void
   /** The changes since the last report. */
   readonly #changed = new Map<number, Delivery>()
   #finished: number[] = []
+  readonly #moved = new Set<SubscriptionReader>()
+  /** The next connection of the session would continue from one of the moved cursors. */
+  #isCursorDue = false
   /** The packet ids that the log has, or will have. */
   readonly #reported = new Set<number>()
   #isUrgent = false
@@ -29,13 +33,8 @@ export class Progress {
   #reportedMono: number
 
   /** `recorded` is called with the deliveries of each report that is committed. */
-  constructor(
-    host: SessionHost,
-    readers: ReadonlyMap<string, SubscriptionReader>,
-    recorded: (deliveries: readonly Delivery[]) => void,
-  ) {
+  constructor(host: SessionHost, recorded: (deliveries: readonly Delivery[]) => void) {
     this.#host = host
-    this.#readers = readers
     this.#recorded = recorded
     this.#reportedMono = host.shared.clock.mono()
   }
@@ -57,21 +56,26 @@ export class Progress {
     this.#isUrgent ||= isUrgent
   }
 
-  /** Reports urgent progress now, and other progress at the holder's next tick. Does nothing while a report is in flight. */
+  moved(reader: SubscriptionReader): void {
+    this.#moved.add(reader)
+    this.#isUrgent ||= reader.isShared
+    this.#isCursorDue ||= this.#host.isPersistent && reader.options.qos > 0
+  }
+
+  /** Reports urgent progress now, and other progress at the holder's next tick. Both wait for a report that is in flight. */
   schedule(): void {
+    if (this.#moved.size >= CURSORS_TARGET) return this.report()
     if (this.#reporting > 0) return
-    if (this.#isUrgent || this.#someMoved(({ isShared }) => isShared)) return this.report()
-    const { isPersistent, shared } = this.#host
-    const isDue =
-      this.#changed.size + this.#finished.length > 0 ||
-      (isPersistent && this.#someMoved(({ options }) => options.qos > 0))
+    if (this.#isUrgent) return this.report()
+    const { shared } = this.#host
+    const isDue = this.#changed.size + this.#finished.length > 0 || this.#isCursorDue
     if (isDue) shared.unreported.add(this.report)
   }
 
   /** Schedules a report if a cursor has moved and `TRIM_REPORT_MS` has passed. Call it each second. */
   review(): void {
     const { clock, unreported } = this.#host.shared
-    if (clock.mono() - this.#reportedMono >= TRIM_REPORT_MS && this.#someMoved(() => true))
+    if (clock.mono() - this.#reportedMono >= TRIM_REPORT_MS && this.#moved.size > 0)
       unreported.add(this.report)
   }
 
@@ -79,12 +83,13 @@ export class Progress {
     const { stream, unreported, clock } = this.#host.shared
     unreported.delete(this.report)
     this.#isUrgent = false
-    const moved = [...this.#readers.values()].filter(({ isMoved }) => isMoved)
+    this.#isCursorDue = false
+    const moved = [...this.#moved]
     const deliveries = [...this.#changed.values()]
     const finished = this.#finished
     const items = moved.length + deliveries.length + finished.length
     if (items === 0) return
-    for (const reader of moved) reader.isMoved = false
+    this.#moved.clear()
     for (const { packetId } of deliveries) this.#reported.add(packetId)
     this.#changed.clear()
     this.#finished = []
@@ -103,10 +108,5 @@ export class Progress {
 
   close(): void {
     this.#host.shared.unreported.delete(this.report)
-  }
-
-  #someMoved(test: (reader: SubscriptionReader) => boolean): boolean {
-    for (const reader of this.#readers.values()) if (reader.isMoved && test(reader)) return true
-    return false
   }
 }

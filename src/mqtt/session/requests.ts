@@ -14,6 +14,8 @@ const PENDING_BYTES_MAX = 1024 * 1024
 const OPERATION_BYTES = 256
 /** The name, the client id and the properties of a message are stored in several forms. */
 const STORED_FORMS = 4
+/** The estimated memory of a decoded topic filter, without its text. */
+const FILTER_BYTES = 128
 
 export interface RequestsHost {
   /** A request of this estimated size goes to the log. */
@@ -32,6 +34,8 @@ export class Requests {
   #count = 0
   #bytes = 0
   #isShortOfMemory = false
+  /** A packet has filters that `forFilters` has not submitted yet. */
+  #isInPacket = false
 
   constructor(shared: Shared, host: RequestsHost) {
     this.#shared = shared
@@ -44,7 +48,12 @@ export class Requests {
 
   /** Whether the connection must stop reading packets until more results have arrived. */
   get isFull(): boolean {
-    return this.#count >= PENDING_MAX || this.#bytes >= PENDING_BYTES_MAX || this.#isShortOfMemory
+    return (
+      this.#count >= PENDING_MAX ||
+      this.#bytes >= PENDING_BYTES_MAX ||
+      this.#isShortOfMemory ||
+      this.#isInPacket
+    )
   }
 
   /**
@@ -74,6 +83,30 @@ export class Requests {
   after(done: () => void): void {
     if (this.isEmpty) done()
     else this.submit(undefined, done)
+  }
+
+  /**
+   * Calls `submit` for each filter of a packet, and `done` after the results. A long list goes in slices, each after the
+   * results of the previous one, and the connection reads no packet meanwhile.
+   */
+  forFilters<Filter>(
+    filters: readonly Filter[],
+    submit: (filter: Filter, at: number) => void,
+    done: () => void,
+    start = 0,
+  ): void {
+    const { memory, work } = this.#shared
+    const end = start + PENDING_MAX
+    if (!this.isCancelled)
+      for (const [at, filter] of filters.slice(start, end).entries()) submit(filter, start + at)
+    this.#isInPacket = end < filters.length && !this.isCancelled
+    if (!this.#isInPacket) return start === 0 ? this.after(done) : this.submit(undefined, done)
+    memory.overdraw(filters.length * FILTER_BYTES)
+    const next = (): void => {
+      memory.release(filters.length * FILTER_BYTES)
+      this.forFilters(filters, submit, done, end)
+    }
+    this.after(() => work.add(next))
   }
 
   #settle(bytes: number, result: Result, done: (result: Result) => void): void {

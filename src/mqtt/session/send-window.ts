@@ -18,11 +18,19 @@ const PACKET_IDS = 0xffff
 const ERROR_CODES_START = 0x80
 const AWAITED = { awaitsPuback: 'puback', awaitsPubrec: 'pubrec', awaitsPubcomp: 'pubcomp' } as const
 
+/** A message as one subscription has it. */
+export interface Copy {
+  readonly reader: SubscriptionReader
+  readonly place: Place
+}
+
 export interface Outgoing {
   /** A delivery of QoS 0 has the packet id 0. */
   delivery: Delivery
   /** `undefined` if the subscription ended before this connection. */
-  readonly reader: SubscriptionReader | undefined
+  reader: SubscriptionReader | undefined
+  /** The copies of overlapping subscriptions that this delivery stands for. */
+  readonly merged: readonly Copy[] | undefined
   /** The delivery was resumed from an earlier connection, so its PUBLISH has the DUP flag. */
   readonly isDuplicate: boolean
   /** The next packet of the delivery waits until the log has its progress report. */
@@ -67,7 +75,14 @@ export class SendWindow {
   }
 
   resume(delivery: Delivery, reader: SubscriptionReader | undefined): void {
-    this.#enqueue({ delivery, reader, isDuplicate: true, isHeldBack: false, isSent: false })
+    this.#enqueue({
+      delivery,
+      reader,
+      merged: undefined,
+      isDuplicate: true,
+      isHeldBack: false,
+      isSent: false,
+    })
     this.#progress.resumed(delivery)
   }
 
@@ -79,18 +94,24 @@ export class SendWindow {
     const isSuspended = ({ reader, delivery }: Outgoing): boolean =>
       reader?.isSuspended === true && delivery.stage !== 'awaitsPubcomp'
     const unsent = [...this.#suspended, ...this.#waiting]
+    for (const outgoing of [...unsent, ...this.#byPacketId.values()]) this.#transfer(outgoing)
     this.#suspended = unsent.filter(isSuspended)
     this.#waiting = unsent.filter((outgoing) => !isSuspended(outgoing))
   }
 
-  add(reader: SubscriptionReader, { isRetained, source }: Place, qos: number): void {
+  add(
+    reader: SubscriptionReader,
+    { isRetained, source }: Place,
+    qos: number,
+    merged?: readonly Copy[],
+  ): void {
     assert(this.#byPacketId.size < this.unfinishedMax, 'the log has room for each unfinished delivery')
     const { isPersistent } = this.#host
     const packetId = qos === 0 ? 0 : this.#freePacketId()
     const stage = qos === 2 ? 'awaitsPubrec' : 'awaitsPuback'
     const delivery = { packetId, stage, subscription: reader.id, isRetained, source } as const
     const isHeldBack = qos === 2 && isPersistent
-    this.#enqueue({ delivery, reader, isDuplicate: false, isHeldBack, isSent: false })
+    this.#enqueue({ delivery, reader, merged, isDuplicate: false, isHeldBack, isSent: false })
     if (qos > 0) this.#progress.changed(delivery, isHeldBack)
   }
 
@@ -137,6 +158,16 @@ export class SendWindow {
       outgoing.isHeldBack = false
       if (outgoing.isSent) this.#writePubrel(delivery.packetId)
     }
+  }
+
+  /** Passes the delivery of an ended or suspended subscription to an overlapping one, which is still owed the message. */
+  #transfer(outgoing: Outgoing): void {
+    if (outgoing.reader?.isActive !== false) return
+    const copy = outgoing.merged?.find(({ reader }) => reader.isActive)
+    if (copy === undefined) return
+    outgoing.reader = copy.reader
+    outgoing.delivery = { ...outgoing.delivery, subscription: copy.reader.id, ...copy.place }
+    if (outgoing.delivery.packetId !== 0) this.#progress.changed(outgoing.delivery, true)
   }
 
   #enqueue(outgoing: Outgoing): void {

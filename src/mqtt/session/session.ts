@@ -6,7 +6,7 @@ import { unreachable } from '../../base/assert.ts'
 import { filterFault, splitShare } from '../../base/mqtt/names.ts'
 import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
-import type { StoredSession, StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
+import type { StoredSession } from '../../broker/mqtt/mqtt-store.ts'
 import { encodeFilterAck, PINGRESP } from '../codec/encode.ts'
 import {
   type Fault,
@@ -26,8 +26,14 @@ export class Session {
   readonly #host: SessionHost
   /** How often the user's permissions have changed during the connection. */
   #permissionChanges = 0
-  /** The number of pending reads of the stored session and pending `suspend` requests. Nothing is delivered meanwhile. */
+  /**
+   * The number of pending reads of the stored session, `suspend` requests, and SUBACKs whose subscriptions have started.
+   * Nothing is delivered meanwhile.
+   */
   #refreshes = 0
+  /** The number of SUBSCRIBE packets that await their results, and the ends of the feeds that `refresh` has read meanwhile. */
+  #subscribing = 0
+  readonly #refreshedEnds = new Map<number, number>()
 
   constructor(host: SessionHost) {
     this.#host = host
@@ -80,7 +86,12 @@ export class Session {
     const found = (stored: StoredSession | undefined): void => {
       this.#refreshes--
       evict(stored?.eviction ?? 'takeover')
-      this.outbox.reached(stored?.subscriptions ?? [])
+      for (const { text, feed, feedEnd } of stored?.subscriptions ?? []) {
+        this.outbox.reached(text, feed, feedEnd)
+        if (this.#subscribing > 0 && feedEnd > (this.#refreshedEnds.get(feed) ?? 0))
+          this.#refreshedEnds.set(feed, feedEnd)
+      }
+      this.outbox.wake()
       // Below `RESOURCES_LEVEL`, a suspended shared subscription keeps its assigned messages until it resumes or disconnects.
       if (stored !== undefined && stored.level >= RESOURCES_LEVEL) this.#reportSuspensions()
     }
@@ -107,47 +118,59 @@ export class Session {
     const changes = this.#permissionChanges
     const fault = permissions.review(will, () => this.#permissionChanges++)
     if (fault !== undefined) abort(fault)
-    else if (changes !== this.#permissionChanges) {
-      this.outbox.authorize()
-      if (this.outbox.unreportedMembers.length > 0) this.refresh()
-    }
+    else if (changes !== this.#permissionChanges) this.#authorize()
     return fault === undefined && !permissions.isSuspended
   }
 
+  #authorize(): void {
+    this.outbox.authorize()
+    if (this.outbox.unreportedMembers.length > 0) this.refresh()
+  }
+
   #subscribe({ packetId, identifier, filters }: SubscribePacket): void {
-    const { requests, permissions, output, dialect, connection } = this.#host
+    const { requests, permissions, output, dialect, connection, shared } = this.#host
     if (filters.some(({ text, noLocal }) => noLocal && splitShare(text).share !== ''))
       throw new ProtocolFault('protocolError', 'a shared subscription cannot have No Local')
     const { window } = this.outbox
     const outcomes: (Qos | Fault)[] = []
-    const started: StoredSubscription[] = []
+    let started = 0
     const changes = this.#permissionChanges
-    for (const [at, { text, qos, noLocal, retainAsPublished, sendsRetained }] of filters.entries()) {
+    const submit = (
+      { text, qos, noLocal, retainAsPublished, sendsRetained }: SubscribePacket['filters'][number],
+      at: number,
+    ): void => {
       // A share passes an unfinished message to another client, which QoS 2 forbids.
       const granted = splitShare(text).share !== '' && qos === 2 ? 1 : qos
       outcomes[at] = invalidFilter(text) ?? permissions.subscribeFault(text) ?? granted
-      if (outcomes[at] !== granted) continue
+      if (outcomes[at] !== granted) return
       const options = { qos: granted, noLocal, retainAsPublished, identifier } as const
       requests.submit({ type: 'subscribe', connection, text, options, sendsRetained, window }, (result) => {
         outcomes[at] = faultOf(result) ?? granted
-        if (result.type === 'subscribed')
-          started.push({ text, options, feed: result.feed, feedEnd: 0, cursor: result.cursor })
+        if (result.type !== 'subscribed') return
+        const { feed, cursor } = result
+        if (started++ === 0) this.#refreshes++
+        this.outbox.subscribed({ text, options, feed, feedEnd: 0, cursor })
+        this.outbox.reached(text, feed, this.#refreshedEnds.get(feed) ?? 0)
       })
     }
-    requests.after(() => {
+    this.#subscribing++
+    shared.feeds.subscribing++
+    requests.forFilters(filters, submit, () => {
+      shared.feeds.subscribing--
+      if (--this.#subscribing === 0) this.#refreshedEnds.clear()
+      if (started > 0) this.#refreshes--
       output.answer(encodeFilterAck(dialect, 'suback', packetId, outcomes))
-      for (const subscription of started) this.outbox.subscribed(subscription)
-      if (changes !== this.#permissionChanges) this.outbox.authorize()
-      if (started.length > 0 && !requests.isCancelled) this.refresh()
+      if (changes !== this.#permissionChanges) this.#authorize()
+      this.outbox.wake()
     })
   }
 
   #unsubscribe({ packetId, filters }: UnsubscribePacket): void {
     const { requests, output, dialect, connection } = this.#host
     const outcomes: (Qos | Fault)[] = []
-    for (const [at, text] of filters.entries()) {
+    const submit = (text: string, at: number): void => {
       outcomes[at] = invalidFilter(text) ?? 0
-      if (outcomes[at] !== 0) continue
+      if (outcomes[at] !== 0) return
       // Delivery stops before the request, because the share reassigns every message that was not reported as sent.
       this.outbox.unsubscribed(text)
       requests.submit({ type: 'unsubscribe', connection, text }, (result) => {
@@ -156,7 +179,9 @@ export class Session {
         outcomes[at] = faultOf(result) ?? 0
       })
     }
-    requests.after(() => output.answer(encodeFilterAck(dialect, 'unsuback', packetId, outcomes)))
+    requests.forFilters(filters, submit, () =>
+      output.answer(encodeFilterAck(dialect, 'unsuback', packetId, outcomes)),
+    )
   }
 }
 

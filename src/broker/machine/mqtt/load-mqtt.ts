@@ -62,6 +62,7 @@ export function mqttReaders(sink: RowSink): TableReader[] {
         const session = new Session(SESSIONS, id, fields)
         mqtt.addSession(session)
         if (fields.connection !== 0) mqtt.addConnection(session)
+        if (session.isEnded) mqtt.releaseClientId(session)
         return session
       },
       ({ will, connection, holder }) => {

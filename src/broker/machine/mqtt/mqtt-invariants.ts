@@ -83,7 +83,11 @@ function checkHoldings({ holdings, sessions, subscriptions, filters, held }: Mqt
 function checkSessions(mqtt: MqttState, rule: Rule): void {
   for (const session of mqtt.sessions.values()) {
     const { clientId, connection, holder, eviction, will } = session.fields
-    rule(mqtt.byClientId.get(clientId) === session, 'a session is found by its client id')
+    rule(
+      (mqtt.byClientId.get(clientId) === session) !== session.isEnded,
+      'a session is found by its client id',
+    )
+    rule(!session.isEnded || session.members.length + will === 0, 'an ended session has no share and no will')
     rule(will === 0 || mqtt.held.get(will)?.fields.isWill === true, 'the will of a session is held')
     if (connection === 0) rule(holder === 0 && eviction === 'none', 'an offline session has no holder')
     else rule(mqtt.holders.get(holder)?.sessions.has(session) === true, 'a connection has a holder')

@@ -1,5 +1,6 @@
 /** The rows of MQTT, each with the layout of its table. Times named `At` are log time. */
 import type { Owner } from '../../../base/access/fair-share.ts'
+import { utf8 } from '../../../base/bytes.ts'
 import {
   choice,
   converted,
@@ -12,6 +13,7 @@ import {
   TEXT,
   TRAILING_FLAG,
 } from '../../../base/encoding/layout.ts'
+import { MQTT_LIST_ITEM_BYTES } from '../../../base/mqtt/mqtt-limits.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { StoredHeader } from '../queue/stored-message.ts'
@@ -163,6 +165,20 @@ export const SESSIONS: NumberedTable<SessionFields> = {
 export class Session extends NumberedRow<SessionFields> {
   /** The subscriptions by `Subscription.text`, in the order of their ids. */
   readonly subscriptions = new Map<string, Subscription>()
+  /** The shared subscriptions, in the order of their ids. */
+  readonly members: Subscription[] = []
+  /** See `MQTT_SESSION_LIST_BYTES_MAX`. */
+  listBytes = 0
+
+  /** The session has given up its client id, and remains only until its subscriptions are deleted (`endSession`). */
+  get isEnded(): boolean {
+    return this.fields.connection === 0 && this.fields.expiryMs === 0
+  }
+}
+
+/** What a subscription adds to `Session.listBytes`. */
+export function listBytesOf(text: string): number {
+  return MQTT_LIST_ITEM_BYTES + utf8(text).length
 }
 
 export interface FilterFields {

@@ -25,6 +25,7 @@ import {
   type HeldMessage,
   Holder,
   HOLDERS,
+  listBytesOf,
   type Session,
   type Share,
   type Subscription,
@@ -136,13 +137,17 @@ export class MqttState {
     this.#countSession(session, 1)
   }
 
+  releaseClientId(session: Session): void {
+    const { clientId } = session.fields
+    if (this.byClientId.get(clientId) === session) this.byClientId.delete(clientId)
+  }
+
   removeSession(session: Session): void {
     assert(!session.gone, 'a session is deleted once')
     assert(session.fields.connection === 0, 'a connection ends before its session')
     assert(session.subscriptions.size === 0, 'subscriptions end before their session')
     assert(session.fields.will === 0, 'no will outlives its session')
     this.sessions.delete(session.id)
-    this.byClientId.delete(session.fields.clientId)
     this.#countSession(session, -1)
     this.#rows.remove(session)
   }
@@ -209,6 +214,7 @@ export class MqttState {
     if (share === undefined) filter.subscriptions.add(subscription)
     else {
       share.members.push(subscription)
+      session.members.push(subscription)
       this.textLength += subscription.text.length
     }
     this.#countSubscription(subscription, 1)
@@ -223,6 +229,7 @@ export class MqttState {
     if (share === undefined) filter.subscriptions.delete(subscription)
     else {
       share.members.splice(share.members.indexOf(subscription), 1)
+      session.members.splice(session.members.indexOf(subscription), 1)
       this.textLength -= subscription.text.length
     }
     this.#countSubscription(subscription, -1)
@@ -264,7 +271,9 @@ export class MqttState {
     this.holdings.memoryBytes.add(fields, sign * sessionBytes(fields.clientId))
   }
 
-  #countSubscription({ session: { fields }, text }: Subscription, sign: number): void {
+  #countSubscription({ session, text }: Subscription, sign: number): void {
+    const { fields } = session
+    session.listBytes += sign * listBytesOf(text)
     this.holdings.subscriptions.add(fields, sign)
     this.holdings.memoryBytes.add(fields, sign * subscriptionBytes(text))
   }

@@ -1,10 +1,10 @@
 /** The life of sessions and their connections (MQTT 5.0, sections 3.1.2.4, 3.1.2.5 and 3.1.4). */
 import { assert } from '../../../base/assert.ts'
 import { overShare } from '../../../base/access/fair-share.ts'
-import { MQTT_SESSIONS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
+import { MQTT_SESSIONS_MAX, MQTT_STEP_SUBSCRIPTIONS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { chargedOwner } from '../lease/owners.ts'
 import type { MachineState } from '../state.ts'
-import { type Eviction, type Holder, Session, SESSIONS } from './mqtt-rows.ts'
+import { type Eviction, type Holder, Session, SESSIONS, type Subscription } from './mqtt-rows.ts'
 import {
   type Close,
   type Connect,
@@ -37,7 +37,7 @@ export function connect(
   if (known === undefined && overShare(demand, chargedOwner(state, operation), mqtt.holdings.sessions))
     return refusedAs('sessionLimit')
   if (known !== undefined) expireSession(state, known)
-  if (known?.gone === false) {
+  if (known?.isEnded === false) {
     const { fields } = known
     if (user !== '' && fields.user !== '' && user !== fields.user) return refusedAs('otherUser')
     const isHeld = (mqtt.holders.get(fields.holder)?.fields.leaseDue ?? 0) > state.timeWithLeader
@@ -48,7 +48,7 @@ export function connect(
     if (operation.cleanStart) endSession(state, known)
     else if (fields.connection !== 0) endConnection(state, known)
   }
-  const isResumed = known?.gone === false
+  const isResumed = known?.isEnded === false
   const session = isResumed ? known : createSession(state, clientId)
   const { fields } = session
   assert(fields.connection === 0, 'a session has one connection at a time')
@@ -64,7 +64,8 @@ export function connect(
   fields.will = will === undefined ? 0 : hold(state, { ...will, isWill: true })
   mqtt.addConnection(session)
   state.rows.touch(session)
-  for (const subscription of session.subscriptions.values()) {
+  // The holder skips the backlog of the QoS 0 subscriptions that this step does not reach.
+  for (const subscription of stepOf(session)) {
     if (subscription.share !== undefined) assignWaiting(state, subscription.share)
     else if (subscription.fields.options.qos === 0) {
       subscription.fields.offset = subscription.feedEnd
@@ -93,7 +94,7 @@ export function endConnection(state: MachineState, session: Session): void {
   state.mqtt.removeConnection(session)
   session.fields.changedAt = state.now
   session.fields.offlineSince = state.timeWithLeader
-  for (const subscription of session.subscriptions.values()) {
+  for (const subscription of session.members) {
     if (subscription.fields.isSuspended) state.rows.touch(subscription)
     subscription.fields.isSuspended = false
     returnAssigned(state, subscription)
@@ -118,11 +119,23 @@ export function expireSession(state: MachineState, session: Session): void {
   else publishWill(state, session)
 }
 
+/** A session with more subscriptions than one step deletes stays due, so the leader repeats `expireSession` for it. */
 export function endSession(state: MachineState, session: Session): void {
   if (session.fields.connection !== 0) state.mqtt.removeConnection(session)
-  for (const subscription of session.subscriptions.values()) endSubscription(state, subscription)
+  for (const subscription of stepOf(session)) endSubscription(state, subscription)
   publishWill(state, session)
-  state.mqtt.removeSession(session)
+  session.fields.expiryMs = 0
+  state.mqtt.releaseClientId(session)
+  if (session.subscriptions.size === 0) state.mqtt.removeSession(session)
+  else state.rows.touch(session)
+}
+
+/** The subscriptions that one entry changes: the oldest ones and all shared ones, in the order of their ids. */
+function stepOf({ subscriptions, members }: Session): Set<Subscription> {
+  const step = new Set<Subscription>()
+  for (const one of subscriptions.values()) if (step.add(one).size === MQTT_STEP_SUBSCRIPTIONS_MAX) break
+  for (const member of members) step.add(member)
+  return step
 }
 
 function publishWill(state: MachineState, session: Session): void {

@@ -11,6 +11,7 @@ import {
   MQTT_FILTER_SHARES_MAX,
   MQTT_FILTERS_MAX,
   MQTT_IN_FLIGHT_MAX,
+  MQTT_SESSION_LIST_BYTES_MAX,
   MQTT_SESSION_SUBSCRIPTIONS_MAX,
   MQTT_SHARE_MEMBERS_MAX,
   MQTT_SHARE_WINDOW_MAX,
@@ -24,7 +25,7 @@ import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
 import { owedToShare, owedToSubscription } from './backlog.ts'
-import { Filter, type Session, Share, Subscription } from './mqtt-rows.ts'
+import { Filter, listBytesOf, type Session, Share, Subscription } from './mqtt-rows.ts'
 import {
   type Cursor,
   DONE,
@@ -116,7 +117,7 @@ export function progress(state: MachineState, session: Session, operation: Progr
     if (cursor.retainedEnd === fields.retainedEnd) fields.retainedStart = cursor.retainedStart
     state.rows.touch(subscription)
   }
-  for (const subscription of session.subscriptions.values()) settleAssigned(state, subscription)
+  for (const subscription of session.members) settleAssigned(state, subscription)
   return DONE
 }
 
@@ -171,7 +172,7 @@ function creationRefusal(state: MachineState, session: Session, text: string): R
   const exceeds = (capacity: number, total: number, holdings: HoldingsView): boolean =>
     overShare({ capacity, total }, owner, holdings) !== undefined
   if (filterFault(text) !== undefined) return 'malformed'
-  if (session.subscriptions.size >= MQTT_SESSION_SUBSCRIPTIONS_MAX) return 'subscriptionLimit'
+  if (!fitsSession(state, session, text)) return 'subscriptionLimit'
   if (exceeds(MQTT_SUBSCRIPTIONS_MAX, mqtt.subscriptions.size, mqtt.holdings.subscriptions))
     return 'subscriptionLimit'
   const wanted = splitShare(text)
@@ -187,6 +188,12 @@ function creationRefusal(state: MachineState, session: Session, text: string): R
       ? exceeds(MQTT_FILTER_SHARES_MAX, filter.shares.length, holdingsAmong(filter.shares, ownerOfShare))
       : exceeds(MQTT_SHARE_MEMBERS_MAX, share.members.length, holdingsAmong(share.members, ownerOf))
   return isFull ? 'shareLimit' : undefined
+}
+
+function fitsSession({ level }: MachineState, session: Session, text: string): boolean {
+  if (level < RESOURCES_LEVEL) return session.subscriptions.size < MQTT_SESSION_SUBSCRIPTIONS_MAX
+  if (splitShare(text).share !== '' && session.members.length >= MQTT_SESSION_SUBSCRIPTIONS_MAX) return false
+  return session.listBytes + listBytesOf(text) <= MQTT_SESSION_LIST_BYTES_MAX
 }
 
 function ownerOf({ session }: Subscription): Owner {

@@ -45,6 +45,31 @@ test('subscriptions are limited for a session and in total, and can still be rep
   expect(scene.outcome(subscribeOf(connection, 'a/0'))).toBe('subscribed')
 })
 
+test('from level 15, a session is limited in its shares and in the size of its list', () => {
+  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  const max = limits.MQTT_SESSION_SUBSCRIPTIONS_MAX
+  expect(refusalAfter(max, (at) => subscribeOf(connection, `$share/s/${at}`))).toBe('subscriptionLimit')
+  scene.session('c').listBytes = limits.MQTT_SESSION_LIST_BYTES_MAX - 2 * (limits.MQTT_LIST_ITEM_BYTES + 1)
+  expect(refusalAfter(2, (at) => subscribeOf(connection, `${at}`))).toBe('subscriptionLimit')
+  scene.outcome({ type: 'unsubscribe', connection, text: '0' })
+  scene.subscribe(connection, '2')
+})
+
+test('a large session ends in steps, and frees its client id and its shares at once', () => {
+  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  const length = limits.MQTT_STEP_SUBSCRIPTIONS_MAX + 5
+  scene.batch(Array.from({ length }, (_, at) => subscribeOf(connection, `a/${at}`)))
+  const { id } = scene.subscribe(connection, '$share/s/a').session
+  scene.close(connection, false, 0)
+  expect(scene.mqtt.subscriptions.size).toBe(5)
+  expect(scene.reload().mqtt.byClientId.size).toBe(0)
+  expect(scene.batch([connectOf('c')])).toMatchObject([{ isResumed: false }])
+  scene.check()
+  scene.maintain({ type: 'expireSession', session: id })
+  expect([scene.mqtt.filters.size, scene.mqtt.sessions.size, scene.mqtt.byClientId.size]).toEqual([0, 1, 1])
+  scene.check()
+})
+
 test('the shapes of one first level are limited, also after a restart', () => {
   const shaped = (at: number): string =>
     [
