@@ -157,6 +157,22 @@ export class Dispatcher implements Sink, Sender {
     this.#deliveryCount = (this.#deliveryCount + count) >>> 0
   }
 
+  /**
+   * Leaves a message that exceeds the link's limit to other links, and returns true. A link that reads copies is detached
+   * instead, because nothing else would report the gap.
+   */
+  #passOver(receipt: Receipt, { expiresAtMs }: Outgoing): boolean {
+    const { feed } = this
+    if (feed?.isClaiming === true) {
+      this.#host.requests.submit({ type: 'bar', link: feed.link, receipt, expiresAtMs }, () => undefined)
+      feed.settle(receipt, 'fail')
+      return true
+    }
+    const text = `a message exceeds the link's limit of ${this.#options.messageBytesMax} bytes`
+    this.#host.shared.work.add(() => this.fail(faultOf(CONDITION.messageSize, text)))
+    return false
+  }
+
   #deliverOne(receipt: Receipt, message: Outgoing | undefined): boolean {
     const { session, messageBytesMax } = this.#options
     if (message === undefined) {
@@ -165,14 +181,7 @@ export class Dispatcher implements Sink, Sender {
       return true
     }
     if (this.credit === 0) return false
-    if (message.bytes.length > messageBytesMax) {
-      const fault = faultOf(
-        CONDITION.messageSize,
-        `a message exceeds the link's limit of ${messageBytesMax} bytes`,
-      )
-      this.#host.shared.work.add(() => this.#options.fail(fault))
-      return false
-    }
+    if (message.bytes.length > messageBytesMax) return this.#passOver(receipt, message)
     const fits = this.#host.buffers.reserve(message.bytes.length)
     this.#deferredBytes = fits ? 0 : message.bytes.length
     if (!fits) return false

@@ -317,7 +317,7 @@ test('the attaches of a user without Pub or Sub wait for their rate', async () =
 /** A session of the user `app`. The scene's clock follows the endpoint's. */
 async function sessionIn(scene: Scene) {
   const amqp = await SimEndpoint.start()
-  amqp.addHolder()
+  for (const address of ['a', 'b', 'idle', 'q']) await amqp.fill(address, [])
   const at = amqp.addHolder({ authenticate: admitting(await scene.connect('Pub,Sub Topic:*')) })
   const follow = (): void => {
     scene.world.clock.advance(100)

@@ -180,14 +180,22 @@ test('a detach releases the deliveries that wait for the window', async () => {
   expect(marked(await (await session.receiver('q')).drain())).toEqual(texts)
 })
 
-test('a message over the limit of the receiver detaches it, and stays in the queue', async () => {
-  const { amqp, session } = await filled(['x'.repeat(200)])
+test('a message over the limit of a receiver is left to other receivers, and blocks nothing', async () => {
+  const large = 'x'.repeat(200)
+  const { amqp, session } = await filled(['a', large, 'b'])
   const receiver = await session.receiver('q', { maxMessageSize: 100 })
+  receiver.flow(2)
+  expect([await receiver.receive(2), await receiver.drain()]).toEqual([['a', 'b'], []])
+  await amqp.run(3_000, 200)
+  expect([receiver.detached, await amqp.empty('q')]).toEqual([undefined, [`${large}+`]])
+})
+
+test('a topic subscriber is detached rather than miss a message over its limit', async () => {
+  const { amqp, session } = await filled([])
+  const receiver = await session.receiver({ address: 't', capabilities: ['topic'] }, { maxMessageSize: 100 })
   receiver.flow(1)
-  expect([await receiver.ended(), await amqp.empty('q')]).toEqual([
-    'amqp:link:message-size-exceeded',
-    ['x'.repeat(200)],
-  ])
+  await amqp.fill('t', ['x'.repeat(200)])
+  expect(await receiver.ended()).toBe('amqp:link:message-size-exceeded')
 })
 
 test('a presettled link consumes what it delivers', async () => {

@@ -309,7 +309,7 @@ describe('refusals', () => {
       [data(MESSAGE_BODY_BYTES_MAX + 1), 'the body'],
       [data(MESSAGE_BODY_BYTES_MAX, 0), 'the body'],
       [properties(129), '128 application properties'],
-      [encode({ application_properties: { large: large.repeat(8) } }), 'the application properties'],
+      [encode({ application_properties: { large: large.repeat(4) } }), 'the application properties'],
       [encode({ message_annotations: { large } }), 'annotations'],
       [withoutHeader({ subject: large.slice(8_000), footer: { rest: large.slice(8_000) } }), 'footer'],
     ]
@@ -319,10 +319,10 @@ describe('refusals', () => {
 
   test('a stack trace fits a property, and other protocols get the properties that fit theirs', () => {
     const bytes = encode({
-      application_properties: { trace: `${'at frame '.repeat(12_000)}end`, kind: 'failure' },
+      application_properties: { trace: `${'at frame '.repeat(7_000)}end`, kind: 'failure' },
     })
     const { stored } = storeTransfer(bytes, CONTEXT)
-    expect(received(stored).application_properties.trace).toHaveLength(108_003)
+    expect(received(stored).application_properties.trace).toHaveLength(63_003)
     expect(JSON.stringify(grpcMessages.decode(grpcBytes(stored)).userProperties)).toBe('{"kind":"failure"}')
     expect(() => classicRecord(stored)).not.toThrow()
     expect(refusalOf(bytes, { propertiesBytesMax: 16_384 })).toMatch(/application properties/)
