@@ -16,7 +16,7 @@ const EXPIRY_FIELDS = new Map<number, number>([
 export function withoutExpiry(bytes: Uint8Array, added: ReadonlyMap<string, string>): Uint8Array {
   const reader = new AmqpReader(bytes)
   const into = new AmqpWriter(bytes.length + 256)
-  let own: AmqpReader | undefined
+  let own = new AmqpReader(bytes, 0, 0)
   let start = 0
   for (; reader.hasMore; start = reader.at) {
     const descriptor = reader.descriptor()
@@ -27,7 +27,7 @@ export function withoutExpiry(bytes: Uint8Array, added: ReadonlyMap<string, stri
     else copyFields(reader.list(), into.composite(descriptor), expiryField)
   }
   into.descriptor(DESCRIPTOR.applicationProperties).map()
-  while (own?.hasMore === true) {
+  while (own.hasMore) {
     const [name = '', value] = [own.text(), own.encoded()]
     if (!added.has(name)) into.string(name).encoded(value)
   }
