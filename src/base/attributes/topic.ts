@@ -10,6 +10,10 @@ import type { Attributes, Settings } from './attribute.ts'
 /** As in apache.rocketmq.v2.MessageType, which has no MIXED. */
 export const TOPIC_TYPES = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, PRIORITY: 6, LITE: 5, MIXED: 127 }
 
+/** What a topic is to AMQP and JMS clients. */
+export const DESTINATION_KINDS = { none: 0, queue: 1, topic: 2 }
+
+const KEEP_HELP = 'keep each message until the consumer groups of the topic have consumed it'
 const EXPIRATION_HELP = 'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)'
 
 /** The attributes that an update can set, and that all copies of a topic in a cluster share. A new one needs a tag. */
@@ -97,6 +101,25 @@ export const TOPIC_RULES = {
     default: false,
     help: {},
     label: { en: 'order', zh: 'order' },
+  },
+  destination: {
+    kind: 'choice',
+    tag: 4,
+    name: 'destination kind',
+    choices: DESTINATION_KINDS,
+    default: DESTINATION_KINDS.none,
+    help: {},
+    sentence: (kind) => `It is a JMS ${kind}.`,
+    label: { en: 'JMS destination', zh: 'JMS 目的地' },
+  },
+  keepUnconsumed: {
+    kind: 'boolean',
+    tag: 5,
+    default: false,
+    flag: '--keep-unconsumed',
+    help: { update: KEEP_HELP },
+    sentence: () => 'Messages are kept until they are consumed.',
+    label: { en: 'Keep until consumed', zh: '保留至消费完成' },
   },
 } satisfies Attributes
 

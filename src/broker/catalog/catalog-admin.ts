@@ -30,6 +30,7 @@ import { expectReply, requireTopic } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
 
 /** A request to create a group. `start` is default, earliest, latest or time, which needs `startTimeMs`. */
 export interface GroupRequest extends PolicyUpdate {
@@ -148,7 +149,8 @@ export class CatalogAdmin {
       const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
     }
-    const tagged = { ...taggedIn(TOPIC_RULES, update), ...(messageType !== 0 && { messageType }) }
+    const unknown = this.#view.level < RESOURCES_LEVEL && { destination: null, keepUnconsumed: null }
+    const tagged = { ...taggedIn(TOPIC_RULES, { ...update, ...unknown }), ...(messageType !== 0 && { messageType }) }
     const fault = faultOf(TOPIC_ATTRIBUTES, tagged)
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
     requireTopicLevel(this.#view, update)

@@ -1,5 +1,5 @@
 /**
- * Refuses the settings that need format level 11 until the group has reached it. The member that receives a request
+ * Refuses the settings that need a format level until the group has reached it. The member that receives a request
  * checks too, because a leader of an older version would ignore them.
  */
 import { changes, type Given, settingsIn, taggedIn } from '../../base/attributes/attribute.ts'
@@ -7,7 +7,7 @@ import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
-import { ECOSYSTEM_LEVEL } from '../machine/index.ts'
+import { ECOSYSTEM_LEVEL, RESOURCES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 /** Throws NOT_IMPLEMENTED. */
@@ -15,6 +15,9 @@ export function requireTopicLevel(
   view: MachineView,
   request: Partial<TopicSettings> & { readonly name: string },
 ): void {
+  const { destination, keepUnconsumed } = request
+  if (view.level < RESOURCES_LEVEL)
+    refuse(view, Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed })), RESOURCES_LEVEL)
   if (view.level >= ECOSYSTEM_LEVEL) return
   const { name, queueCount = 0, messageType = 0 } = request
   refuse(view, [
@@ -32,8 +35,8 @@ export function requireGroupLevel(view: MachineView, request: Given<typeof GROUP
   refuse(view, Object.keys(changes(GROUP_TAGGED_OPTIONS, {}, settingsIn(GROUP_TAGGED_OPTIONS, request))))
 }
 
-function refuse({ level }: MachineView, settings: readonly string[]): void {
+function refuse({ level }: MachineView, settings: readonly string[], needed = ECOSYSTEM_LEVEL): void {
   if (settings.length === 0) return
-  const message = `${settings.join(', ')}: this needs format level ${ECOSYSTEM_LEVEL}, and the group is at level ${level}: upgrade every member first`
+  const message = `${settings.join(', ')}: this needs format level ${needed}, and the group is at level ${level}: upgrade every member first`
   throw new BrokerError('NOT_IMPLEMENTED', message)
 }

@@ -459,6 +459,8 @@ export interface CreateTopic {
   readonly queueCount: number
   /** The idle time after which its lite topics are deleted; if absent, the defaults apply (`lite-idle.ts`). */
   readonly liteExpirationMs?: Millis
+  /** One of `DESTINATION_KINDS`. A new queue keeps its messages until they are consumed. */
+  readonly destination?: number
 }
 
 /** Changes an existing topic. A field that is `null` or absent stays unchanged. */

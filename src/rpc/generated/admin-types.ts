@@ -349,6 +349,10 @@ export interface UpdateTopicRequest {
   readonly order?: boolean
   /** As in CreateTopicRequest. Refused with the reason if the change is not safe. */
   readonly messageType?: number
+  /** This and the next need format level 15. What the topic is to JMS clients: 0 nothing, 1 a queue, 2 a topic. */
+  readonly destination?: number
+  /** Keeps each message until the topic's consumer groups have consumed it. */
+  readonly keepUnconsumed?: boolean
 }
 
 export interface DeleteTopicRequest {
@@ -399,6 +403,8 @@ export interface TopicSummary {
   readonly writeQueueCount: number
   readonly readQueueCount: number
   readonly order: boolean
+  readonly destination: number
+  readonly keepUnconsumed: boolean
   /** Its queues are logical queues of a static topic. */
   readonly isStatic?: boolean
 }

@@ -75,6 +75,8 @@ export interface TopicInventory {
   readonly writeQueueCount: number
   readonly readQueueCount: number
   readonly order: boolean
+  readonly destination: number
+  readonly keepUnconsumed: boolean
   /** As in TopicSummary. */
   readonly isStatic?: boolean
   /** JMS consumers read it, so it must stay in this one group. */

@@ -1,7 +1,7 @@
 /** Applies the commands that create and delete topics and groups, and a group's first contact with a topic. */
 import { changes, faultOf } from '../../../base/attributes/attribute.ts'
 import { GROUP_DELIVERY, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
-import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
+import { DESTINATION_KINDS, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { millis, type QueueOffset } from '../../../base/brand.ts'
 import {
   DELIVERY_ATTEMPTS_DEFAULT,
@@ -81,6 +81,8 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
   const topic = addTopic(state, name, messageType, queueCount)
   topic.liteExpirationMs = liteExpirationMs
+  topic.destination = command.destination ?? DESTINATION_KINDS.none
+  topic.keepUnconsumed = topic.destination === DESTINATION_KINDS.queue
   return { type: 'topic', topicId: topic.id }
 }
 

@@ -21,6 +21,7 @@ import {
   FIRST_LEVEL,
   INTEGRITY_LEVEL,
   LITE_LEVEL,
+  RESOURCES_LEVEL,
 } from '../levels.ts'
 import {
   PLAIN_POLICY,
@@ -48,8 +49,12 @@ export const CATALOG_COMMANDS = {
     versions: [
       { level: FIRST_LEVEL, layout: NEW_TOPIC },
       { level: ATTRIBUTES_LEVEL, layout: merged(NEW_TOPIC, LITE_EXPIRATION) },
+      { level: RESOURCES_LEVEL, layout: merged(NEW_TOPIC, struct({ destination: U8 })) },
     ],
-    versionOf: ({ liteExpirationMs }) => (liteExpirationMs === undefined ? 1 : 2),
+    versionOf: ({ destination, liteExpirationMs }) => {
+      if (destination !== undefined) return 3
+      return liteExpirationMs === undefined ? 1 : 2
+    },
     apply: createTopic,
     diskSpace: 'uses',
     isBulk: false,
@@ -62,6 +67,7 @@ export const CATALOG_COMMANDS = {
       { level: FIRST_LEVEL, layout: TOPIC_UPDATE },
       { level: ATTRIBUTES_LEVEL, layout: merged(TOPIC_UPDATE, LITE_EXPIRATION) },
       { level: ECOSYSTEM_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
+      { level: RESOURCES_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
     ],
     versionOf: topicUpdateVersionOf,
     apply: (state, command) => updateTopic(state, command),

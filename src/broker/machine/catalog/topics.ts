@@ -125,6 +125,8 @@ export class Topic extends Row implements TopicView {
   writeQueueCount = 0
   readQueueCount = 0
   order = false
+  destination = 0
+  keepUnconsumed = false
   /** Which queue the next message goes to. Rule: below `writableCount`. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
