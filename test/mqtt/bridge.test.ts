@@ -19,6 +19,7 @@ import { encodeRecord } from '../../src/remoting/message/record.ts'
 import { type ClassicSend, storeMessages } from '../../src/remoting/message/store-message.ts'
 import type { Message } from '../../src/rpc/generated/apache-definition.ts'
 import { codecOf } from '../../src/rpc/protos.ts'
+import { MqttScene } from '../broker/machine/support/mqtt-scene.ts'
 import {
   batchBody,
   classicSend,
@@ -234,6 +235,25 @@ test.each<[Properties, string | undefined]>([
 ])('the properties %j address the name %s', (properties, name) => {
   expect(addressedName(storedOne(properties))).toBe(name)
 })
+
+test.each([14, 15])(
+  'a delayed message that is already due enters a filter only from level 15 (level %i)',
+  (level) => {
+    const scene = new MqttScene()
+    scene.one({ type: 'activate', level })
+    const subscription = scene.subscribe(scene.connect('c'), 'a')
+    const messages = storedOne({ originMqttTopic: 'a', TIMER_DELAY_MS: '10' }, { nowMs: 1 })
+    scene.one({ type: 'send', topicId: 1, count: 1, messages }, 100)
+    scene.maintain({
+      type: 'relay',
+      source: undefined,
+      start: 0,
+      end: 1,
+      messages: [{ offset: 0, stored: messages }],
+    })
+    expect(subscription.feedEnd).toBe(level === 15 ? 2 : 0)
+  },
+)
 
 test('a send counts as addressed if any of its messages is', () => {
   const isAddressed = (...all: Properties[]): boolean => {

@@ -214,6 +214,7 @@ async function send({ broker }: Service, scratch: Scratch, protocol: Protocol): 
     lane: messageType === MESSAGE_TYPE_LITE ? scratch.liteTopic() : scratch.text(),
     text: scratch.text(),
     timeToLiveMs: prng.chance(0.2) ? prng.pick([1, 2000, 20_000]) : undefined,
+    ...(!fitsClassicBatch(messageType) && queueId % 2 === 0 && { mqttName: `${topic}/a` }),
   }))
   const checks = messages.map(({ key }) => scratch.cluster.accounts.sending(key, 'the explorer'))
   const results = await sendTo(broker, { protocol, topic, queueId, requestKey: scratch.key(), messages })

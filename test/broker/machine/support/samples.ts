@@ -104,6 +104,7 @@ export const SAMPLES: readonly Command[] = [
     order: false,
   },
   { type: 'fire', timers: [timer, { ...timer, queueId: 0 }, { ...timer, queueId: 255 }] },
+  { type: 'fire', timers: [timer, { ...timer, isForMqtt: true }, { ...timer, queueId: 1, isForMqtt: true }] },
   { type: 'leaveTopic', group: 'g', topic: 't' },
   { type: 'deleteGroup', name: 'g' },
   { type: 'contact', group: 'g', topicId: null, timeOffsets: [] },
