@@ -69,6 +69,9 @@ const MIGRATION = ['test/migration/**/*.test.ts']
 /** Compares messages with those of Apache RocketMQ. Only `.ci/run --full` runs it. */
 const DIFFERENTIAL = ['test/interop/differential/apache.test.ts']
 
+/** Home Assistant, Node-RED, Mosquitto, Spring Boot and Camel. Only `.ci/run --full` runs them. */
+const PROGRAMS = ['test/interop/programs/*.test.ts']
+
 /** A timeout only guards against a hang, so it is far above what a busy host needs. */
 const TIMEOUT_MS = 600_000
 /** harness/ports.ts has one set of ports for each worker. */
@@ -92,6 +95,7 @@ export default defineConfig({
           ...RELEASE,
           ...MIGRATION,
           ...DIFFERENTIAL,
+          ...PROGRAMS,
         ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
@@ -107,6 +111,7 @@ export default defineConfig({
       project('release', 5, 1, { include: RELEASE }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
+      project('programs', 8, 1, { include: PROGRAMS }),
     ],
   },
 })

@@ -93,6 +93,7 @@ function campaigns() {
     part('upgrade', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
     part('failover', 1800, `.ci/with-tools failover ${INTEROP} --failover`),
     part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
+    part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
     // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
     part('lab', 3600, `.ci/with-tools lab ${VITEST} lab`),
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
