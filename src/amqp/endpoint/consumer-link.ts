@@ -52,7 +52,7 @@ export class ConsumerLink extends Link {
     if (this.#attached === undefined) return
     const { link, source } = this.#attached
     this.host.shared.watch.delete(link)
-    if (this.host.sources.delete(this)) this.host.memory.keep(-source.selector.length)
+    if (this.host.sources.delete(link)) this.host.memory.keep(-source.selector.length)
   }
 
   protected override leave({ isLost, isExcused, isClosed }: Ending, refused: (fault: Fault) => void): void {
@@ -132,7 +132,7 @@ export class ConsumerLink extends Link {
     })
     assert(this.isActive, 'only an active link starts to deliver')
     this.#dispatcher = dispatcher
-    host.sources.set(this, source)
+    host.sources.set(link, { ...source, fail: dispatcher.fail })
     host.memory.keep(source.selector.length)
     const watched = { ready: () => dispatcher.feed?.wake(), ended: () => this.#ended() }
     host.shared.watch.add(link, watched, host.shared.stream.index)

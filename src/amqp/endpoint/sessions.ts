@@ -55,9 +55,9 @@ export class Sessions {
     if (permissions.review(() => sources.values(), containerId) === undefined) return undefined
     const fault = permissions.review(() => [], containerId)
     if (fault !== undefined) return fault
-    for (const [link, source] of sources) {
+    for (const source of sources.values()) {
       const revocation = permissions.sourceFault(source, containerId)
-      if (revocation !== undefined) link.fail(revocation)
+      if (revocation !== undefined) source.fail(revocation)
     }
     return undefined
   }

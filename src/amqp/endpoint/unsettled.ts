@@ -56,7 +56,8 @@ export class Unsettled {
     this.#host.memory.keep(DELIVERY_BYTES)
     if (this.#byId.size <= UNSETTLED_PER_SESSION_MAX) return
     const text = `a session has at most ${UNSETTLED_PER_SESSION_MAX} unsettled deliveries`
-    this.#host.fail(faultOf(CONDITION.limit, text))
+    const { shared, sources } = this.#host
+    shared.work.add(() => sources.get(delivery.feed.link)?.fail(faultOf(CONDITION.limit, text)))
   }
 
   dispose({ first, last = first, settled = false, state }: Disposition): void {

@@ -89,7 +89,9 @@ test.each<[string, (moving: Moving) => unknown]>([
   ['a send is too large', ({ sender, state }) => sender.transfer('y'.repeat(2 ** 20), { state })],
   [
     'a send crossed a detach',
-    ({ sender, state }) => (sender.transfer('y'.repeat(2 ** 20), { settled: true }), sender.transfer('z', { state })),
+    ({ sender, state }) => (
+      sender.transfer('y'.repeat(2 ** 20), { settled: true }), sender.transfer('z', { state })
+    ),
   ],
   [
     'an acknowledgement crossed a detach',
