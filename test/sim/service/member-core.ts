@@ -91,6 +91,7 @@ export function assembleCore(
     ...parts,
     clusterId,
     link: stub({ calls, members: { members }, transport: { cluster: network.channelOf(port) } }),
+    connections: { hasExited: () => false },
     barrier: caughtUp,
     budget: overload.budget,
     nameServerAddresses: () => [],
