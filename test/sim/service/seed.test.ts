@@ -46,6 +46,7 @@ const AMQP_PARTS: readonly (amqp.Operation | amqp.Step)['type'][] = [
   'send',
   'grant',
   'settle',
+  'explain',
   'commit',
   'nothing',
   'refused',
