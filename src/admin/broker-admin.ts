@@ -87,6 +87,8 @@ export class BrokerAdmin {
   }
 
   async createTopic(request: CreateTopicRequest): Promise<ServingMembers> {
+    const { name, destination = 0 } = request
+    requireTopicLevel(this.#options.broker.machine, { name, destination })
     return this.serving(await this.#calls.toLeader(CREATE_TOPIC, request))
   }
 
@@ -223,9 +225,9 @@ export class BrokerAdmin {
       if (!broker.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
       return broker.log.requests.readIndex()
     })
-    serve(CREATE_TOPIC, ({ name, messageType, queueCount, liteExpirationMs, placement }) => {
+    serve(CREATE_TOPIC, ({ name, messageType, queueCount, liteExpirationMs, destination, placement }) => {
       const create = (): Promise<LogIndex> =>
-        catalog.createTopic(name, messageType, queueCount, liteExpirationMs)
+        catalog.createTopic(name, messageType, queueCount, liteExpirationMs, destination)
       return placement === undefined ? create() : createPlacedTopic(broker, name, placement, create)
     })
     serve(UPDATE_TOPIC, async (request) => {

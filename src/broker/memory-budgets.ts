@@ -23,7 +23,11 @@ export function requirePendingMemory(view: MachineView, owner: PendingOwner): vo
 
 /** Refuses a new topic, lite topic or consumer group. An existing group may always begin to read a topic. */
 export function catalogRefusal(view: MachineView, { chunks: [head] }: EncodedCommand): BrokerError | null {
-  if (head === undefined || !createsName(view, head)) return null
+  return head !== undefined && createsName(view, head) ? fullCatalogRefusal(view) : null
+}
+
+/** Refuses any growth of the catalog if its budget is used up. */
+export function fullCatalogRefusal(view: MachineView): BrokerError | null {
   const share = view.memoryShare('catalogBytes')
   return share < 1 ? null : new BrokerError('LIMIT_REACHED', describe('catalogBytes', share))
 }

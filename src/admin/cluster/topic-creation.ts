@@ -2,6 +2,7 @@
  * Creates a topic in several broker groups. A new ordered topic is placed on all of them. An existing one keeps its
  * placement, because moving keys needs the fence of `topic extend`.
  */
+import { isJmsGroup } from '../../base/amqp/names.ts'
 import { changes, settingsIn } from '../../base/attributes/attribute.ts'
 import { defaultQueueCount, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -26,25 +27,28 @@ import {
 } from './fan-out.ts'
 import type { GroupClients } from './group-client.ts'
 import { mergeServing } from './merge.ts'
-import { findTopic, latestPlacement } from './topics.ts'
+import { checkOneGroup, findTopic, latestPlacement } from './topics.ts'
 
 /**
- * Throws TOPIC_EXISTS for other settings, and INCOMPLETE. A member that serves AMQP passes `findHomeGroup`. A topic with
- * a JMS name, such as `orders.in`, then defaults to the home group, because JMS consumers cannot read it elsewhere.
+ * Throws TOPIC_EXISTS for other settings, and INCOMPLETE. A destination defaults to the home group, because JMS consumers
+ * cannot read it elsewhere. So does a topic with a JMS name, such as `orders.in`, if this member serves AMQP.
  */
 export async function createTopic(
   cluster: GroupClients,
   request: CreateTopicRequest,
   findHomeGroup?: () => Promise<string>,
+  servesAmqp = true,
 ): Promise<CreateTopicResponse> {
   const { name } = request
-  const defaultsToHome = request.brokerGroups.length === 0 && displayName(name) !== name
+  const found = await findTopic(cluster, name)
+  const isDestination = Boolean(request.destination) || hasDestination(found.parts)
+  const defaultsToHome = request.brokerGroups.length === 0 && (isDestination || (servesAmqp && displayName(name) !== name))
   const home = defaultsToHome ? await findHomeGroup?.() : undefined
   const targets = selectActiveGroups(cluster, home === undefined ? request.brokerGroups : [home])
-  const found = await findTopic(cluster, name)
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
   checkType(name, type, found.parts)
-  checkNotStatic(name, targets, found)
+  if (request.destination) checkOneGroup(name, [...targets, ...found.parts.map(({ group }) => group)])
+  checkCopyable(name, targets, found)
   const placement = isOrdered({ messageType: type }) ? placementFor(name, targets, found) : undefined
   const create = (group: string, liteExpirationMs = request.liteExpirationMs): Promise<CreateTopicResponse> =>
     cluster.on(group).admin('CreateTopic', { ...request, liteExpirationMs, brokerGroups: [], placement })
@@ -85,14 +89,20 @@ export async function createTopic(
   }
 }
 
-/** Throws ILLEGAL_OPERATION if one of `targets` would get an ordinary copy of a static topic. */
-export function checkNotStatic(
+/** Throws ILLEGAL_OPERATION if one of `targets` would get an ordinary copy of a static topic, or a copy of a destination. */
+export function checkCopyable(
   name: string,
   targets: readonly string[],
   { parts }: Results<TopicDescription>,
 ): void {
   if (addsCopy(targets, parts) && parts.some(({ value }) => value.summary?.isStatic === true))
     throw new BrokerError('ILLEGAL_OPERATION', staticTopicText(name))
+  if (addsCopy(targets, parts) && hasDestination(parts)) checkOneGroup(name, [...targets, ...parts.map(({ group }) => group)])
+}
+
+/** A destination of an earlier level is known only by its consumer groups. */
+function hasDestination(parts: readonly Part<TopicDescription>[]): boolean {
+  return parts.some(({ value }) => Boolean(value.summary?.destination) || value.groups.some(isJmsGroup))
 }
 
 function addsCopy(targets: readonly string[], holders: readonly Part<TopicDescription>[]): boolean {

@@ -49,9 +49,18 @@ export async function updateTopic(
   cluster: GroupClients,
   request: UpdateTopicRequest,
 ): Promise<CreateTopicResponse> {
+  if (request.destination) checkOneGroup(request.name, (await findTopic(cluster, request.name)).parts.map(({ group }) => group))
   const local = { ...request, brokerGroups: [] }
   const { parts } = await changeGroups(cluster, request, (on) => on.admin('UpdateTopic', local), ABSENT)
   return mergeServing(cluster.ownGroup, parts)
+}
+
+/** Throws ILLEGAL_OPERATION if a JMS destination would be in several groups. */
+export function checkOneGroup(name: string, groups: readonly string[]): void {
+  const distinct = [...new Set(groups)].sort()
+  if (distinct.length <= 1) return
+  const message = `as a JMS destination, topic "${name}" must be in the home group only, not in ${distinct.join(', ')}`
+  throw new BrokerError('ILLEGAL_OPERATION', message)
 }
 
 /** Refuses to delete a part of a topic if that would leave ordered messages without their broker group. */

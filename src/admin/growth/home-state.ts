@@ -44,7 +44,7 @@ export function homeStatesIn({ mqtt, amqp }: HomeInventory): HomeState[] {
       subscription: amqp.subscriptions,
       queue: amqp.queues,
     })
-    const commands = '"amqp subscription delete", and "topic delete" or "group delete" for each queue'
+    const commands = '"amqp subscription delete", and "amqp queue delete" for each queue'
     states.push({ protocol: 'AMQP', counts, commands })
   }
   return states

@@ -87,7 +87,7 @@ export class LeaderSteps implements GroupSteps {
         .filter(({ name }) => !holdsOldMessages(name))
         .map((topic) => ({
           ...topicInventory(view, topic),
-          ...(jmsTopics.has(topic.id) && { isJms: true }),
+          ...((topic.destination !== 0 || jmsTopics.has(topic.id)) && { isJms: true }),
         })),
       consumerGroups: consumerGroups.map(({ name, fifo, policy }) => ({
         name,

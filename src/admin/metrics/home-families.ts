@@ -22,7 +22,7 @@ const MQTT_GAUGES: Gauges<MqttTotals> = [
 
 const AMQP_GAUGES: Gauges<AmqpTotals> = [
   ['consumers', 'links', 'Links on which AMQP clients receive, on all members.'],
-  ['queues', 'queues', 'JMS queues that have had a consumer, without temporary ones.'],
+  ['queues', 'queues', 'JMS queues, without temporary ones.'],
   ['subscriptions', 'subscriptions', 'Durable and shared JMS subscriptions.'],
   ['temporary_destinations', 'temporaries', 'Temporary JMS queues and topics.'],
   ['backlog_messages', 'backlog', 'Messages that wait for a consumer, once for each queue or subscription.'],

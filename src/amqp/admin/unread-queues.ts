@@ -1,4 +1,4 @@
-/** Finds the JMS queues that have messages but never had a consumer. Until then, a queue has no consumer group. */
+/** Finds the topics that are used as JMS queues, but were not created as destinations and never had a consumer. */
 import { visitRows } from '../../admin/visit-rows.ts'
 import { addressOfTopic } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -25,7 +25,7 @@ export class UnreadQueues {
 
   async list(): Promise<AmqpQueue[]> {
     const { machine, scheduler } = this.#broker
-    const unread = new Set(machine.topics())
+    const unread = new Set([...machine.topics()].filter(({ destination }) => destination === 0))
     await visitRows(scheduler, [...machine.groups()], (group) => {
       for (const topic of topicsReadBy(machine, group)) unread.delete(topic)
     })

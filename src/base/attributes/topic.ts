@@ -10,10 +10,9 @@ import type { Attributes, Settings } from './attribute.ts'
 /** As in apache.rocketmq.v2.MessageType, which has no MIXED. */
 export const TOPIC_TYPES = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, PRIORITY: 6, LITE: 5, MIXED: 127 }
 
-/** What a topic is to AMQP and JMS clients. */
-export const DESTINATION_KINDS = { none: 0, queue: 1, topic: 2 }
+/** What a topic is to AMQP and JMS clients. An `undecided` one is a queue until its first receiver decides its kind. */
+export const DESTINATION_KINDS = { none: 0, queue: 1, topic: 2, undecided: 3 }
 
-const KEEP_HELP = 'keep each message until the consumer groups of the topic have consumed it'
 const EXPIRATION_HELP = 'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)'
 
 /** The attributes that an update can set, and that all copies of a topic in a cluster share. A new one needs a tag. */
@@ -108,8 +107,9 @@ export const TOPIC_RULES = {
     name: 'destination kind',
     choices: DESTINATION_KINDS,
     default: DESTINATION_KINDS.none,
-    help: {},
-    sentence: (kind) => `It is a JMS ${kind}.`,
+    flag: '--destination <KIND>',
+    help: { update: 'what the topic is to JMS and AMQP clients' },
+    sentence: (kind) => `JMS destination: ${kind}.`,
     label: { en: 'JMS destination', zh: 'JMS 目的地' },
   },
   keepUnconsumed: {
@@ -117,9 +117,18 @@ export const TOPIC_RULES = {
     tag: 5,
     default: false,
     flag: '--keep-unconsumed',
-    help: { update: KEEP_HELP },
+    help: { update: 'keep each message until the consumer groups of the topic have consumed it' },
     sentence: () => 'Messages are kept until they are consumed.',
     label: { en: 'Keep until consumed', zh: '保留至消费完成' },
+  },
+  jmsPriority: {
+    kind: 'boolean',
+    tag: 6,
+    default: false,
+    flag: '--jms-priority',
+    help: { update: 'deliver AMQP messages by priority (JMS queues with one queue)' },
+    sentence: () => 'AMQP messages are delivered by priority.',
+    label: { en: 'JMS priority', zh: 'JMS 优先级' },
   },
 } satisfies Attributes
 

@@ -25,6 +25,7 @@ import type { Destinations } from './destinations.ts'
 import { refusalOf } from './refusals.ts'
 import type { IdentityParts } from './resends.ts'
 import type { TemporaryAllowance } from './temporary-allowance.ts'
+import { queueIdOfPriority } from '../../base/amqp/priority.ts'
 
 export interface BatchSendsOptions {
   readonly view: Pick<MachineView, 'level'>
@@ -90,6 +91,8 @@ export class BatchSends {
           this.#allowance.noteRequest(topic.name, converted.replyTo)
         if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
+        const full = queueId >= (topic?.queueCount ?? 1) ? this.#destinations.catalogRefusal() : null
+        if (full !== null) return refusalOf(full)
         messages.push({ topicId: topic?.id ?? 0, temporary: temporary?.id ?? 0, queueId, stored })
       }
     } catch (error) {
@@ -162,6 +165,8 @@ function queueIdOf(
   { priority, groupHash }: ConvertedTransfer,
   connection: Connection,
 ): number {
+  // A message group stays in one queue, because its order counts for more than priority.
+  if (topic.jmsPriority) return groupHash === undefined ? queueIdOfPriority(priority) : 0
   const count = topic.writableCount
   if (count === 1) return 0
   if (topic.messageType === MESSAGE_TYPE_PRIORITY) return Math.min(priority, count - 1)

@@ -121,6 +121,7 @@ export class CatalogAdmin {
     messageType: number,
     queueCount: number,
     liteExpirationMs = 0,
+    destination = 0,
   ): Promise<LogIndex> {
     checkNewTopic(name)
     const type = messageType === 0 ? MESSAGE_TYPE_NORMAL : messageType
@@ -129,12 +130,12 @@ export class CatalogAdmin {
       throw new BrokerError('NOT_IMPLEMENTED', text)
     }
     const queues = queueCount === 0 ? defaultQueueCount(type) : queueCount
-    const fault = faultOf(TOPIC_ATTRIBUTES, { messageType: type, queueCount: queues })
+    const fault = faultOf(TOPIC_ATTRIBUTES, { messageType: type, queueCount: queues, destination })
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
-    requireTopicLevel(this.#view, { name, queueCount: queues })
+    requireTopicLevel(this.#view, { name, queueCount: queues, destination })
     const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
     return this.#create(
-      { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration },
+      { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration, ...(destination !== 0 && { destination }) },
       'topic',
     )
   }
@@ -149,7 +150,7 @@ export class CatalogAdmin {
       const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
     }
-    const unknown = this.#view.level < RESOURCES_LEVEL && { destination: null, keepUnconsumed: null }
+    const unknown = this.#view.level < RESOURCES_LEVEL && { destination: null, keepUnconsumed: null, jmsPriority: null }
     const tagged = { ...taggedIn(TOPIC_RULES, { ...update, ...unknown }), ...(messageType !== 0 && { messageType }) }
     const fault = faultOf(TOPIC_ATTRIBUTES, tagged)
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)

@@ -15,9 +15,9 @@ export function requireTopicLevel(
   view: MachineView,
   request: Partial<TopicSettings> & { readonly name: string },
 ): void {
-  const { destination, keepUnconsumed } = request
+  const { destination, keepUnconsumed, jmsPriority } = request
   if (view.level < RESOURCES_LEVEL)
-    refuse(view, Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed })), RESOURCES_LEVEL)
+    refuse(view, Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed, jmsPriority })), RESOURCES_LEVEL)
   if (view.level >= ECOSYSTEM_LEVEL) return
   const { name, queueCount = 0, messageType = 0 } = request
   refuse(view, [

@@ -5,6 +5,7 @@
 import { PRIORITY_FACTOR_MAX } from '../../base/limits.ts'
 import { attributesOf, MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY } from '../machine/index.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
+import { byAscendingPriority } from '../../base/amqp/priority.ts'
 
 /** `Queue` is the reader's own record of a queue. */
 export class QueueOrder<Queue> {
@@ -22,8 +23,9 @@ export class QueueOrder<Queue> {
     retries: readonly Queue[],
     own: readonly Queue[],
   ) {
-    this.hasPriorities = topic?.messageType === MESSAGE_TYPE_PRIORITY
-    const inOrder = this.hasPriorities ? own.toReversed() : own
+    const isJms = topic?.jmsPriority === true && own.length > 1
+    this.hasPriorities = isJms || topic?.messageType === MESSAGE_TYPE_PRIORITY
+    const inOrder = this.hasPriorities ? (isJms ? byAscendingPriority(own) : own).toReversed() : own
     this.queues = retries.length === 0 ? inOrder : [...retries, ...inOrder]
     this.#retryCount = retries.length
     if (!this.hasPriorities) this.#factor = 0

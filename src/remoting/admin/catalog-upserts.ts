@@ -1,6 +1,6 @@
 /** Creates and changes topics and consumer groups, singly or by list. A setting without an equivalent is refused. */
 import { z } from 'zod'
-import { checkNotStatic, placementFor } from '../../admin/cluster/topic-creation.ts'
+import { checkCopyable, placementFor } from '../../admin/cluster/topic-creation.ts'
 import { findTopic } from '../../admin/cluster/topics.ts'
 import { isOrdered } from '../../admin/growth/survey.ts'
 import { groupConfigOf, parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
@@ -140,7 +140,7 @@ export function topicUpsert(
       const type = messageType ?? TOPIC_TYPE_MIXED
       const cluster = context.cluster(call.signal)
       const found = cluster && (await findTopic(cluster, name))
-      if (found !== undefined && !isStatic) checkNotStatic(name, [brokerName], found)
+      if (found !== undefined && !isStatic) checkCopyable(name, [brokerName], found)
       const placement = found && isOrdered({ messageType: type }) && placementFor(name, [brokerName], found)
       const { queueCount } = settings
       const request = { name, messageType: type, queueCount, liteExpirationMs: liteExpirationMs ?? 0 }

@@ -2,6 +2,7 @@
 import type { Command } from '../commands.ts'
 import type { MachineState } from '../state.ts'
 import { endSubscription, isDeletable, readsItsTopic } from './subscriptions.ts'
+import { forgetEndedQueues } from '../catalog/destinations.ts'
 
 const DELETING: ReadonlySet<Command['type']> = new Set([
   'deleteTopic',
@@ -32,6 +33,7 @@ export function followCatalog(state: MachineState, { type }: Command): void {
  */
 function endDangling(state: MachineState): void {
   const { amqp, topics } = state
+  forgetEndedQueues(state)
   for (const link of amqp.links.values()) {
     const { temporary, topicId, groupId } = link.fields
     const isValid = groupId === 0 ? temporary !== 0 || topics.byId.has(topicId) : readsItsTopic(state, link)

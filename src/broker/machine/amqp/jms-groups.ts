@@ -4,7 +4,7 @@ import { millis, queueOffset } from '../../../base/brand.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
 import { isFencedByBulk } from '../bulk/bulk-step.ts'
 import { unmarkAutomatic } from '../catalog/automatic-groups.ts'
-import { contact, createGroup } from '../catalog/catalog-commands.ts'
+import { contact, createGroup, groupLimitFault } from '../catalog/catalog-commands.ts'
 import { plainPolicy } from '../catalog/group-policy.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { GroupId, Refused as RefusedCommand } from '../commands.ts'
@@ -22,17 +22,9 @@ export function readingGroup(
   from: 'earliest' | 'latest',
   topic: Topic,
 ): GroupId | Refused {
-  const existing = state.groups.named(name)
-  if (existing?.fifo === true)
-    return refusedAs('notAllowed', `consumer group ${name} is FIFO, so it cannot have AMQP consumers`)
-  if (existing?.isPulled(topic.id) === true)
-    return refusedAs(
-      'notAllowed',
-      `consumer group ${name} has classic consumers, so it cannot have AMQP consumers`,
-    )
-  if (isFencedByBulk(state, existing?.id ?? 0, topic.id))
-    return refusedAs('unavailable', `topic ${topic.name} or consumer group ${name} is being deleted or reset`)
-  if (existing === undefined) {
+  const refusal = readingRefusal(state, name, topic)
+  if (refusal !== undefined) return refusal
+  if (state.groups.named(name) === undefined) {
     const policy = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
     const created = createGroup(state, { type: 'createGroup', name, start: { from }, ...policy })
     if (created.type === 'refused') return refusalOf(created)
@@ -44,6 +36,22 @@ export function readingGroup(
   const group = state.groups.named(name) ?? broken('a contact leaves a group', { name })
   unmarkAutomatic(state, group)
   return group.id
+}
+
+/** Why `readingGroup` would fail. A topic that does not exist yet has the id 0. */
+export function readingRefusal(state: MachineState, name: string, topic: Pick<Topic, 'id' | 'name'>): Refused | undefined {
+  const existing = state.groups.named(name)
+  if (existing?.fifo === true)
+    return refusedAs('notAllowed', `consumer group ${name} is FIFO, so it cannot have AMQP consumers`)
+  if (existing?.isPulled(topic.id) === true)
+    return refusedAs(
+      'notAllowed',
+      `consumer group ${name} has classic consumers, so it cannot have AMQP consumers`,
+    )
+  if (isFencedByBulk(state, existing?.id ?? 0, topic.id))
+    return refusedAs('unavailable', `topic ${topic.name} or consumer group ${name} is being deleted or reset`)
+  const limit = existing === undefined ? groupLimitFault(state) : undefined
+  return limit === undefined ? undefined : refusedAs('limit', limit)
 }
 
 function refusalOf({ code, message }: RefusedCommand): Refused {

@@ -8,6 +8,7 @@ import {
 import { isTemporaryAddress, queueGroupName, topicOfAddress } from '../../../base/amqp/names.ts'
 import { utf8 } from '../../../base/bytes.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+import { noteReceiver } from '../catalog/destinations.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, Link, type LinkFields, Subscription } from './amqp-rows.ts'
 import { collectExisting } from './common-dead-letters.ts'
@@ -124,8 +125,10 @@ function addLink(state: MachineState, connection: Connection, source: Source, ta
   const link = new Link(amqp.takeId(), fields, connection)
   amqp.addLink(link)
   state.rows.touch(link)
+  const topic = topics.byId.get(topicId)
+  if (topic !== undefined) noteReceiver(state, topic, source.mode)
   const own = amqp.temporaries.get(temporary)?.queue
-  const queues = own === undefined ? (topics.byId.get(topicId)?.queueList ?? []) : [own]
+  const queues = own === undefined ? (topic?.queueList ?? []) : [own]
   const cursor =
     source.mode === 'topic' ? queues.map(({ queue, nextOffset }) => ({ queue, offset: nextOffset })) : []
   return { type: 'attached', link: link.id, source, cursor }

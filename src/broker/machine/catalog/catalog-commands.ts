@@ -1,7 +1,7 @@
 /** Applies the commands that create and delete topics and groups, and a group's first contact with a topic. */
 import { changes, faultOf } from '../../../base/attributes/attribute.ts'
 import { GROUP_DELIVERY, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
-import { DESTINATION_KINDS, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
+import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { millis, type QueueOffset } from '../../../base/brand.ts'
 import {
   DELIVERY_ATTEMPTS_DEFAULT,
@@ -59,7 +59,7 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const existing = state.topics.named(name)
   if (existing !== undefined) {
-    const same = existing.messageType === messageType && existing.queues.length === queueCount
+    const same = existing.messageType === messageType && (existing.queues.length === queueCount || (existing.jmsPriority && queueCount === 1))
     if (same && existing.liteExpirationMs === liteExpirationMs) return { type: 'topic', topicId: existing.id }
     const what = same ? 'another lite.topic.expiration' : `${existing.queues.length} queues`
     return refused(
@@ -81,9 +81,16 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
     return refused('LIMIT_REACHED', 'all queue numbers of this broker group are used up')
   const topic = addTopic(state, name, messageType, queueCount)
   topic.liteExpirationMs = liteExpirationMs
-  topic.destination = command.destination ?? DESTINATION_KINDS.none
-  topic.keepUnconsumed = topic.destination === DESTINATION_KINDS.queue
   return { type: 'topic', topicId: topic.id }
+}
+
+/** Why no consumer group can be added. */
+export function groupLimitFault(state: MachineState): string | undefined {
+  if (state.groups.byId.size >= GROUPS_MAX) return 'there are too many groups'
+  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= IDS_END) {
+    return 'all consumer group ids of this broker group are used up'
+  }
+  return undefined
 }
 
 /** Whether enough queue numbers are left for a topic of the maximum size. They are never reused. */
@@ -129,10 +136,8 @@ function addGroup(
   }
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
-  if (state.groups.byId.size >= GROUPS_MAX) return refused('LIMIT_REACHED', 'there are too many groups')
-  if (state.level >= COUNTER_LIMITS_LEVEL && state.nextGroupId >= IDS_END) {
-    return refused('LIMIT_REACHED', 'all consumer group ids of this broker group are used up')
-  }
+  const limit = groupLimitFault(state)
+  if (limit !== undefined) return refused('LIMIT_REACHED', limit)
   const group = new Group(state.nextGroupId++, name, start, policy, state.now)
   state.groups.add(group)
   state.rows.touch(group)

@@ -34,6 +34,7 @@ import {
 } from './catalog-codec.ts'
 import { contact, createGroup, createTopic, deleteGroup, deleteTopic } from './catalog-commands.ts'
 import { leaveTopic, updateGroup, updateTopic } from './catalog-updates.ts'
+import { createDestination } from './destinations.ts'
 import { isPlainPolicy } from './group-policy.ts'
 import { reclaimGroups } from './reclaim-groups.ts'
 
@@ -55,7 +56,7 @@ export const CATALOG_COMMANDS = {
       if (destination !== undefined) return 3
       return liteExpirationMs === undefined ? 1 : 2
     },
-    apply: createTopic,
+    apply: (state, command) => (command.destination ? createDestination : createTopic)(state, command),
     diskSpace: 'uses',
     isBulk: false,
     isLazy: false,

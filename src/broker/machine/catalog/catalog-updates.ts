@@ -19,6 +19,8 @@ import type { Queue } from '../queue/consume-queue.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
+import { PRIORITY_QUEUE_COUNT } from '../../../base/amqp/priority.ts'
+import { destinationUpdateFault, recordDestination } from './destinations.ts'
 
 /**
  * Changes the given fields of a topic. The queue count never decreases, because messages would be lost. `mapping` is the
@@ -40,6 +42,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic, mapping?:
   if (refusal !== undefined) return refusal
   const fault =
     faultOf(TOPIC_RULES, command, topic.messageType === MESSAGE_TYPE_LITE) ??
+    destinationUpdateFault(state, topic, command, mapping !== undefined) ??
     typeChangeFault(state, topic, messageType) ??
     queueCountsFault(state, topic, command, mapping ?? topic.queueMapping)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
@@ -47,6 +50,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic, mapping?:
     return refused('LIMIT_REACHED', 'there are too many queues')
   const hidden = topic.queueList.slice(queueCountsOf(topic).readQueueNums)
   if (queueCount !== null) grow(state, topic, queueCount)
+  if (command.destination !== undefined) recordDestination(state, topic, command.destination)
   Object.assign(
     topic,
     collect(TOPIC_RULES, (_, key) => command[key] ?? undefined),
@@ -76,6 +80,15 @@ function reveal(state: MachineState, topic: Topic, queues: readonly Queue[]): vo
         storePullOffset(state, group, queue, minOffset)
     }
   }
+}
+
+export function addPriorityQueues(state: MachineState, topic: Topic): void {
+  grow(state, topic, PRIORITY_QUEUE_COUNT)
+  topic.writeQueueCount = 1
+  topic.readQueueCount = 0
+  reveal(state, topic, topic.queueList.slice(1))
+  state.rows.touch(topic)
+  state.markCatalogChanged()
 }
 
 /** Groups that read the topic start its new queues at offset 0, so that they miss no message. */

@@ -127,6 +127,8 @@ export class Topic extends Row implements TopicView {
   order = false
   destination = 0
   keepUnconsumed = false
+  /** Rule: the topic then has one queue, or `PRIORITY_QUEUE_COUNT` with a write count of 1 (`base/amqp/priority.ts`). */
+  jmsPriority = false
   /** Which queue the next message goes to. Rule: below `writableCount`. */
   nextQueue = 0
   placementRow: PlacementRow | undefined = undefined
@@ -173,7 +175,8 @@ export class Topic extends Row implements TopicView {
    * is always replaced by the same one, so its messages stay in order.
    */
   chosenQueue(queueId: number | undefined): Queue {
-    return queueId === undefined || queueId >= this.queueCount ? this.takeQueue() : this.queueOf(queueId)
+    if (queueId === undefined || queueId >= this.queueCount) return this.takeQueue()
+    return this.jmsPriority ? (this.queueList[queueId] as Queue) : this.queueOf(queueId)
   }
 
   /** The queue of a priority: one queue each, and the last one for all higher priorities (RocketMQ: RIP-80). */

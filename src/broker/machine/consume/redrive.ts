@@ -9,6 +9,7 @@ import { trimQueue } from '../retention/floor.ts'
 import { retryTopic } from './retry-topics.ts'
 import { type MachineState, refused } from '../state.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../catalog/topics.ts'
+import { redriveRefusal } from '../catalog/destinations.ts'
 
 /**
  * Moves dead letters from the head of the queue and trims them, so a repeated command moves none twice. It stops at a
@@ -64,7 +65,7 @@ function deadQueueOf(
   const queue = topic?.queueList.find((one) => one.queue === command.queue)
   if (queue === undefined)
     return refused('TOPIC_NOT_FOUND', `group ${group.name} has no such dead letter queue`)
-  return { group, queue }
+  return redriveRefusal(state, group, command.items) ?? { group, queue }
 }
 
 /** Adds a dead letter to the group's retry topic. False if that is not possible now. */
