@@ -64,14 +64,17 @@ export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): A
   }
 }
 
-/** A leader of level 14 cannot decode the details of an outcome. The batch is then repeated with `nothing` in their places. */
+/** A leader of level 14 cannot decode the details of an outcome or a sender's kind. The batch is then repeated without them. */
 export function toAnyLevel(submit: AmqpStore['submit']): AmqpStore['submit'] {
-  const isDetail = ({ type }: Request): boolean => type === 'explain' || type === 'bar'
+  const plain = (one: Request): Request => {
+    if (one.type === 'declare') return { ...one, type: 'resolve' }
+    return one.type === 'explain' || one.type === 'bar' ? { type: 'nothing' } : one
+  }
   return (batch, signal) =>
     submit(batch, signal).catch((error: unknown) => {
       const isUnread = error instanceof BrokerError && error.code === 'BAD_REQUEST'
-      if (!isUnread || !batch.operations.some(isDetail)) throw error
-      const operations = batch.operations.map((one): Request => (isDetail(one) ? { type: 'nothing' } : one))
+      if (!isUnread || batch.operations.every((one) => plain(one) === one)) throw error
+      const operations = batch.operations.map(plain)
       return submit({ ...batch, operations }, signal)
     })
 }

@@ -25,6 +25,7 @@ import type { MqttCalls } from '../rpc/generated/mqtt-types.ts'
 import type { QueryCalls } from '../rpc/generated/query-types.ts'
 import type { QuotasCalls } from '../rpc/generated/quotas-types.ts'
 import type { SettingsCalls } from '../rpc/generated/settings-types.ts'
+import type { StorageCalls } from '../rpc/generated/storage-types.ts'
 import type { TransactionsCalls } from '../rpc/generated/transactions-types.ts'
 
 /** The gRPC services that the console can reach, by their full names. */
@@ -43,6 +44,7 @@ export interface Services {
   readonly 'dledger.v1.Query': QueryCalls
   readonly 'dledger.v1.Quotas': QuotasCalls
   readonly 'dledger.v1.Settings': SettingsCalls
+  readonly 'dledger.v1.Storage': Pick<StorageCalls, 'PurgeTopic'>
   readonly 'dledger.v1.Transactions': TransactionsCalls
 }
 

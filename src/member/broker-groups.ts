@@ -9,7 +9,7 @@ import type { BrokerConfig } from '../config/config.ts'
 import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
 import type { CallHost } from '../routing/calls/calls.ts'
-import { ConsumerGroupCopies } from '../routing/groups/consumer-group-copies.ts'
+import { ConsumerGroupCopies, WITHDRAW_CALL } from '../routing/groups/consumer-group-copies.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import { DirectoryRefresh, type DirectoryRefreshOptions } from '../routing/groups/directory-refresh.ts'
 import type { GroupReport } from '../routing/groups/link-calls.ts'
@@ -18,6 +18,7 @@ import { TopicRouteCache } from '../routing/groups/topic-routes.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import { ForwardedCalls } from '../core/forwarded-calls.ts'
+import { withdrawCopy } from '../broker/catalog/unused-copies.ts'
 
 /** A group is unavailable after this many maximum election timeouts without a leader, allowing for a split vote. */
 const GRACE_ELECTIONS = 2
@@ -84,6 +85,7 @@ export class MemberBrokerGroups {
       barrier: options.barrier,
       clock: options.clock,
     })
+    this.links.calls.serve(WITHDRAW_CALL, (request) => withdrawCopy(broker.machine, broker.log, request))
     broker.names.peers = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
     broker.exitedMembers = () =>
       [...new Set([group, ...broker.brokerGroups.groups.keys()])].flatMap((name) => {

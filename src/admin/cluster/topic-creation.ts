@@ -42,7 +42,8 @@ export async function createTopic(
   const { name } = request
   const found = await findTopic(cluster, name)
   const isDestination = Boolean(request.destination) || hasDestination(found.parts)
-  const defaultsToHome = request.brokerGroups.length === 0 && (isDestination || (servesAmqp && displayName(name) !== name))
+  const defaultsToHome =
+    request.brokerGroups.length === 0 && (isDestination || (servesAmqp && displayName(name) !== name))
   const home = defaultsToHome ? await findHomeGroup?.() : undefined
   const targets = selectActiveGroups(cluster, home === undefined ? request.brokerGroups : [home])
   const type = request.messageType === 0 ? MESSAGE_TYPE_NORMAL : request.messageType
@@ -97,7 +98,8 @@ export function checkCopyable(
 ): void {
   if (addsCopy(targets, parts) && parts.some(({ value }) => value.summary?.isStatic === true))
     throw new BrokerError('ILLEGAL_OPERATION', staticTopicText(name))
-  if (addsCopy(targets, parts) && hasDestination(parts)) checkOneGroup(name, [...targets, ...parts.map(({ group }) => group)])
+  if (addsCopy(targets, parts) && hasDestination(parts))
+    checkOneGroup(name, [...targets, ...parts.map(({ group }) => group)])
 }
 
 /** A destination of an earlier level is known only by its consumer groups. */

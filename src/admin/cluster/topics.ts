@@ -49,7 +49,11 @@ export async function updateTopic(
   cluster: GroupClients,
   request: UpdateTopicRequest,
 ): Promise<CreateTopicResponse> {
-  if (request.destination) checkOneGroup(request.name, (await findTopic(cluster, request.name)).parts.map(({ group }) => group))
+  if (request.destination)
+    checkOneGroup(
+      request.name,
+      (await findTopic(cluster, request.name)).parts.map(({ group }) => group),
+    )
   const local = { ...request, brokerGroups: [] }
   const { parts } = await changeGroups(cluster, request, (on) => on.admin('UpdateTopic', local), ABSENT)
   return mergeServing(cluster.ownGroup, parts)

@@ -70,7 +70,8 @@ export function adminService(core: Core): AdminService<AdminCalls> {
       },
       CreateTopic: {
         ...changes('Topic', 'Create'),
-        merge: (cluster, request) => createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
+        merge: (cluster, request) =>
+          createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
         run: (request) => admin.broker.createTopic(request),
       },
       UpdateTopic: {

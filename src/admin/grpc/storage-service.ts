@@ -15,6 +15,7 @@ export function storageService({ admin }: Core): AdminService<StorageCalls> {
     methods: {
       PurgeTopic: {
         ...STORAGE,
+        console: 'exposed',
         requires: ({ name }) => [onTopic(name, 'Delete')],
         audit: ({ name, dryRun }) => `Topic:${name}${dryRun ? ' dry run' : ''}`,
         limits: { name: TOPIC },

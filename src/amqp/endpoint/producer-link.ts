@@ -34,14 +34,13 @@ export class ProducerLink extends InboundLink {
     const { address } = target
     const fault = address === undefined ? undefined : permissions.targetFault(address)
     if (fault !== undefined) return this.refuse(attach, fault)
-    requests.exclusive(
-      address === undefined ? undefined : { type: 'resolve', connection, address },
-      (result) => {
-        if (!this.isActive) return
-        if (result.type === 'done') this.#accept(attach, target)
-        else this.refuse(attach, faultOfResult(result))
-      },
-    )
+    const kind = (['topic', 'queue'] as const).find((one) => target.capabilities?.includes(one))
+    const check = kind === undefined ? ({ type: 'resolve' } as const) : ({ type: 'declare', kind } as const)
+    requests.exclusive(address === undefined ? undefined : { ...check, connection, address }, (result) => {
+      if (!this.isActive) return
+      if (result.type === 'done') this.#accept(attach, target)
+      else this.refuse(attach, faultOfResult(result))
+    })
   }
 
   protected received(inbound: Inbound, bytes: Uint8Array): void {

@@ -200,6 +200,7 @@ export class AmqpLeader {
   /** Converts one request to an operation; `undefined` if the batch must end before the request. */
   #convert(request: Request, conversion: Conversion): Operation | Promise<Operation | undefined> {
     const { type } = request
+    if (type === 'declare') return this.#convert({ ...request, type: 'resolve' }, conversion)
     const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
     if (refusal !== undefined) return refusal
     if (type === 'bar') conversion.planner.bar(request)

@@ -7,6 +7,7 @@ import {
   subscriptionGroupName,
   topicOfAddress,
 } from '../../base/amqp/names.ts'
+import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { utf8 } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -14,6 +15,7 @@ import { checkNewTopic, checkTopic } from '../../base/text/request-rules.ts'
 import { autoTopicRefusal, isDraining } from '../catalog/auto-creation.ts'
 import { expectReply, type NameResolver, topicMissing } from '../catalog/name-resolver.ts'
 import { deliveryRefusal, requireWritable } from '../catalog/topic-rules.ts'
+import { confineTopic } from '../catalog/unused-copies.ts'
 import { parseSelector } from '../filter/jms/selector.ts'
 import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/amqp-rows.ts'
 import type { Request, Source } from '../machine/amqp/operations.ts'
@@ -21,6 +23,9 @@ import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { fullCatalogRefusal } from '../memory-budgets.ts'
+import { destinationKindOf } from '../message/amqp-sections.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
@@ -53,6 +58,9 @@ export class Destinations {
   readonly #elsewhere = new Map<string, readonly string[]>()
   /** For each topic name, the error of a failed lookup or creation. */
   readonly #failures = new Map<string, BrokerError>()
+  /** For each missing topic, the kind that its first request states. */
+  readonly #kinds = new Map<string, 'queue' | 'topic' | undefined>()
+  #catalogRefusal: BrokerError | null | undefined
 
   constructor(options: DestinationsOptions, signal: Signal) {
     this.#options = options
@@ -69,7 +77,9 @@ export class Destinations {
       for (const address of addressesOf(request)) {
         if (isTemporaryAddress(address)) continue
         const name = this.#topicName(address)
-        if (request.type === 'attach' || view.topic(name) === undefined)
+        const isMissing = view.topic(name) === undefined
+        if (isMissing && !this.#kinds.has(name)) this.#kinds.set(name, statedKind(request, address))
+        if (request.type === 'attach' || isMissing)
           users.set(name, (users.get(name) ?? new Set<Connection>()).add(connection))
       }
     }
@@ -99,7 +109,7 @@ export class Destinations {
     if (failure !== undefined) throw failure
     const others = this.#elsewhere.get(topic.name) ?? []
     if (others.length > 0) {
-      const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; create the topic with --broker-groups and the group that "dledger-cli amqp summary" shows`
+      const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; delete the topic, and create it with "dledger-cli amqp queue create" or "amqp topic create"`
       throw new BrokerError('FORBIDDEN', text)
     }
     const name =
@@ -109,6 +119,15 @@ export class Destinations {
     const isClaiming = mode === 'queue' || mode === 'subscription'
     const refusal = deliveryRefusal(isClaiming ? this.#options.view.group(name) : undefined, topic)
     if (refusal !== undefined) throw refusal
+    const full =
+      mode !== 'topic' && this.#options.view.group(name) === undefined ? this.catalogRefusal() : null
+    if (full !== null) throw full
+  }
+
+  /** Why the batch cannot add consumer groups or priority queues. */
+  catalogRefusal(): BrokerError | null {
+    if (this.#catalogRefusal === undefined) this.#catalogRefusal = fullCatalogRefusal(this.#options.view)
+    return this.#catalogRefusal
   }
 
   /**
@@ -152,16 +171,29 @@ export class Destinations {
       checkTopic(name)
       if (names.peers?.isJoined === true)
         this.#elsewhere.set(name, await names.peers.otherHoldersOf(name, this.#signal))
-      if (view.topic(name) !== undefined) return
+      const existing = view.topic(name)
+      if (existing !== undefined) return await this.#confine(existing, connections)
       if (connections.every((connection) => this.#creationRefusal(name, connection) !== undefined)) return
       const topic = { name: checkNewTopic(name), messageType: TOPIC_TYPE_MIXED, queueCount: 1 }
-      const { reply } = await log.propose(encodeCommand({ type: 'createTopic', ...topic }))
+      const destination = DESTINATION_KINDS[this.#kinds.get(name) ?? 'undecided']
+      const recorded = view.level >= RESOURCES_LEVEL &&
+        !name.startsWith(DEAD_LETTER_PREFIX) && { destination }
+      const { reply } = await log.propose(encodeCommand({ type: 'createTopic', ...topic, ...recorded }))
       // A refusal does not matter if another request has created the topic meanwhile, even with other settings.
       if (view.topic(name) === undefined) expectReply(reply, 'topic')
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       this.#failures.set(name, error)
     }
+  }
+
+  /** Has the unused copies of a topic in other broker groups deleted, if one of its new consumers may delete them. */
+  async #confine(topic: TopicView, connections: readonly Connection[]): Promise<void> {
+    const { view, names, may } = this.#options
+    const holders = this.#elsewhere.get(topic.name)
+    if (holders === undefined || names.peers === undefined || view.level < RESOURCES_LEVEL) return
+    if (!connections.some(({ fields }) => fields.user === '' || may(fields, 'Delete', topic.name))) return
+    if (await confineTopic(this.#options, names.peers, topic, holders)) this.#elsewhere.delete(topic.name)
   }
 
   /** Why the client may not create the missing topic. No read barrier is needed, because the refusal is committed with the batch. */
@@ -182,7 +214,9 @@ export class Destinations {
       isConfined,
       isDraining: isDraining(view),
       isLookUp: true,
-      createOptions,
+      ...(view.level >= RESOURCES_LEVEL
+        ? { noun: `amqp ${this.#kinds.get(name) ?? 'queue'}` }
+        : { createOptions }),
     })
   }
 }
@@ -195,5 +229,14 @@ function addressesOf(request: Request): readonly string[] {
   if (request.type === 'send') return [request.message.address]
   if (request.type === 'commit') return request.messages.map(({ address }) => address)
   if (request.type === 'attach') return [request.source.address]
-  return request.type === 'resolve' ? [request.address] : []
+  return request.type === 'resolve' || request.type === 'declare' ? [request.address] : []
+}
+
+function statedKind(request: Request, address: string): 'queue' | 'topic' | undefined {
+  if (request.type === 'declare') return request.kind
+  if (request.type === 'attach') return ['queue', 'browser'].includes(request.source.mode) ? 'queue' : 'topic'
+  if (request.type === 'send') return destinationKindOf(request.message.bytes)
+  const message =
+    request.type === 'commit' ? request.messages.find((one) => one.address === address) : undefined
+  return message && destinationKindOf(message.bytes)
 }

@@ -27,6 +27,8 @@ export interface TopicUse {
   readonly isLookUp?: boolean
   /** The options of `topic create` without which the client could not use the topic. */
   readonly createOptions?: string
+  /** The CLI command whose `create` the error suggests, if not `topic`. */
+  readonly noun?: string
 }
 
 /** TOPIC_NOT_FOUND with the reason, or `undefined` if the topic is to be created. Confirm its absence before throwing it. */
@@ -37,12 +39,13 @@ export function autoTopicRefusal({
   isDraining,
   isLookUp = false,
   createOptions = '',
+  noun,
 }: TopicUse): BrokerError | undefined {
   // Clients send traces without being asked to, and RocketMQ always has their topic.
   if (name === TRACE_TOPIC && !isDraining) return undefined
   // A group's messages create its retry and dead-letter topics, but a consumer may wait for dead letters earlier.
   const isDerived = name.startsWith(RETRY_PREFIX) || (name.startsWith(DEAD_LETTER_PREFIX) && !isLookUp)
-  const text = `${topicMissing(name)} ${createOptions}`.trimEnd()
+  const text = `${topicMissing(name, noun)} ${createOptions}`.trimEnd()
   if (!isEnabled || isDraining || isDerived) return new BrokerError('TOPIC_NOT_FOUND', text)
   return isConfined ? new BrokerError('TOPIC_NOT_FOUND', `${NO_CREATE}: ${text}`) : undefined
 }

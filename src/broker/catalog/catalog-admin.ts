@@ -135,7 +135,14 @@ export class CatalogAdmin {
     requireTopicLevel(this.#view, { name, queueCount: queues, destination })
     const expiration = liteExpirationMs !== 0 && expirationOf(liteExpirationMs)
     return this.#create(
-      { type: 'createTopic', name, messageType: type, queueCount: queues, ...expiration, ...(destination !== 0 && { destination }) },
+      {
+        type: 'createTopic',
+        name,
+        messageType: type,
+        queueCount: queues,
+        ...expiration,
+        ...(destination !== 0 && { destination }),
+      },
       'topic',
     )
   }
@@ -150,8 +157,15 @@ export class CatalogAdmin {
       const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
       throw new BrokerError('BAD_REQUEST', text)
     }
-    const unknown = this.#view.level < RESOURCES_LEVEL && { destination: null, keepUnconsumed: null, jmsPriority: null }
-    const tagged = { ...taggedIn(TOPIC_RULES, { ...update, ...unknown }), ...(messageType !== 0 && { messageType }) }
+    const unknown = this.#view.level < RESOURCES_LEVEL && {
+      destination: null,
+      keepUnconsumed: null,
+      jmsPriority: null,
+    }
+    const tagged = {
+      ...taggedIn(TOPIC_RULES, { ...update, ...unknown }),
+      ...(messageType !== 0 && { messageType }),
+    }
     const fault = faultOf(TOPIC_ATTRIBUTES, tagged)
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
     requireTopicLevel(this.#view, update)

@@ -17,7 +17,11 @@ export function requireTopicLevel(
 ): void {
   const { destination, keepUnconsumed, jmsPriority } = request
   if (view.level < RESOURCES_LEVEL)
-    refuse(view, Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed, jmsPriority })), RESOURCES_LEVEL)
+    refuse(
+      view,
+      Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed, jmsPriority })),
+      RESOURCES_LEVEL,
+    )
   if (view.level >= ECOSYSTEM_LEVEL) return
   const { name, queueCount = 0, messageType = 0 } = request
   refuse(view, [

@@ -136,8 +136,8 @@ export function requireTopic(view: Pick<MachineView, 'topic'>, name: string): To
 }
 
 /** The error message for a missing topic, with the remedy. */
-export function topicMissing(name: string): string {
-  return `topic "${name}" does not exist; to create it: dledger-cli topic create ${shellWord(name)}`
+export function topicMissing(name: string, noun = 'topic'): string {
+  return `topic "${name}" does not exist; to create it: dledger-cli ${noun} create ${shellWord(name)}`
 }
 
 /** The error message for a missing group, with the remedy. */

@@ -39,6 +39,13 @@ export interface ConsumerGroupPeers {
   copiesOf(group: string, topic: string | undefined): Promise<PeerCopies>
   /** The other broker groups that have queues of the topic. Throws NO_LEADER if only a silent group could have it. */
   otherHoldersOf(topic: string, signal: Signal): Promise<readonly string[]>
+  /** `withdrawCopy` on the leader of a broker group. False if that group does not answer. */
+  withdraw(brokerGroup: string, request: Withdrawal): Promise<boolean>
+}
+
+export interface Withdrawal {
+  readonly topic: string
+  readonly dryRun: boolean
 }
 
 /** This broker group's copy, as reported to the others. `now` is log time. */

@@ -478,4 +478,6 @@ export interface UpdateTopic
 export interface DeleteTopic {
   readonly type: 'deleteTopic'
   readonly name: string
+  /** Refuses the deletion if the topic ever had a message, or has a reader. */
+  readonly ifUnused?: boolean
 }

@@ -10,7 +10,7 @@ import type { KvWrite } from '../../base/ports.ts'
 import type { EntryMeta, MachineDigests, MachinePart, StateMachine } from '../../base/state-machine.ts'
 import { followCatalog } from './amqp/catalog-changes.ts'
 import { interceptForBulk } from './bulk/bulk-operation.ts'
-import { queueGroupRefusal } from './catalog/destinations.ts'
+import { deletionRefusal } from './catalog/destinations.ts'
 import { removeDangling } from './catalog/dangling.ts'
 import { COMMAND_HEADER_BYTES } from './codec/command-header.ts'
 import { decodeAs } from './codec/declaration.ts'
@@ -227,7 +227,10 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
       if (error instanceof BytesError) return refused('BAD_REQUEST', error.message)
       throw error
     }
-    const intercepted = isBulk || state.bulk !== undefined ? (queueGroupRefusal(state, command) ?? interceptForBulk(state, command)) : undefined
+    const intercepted =
+      isBulk || state.bulk !== undefined
+        ? (deletionRefusal(state, command) ?? interceptForBulk(state, command))
+        : undefined
     const reply = intercepted ?? apply(state, command, position + body, position - entry.byteOffset)
     noteGroupUse(state, command, reply)
     followCatalog(state, command)

@@ -87,6 +87,20 @@ export function destinationOf(bytes: Uint8Array): string | undefined {
   return undefined
 }
 
+/** The kind of destination that a JMS client states in a message (AMQP JMS mapping: `x-opt-jms-dest`). */
+export function destinationKindOf(bytes: Uint8Array): 'queue' | 'topic' | undefined {
+  const reader = new AmqpReader(bytes, 0, Math.min(bytes.length, MESSAGE_OVERHEAD_BYTES_MAX))
+  try {
+    while (reader.descriptor() !== DESCRIPTOR.messageAnnotations) reader.skip()
+    for (const annotations = reader.map(); annotations.hasMore; annotations.skip())
+      if (annotations.value().value === 'x-opt-jms-dest')
+        return annotations.value().value === 1 ? 'topic' : 'queue'
+  } catch (error) {
+    if (!(error instanceof BytesError)) throw error
+  }
+  return undefined
+}
+
 class SectionReader {
   readonly #reader: AmqpReader
   /** The start and the descriptor of the next section, whose value `#reader` is at. */

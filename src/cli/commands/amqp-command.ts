@@ -1,4 +1,4 @@
-/** `amqp summary|connection|queue|subscription` for the state of AMQP 1.0 and JMS clients. */
+/** `amqp summary|connection|queue|topic|subscription` for the state of AMQP 1.0 and JMS clients. */
 import type { Command } from 'commander'
 import type { AmqpCalls, ListAmqpBacklogsRequest } from '../../rpc/generated/amqp-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
@@ -12,6 +12,7 @@ import {
   subscriptionsText,
   summaryText,
 } from '../output/amqp-text.ts'
+import { addDestinationCommands } from './destination-commands.ts'
 import { HOME_CALL_MS, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
 
 const EXAMPLES = `Examples:
@@ -19,6 +20,7 @@ const EXAMPLES = `Examples:
   npm run cli -- amqp connection list            list the connections with their ids
   npm run cli -- amqp connection show 17         show a connection and its consumers
   npm run cli -- amqp connection disconnect 17   close it
+  npm run cli -- amqp queue create orders.in     create a queue that keeps unconsumed messages
   npm run cli -- amqp queue list --by-backlog    list the queues with the largest backlog
   npm run cli -- amqp subscription list          list durable and shared subscriptions with their ids
   npm run cli -- amqp subscription delete 23     delete one with its backlog
@@ -48,11 +50,14 @@ export function addAmqpCommand(program: Command): void {
       print(options, await call(options, 'GetSummary', {}), summaryText),
     )
   addConnectionCommands(amqp.command('connection').description('inspect and close connections'))
-  withBacklogOptions(amqp.command('queue').description('inspect queues').command('list'), 'address')
+  const queue = amqp.command('queue').description('manage JMS queues')
+  withBacklogOptions(queue.command('list'), 'address')
     .description('list queues with their consumers and backlog')
     .action(async (options: BacklogOptions) =>
       printPage(options, await call(options, 'ListQueues', backlogRequest(options)), queuesText),
     )
+  addDestinationCommands(queue, 'queue')
+  addDestinationCommands(amqp.command('topic').description('manage JMS topics'), 'topic')
   addSubscriptionCommands(amqp.command('subscription').description('inspect and delete subscriptions'))
 }
 

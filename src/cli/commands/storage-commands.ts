@@ -66,12 +66,16 @@ interface CompactOptions extends CommonOptions {
   readonly ignoreLagging?: true
 }
 
-export function addPurgeCommand(topic: Command): void {
+export function addPurgeCommand(
+  topic: Command,
+  noun = 'topic',
+  topicOf = (name: string): string => name,
+): void {
   withCommonOptions(topic.command('purge <NAME>'))
-    .description('delete all messages of a topic, and keep the topic')
+    .description(`delete all messages of a ${noun}, and keep the ${noun}`)
     .option('--dry-run', 'only count the messages')
     .option('--yes', 'skip the confirmation')
-    .action(purge)
+    .action((name: string, options: ConfirmedOptions) => purge(topicOf(name), options))
 }
 
 export function addLogCommand(program: Command): void {

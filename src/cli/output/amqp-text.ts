@@ -69,7 +69,7 @@ export function connectionText({ connection, links }: AmqpConnectionDetail): str
   return `${facts}\n\n${rows}`
 }
 
-export function queuesText({ queues }: AmqpQueueList): string {
+export function queuesText({ queues }: Pick<AmqpQueueList, 'queues'>): string {
   if (queues.length === 0) return 'No AMQP queue matches.'
   return table<AmqpQueue>(queues, [
     { head: 'QUEUE', worth: 12, cell: (one) => one.address },
@@ -78,7 +78,7 @@ export function queuesText({ queues }: AmqpQueueList): string {
   ])
 }
 
-export function subscriptionsText({ subscriptions }: AmqpSubscriptionList): string {
+export function subscriptionsText({ subscriptions }: Pick<AmqpSubscriptionList, 'subscriptions'>): string {
   if (subscriptions.length === 0) return 'No AMQP subscription matches.'
   return table<AmqpSubscription>(subscriptions, [
     count('ID', 12, (one) => one.id),

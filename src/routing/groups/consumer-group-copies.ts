@@ -10,6 +10,7 @@ import { withDefaults } from '../../base/attributes/attribute.ts'
 import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import type { Millis } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
+import { FLAG, struct, TEXT } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
 import {
@@ -17,12 +18,14 @@ import {
   type ConsumerGroupPeers,
   localCopy,
   type PeerCopies,
+  type Withdrawal,
 } from '../../broker/consume/cluster-start.ts'
 import { VERSIONED_GROUP } from '../../broker/machine/catalog/catalog-declarations.ts'
 import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
+import { codecOf } from '../calls/codecs.ts'
 
 const READS_TOPIC = 1
 const AUTOMATIC = 2
@@ -54,6 +57,18 @@ const COPIES_CALL: Call<CopyRequest, readonly ConsumerGroupCopy[]> = {
   },
   target: 'leader',
   permission: 'peer',
+  repeatable: true,
+  timeoutMs: 1_000,
+}
+
+/** The member serves this call with `withdrawCopy`. */
+export const WITHDRAW_CALL: Call<Withdrawal, boolean> = {
+  name: 'withdrawTopicCopy',
+  address: { envelope: 'link', id: 147 },
+  request: codecOf(struct({ topic: TEXT, dryRun: FLAG })),
+  reply: codecOf(FLAG),
+  target: 'leader',
+  permission: 'administrative',
   repeatable: true,
   timeoutMs: 1_000,
 }
@@ -99,6 +114,16 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   async otherHoldersOf(topic: string, signal: Signal): Promise<readonly string[]> {
     const route = this.#routes.cached(topic) ?? (await this.#routes.lookUp(topic, signal))
     return (route?.shards ?? []).map(({ group }) => group).filter((name) => name !== this.#links.ownGroup)
+  }
+
+  async withdraw(group: string, request: Withdrawal): Promise<boolean> {
+    if (!this.#links.isAvailable(group)) return false
+    try {
+      return await this.#links.calls.toLeader(WITHDRAW_CALL, request, { group })
+    } catch (error) {
+      if (error instanceof BrokerError) return false
+      throw error
+    }
   }
 
   /** Zero or one copies; `undefined` if the group did not answer. */

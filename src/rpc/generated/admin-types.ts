@@ -313,6 +313,8 @@ export interface CreateTopicRequest {
   readonly brokerGroups: readonly string[]
   /** Between broker groups only: the placement to store if the topic has none. */
   readonly placement?: TopicPlacement
+  /** As in UpdateTopicRequest. A destination is created in the home group only. */
+  readonly destination?: number
 }
 
 export interface CreateTopicResponse {
@@ -349,10 +351,15 @@ export interface UpdateTopicRequest {
   readonly order?: boolean
   /** As in CreateTopicRequest. Refused with the reason if the change is not safe. */
   readonly messageType?: number
-  /** This and the next need format level 15. What the topic is to JMS clients: 0 nothing, 1 a queue, 2 a topic. */
+  /**
+   * This and the next two need format level 15. What the topic is to JMS clients: 0 nothing, 1 a queue, 2 a topic,
+   * 3 a queue until its first receiver decides.
+   */
   readonly destination?: number
   /** Keeps each message until the topic's consumer groups have consumed it. */
   readonly keepUnconsumed?: boolean
+  /** Delivers AMQP messages by priority. */
+  readonly jmsPriority?: boolean
 }
 
 export interface DeleteTopicRequest {
@@ -405,6 +412,7 @@ export interface TopicSummary {
   readonly order: boolean
   readonly destination: number
   readonly keepUnconsumed: boolean
+  readonly jmsPriority: boolean
   /** Its queues are logical queues of a static topic. */
   readonly isStatic?: boolean
 }

@@ -77,6 +77,7 @@ export interface TopicInventory {
   readonly order: boolean
   readonly destination: number
   readonly keepUnconsumed: boolean
+  readonly jmsPriority: boolean
   /** As in TopicSummary. */
   readonly isStatic?: boolean
   /** JMS consumers read it, so it must stay in this one group. */

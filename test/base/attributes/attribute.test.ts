@@ -24,7 +24,9 @@ function sample(attribute: Attribute): Value | undefined {
   return Object.values(attribute.choices).find((value) => value !== attribute.default)
 }
 
-const TOPIC = { ...collect(TOPIC_ATTRIBUTES, sample), messageType: TOPIC_TYPES.LITE }
+/** A JMS destination is never LITE and stays in one broker group, so `destinations.test.ts` covers its attributes. */
+const NO_DESTINATION = { destination: 0, jmsPriority: false }
+const TOPIC = { ...collect(TOPIC_ATTRIBUTES, sample), ...NO_DESTINATION, messageType: TOPIC_TYPES.LITE }
 const GROUP = collect(GROUP_ATTRIBUTES, sample)
 
 const topicSetBy = (verb: string): object =>

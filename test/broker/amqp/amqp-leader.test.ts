@@ -112,6 +112,7 @@ test('a topic with queues in another broker group refuses consumers, and is not 
   broker.names.peers = {
     isJoined: true,
     copiesOf: async () => ({ copies: [], isComplete: true }),
+    withdraw: async () => false,
     otherHoldersOf: async (topic) => {
       if (topic === 'unknown') throw new BrokerError('NO_LEADER', 'no answer from b')
       return ['b']

@@ -59,6 +59,21 @@ const PROBES: Readonly<Record<string, Probe>> = {
     },
     effect: [[0], 1],
   },
+  destination: {
+    topic: { destination: 1 },
+    observe: async ({ sim, client }) => {
+      await client.send(0)
+      const { machine } = sim.broker
+      return machine.group(`JMS_QUEUE_${TOPIC}`)?.topics.length
+    },
+    effect: 1,
+  },
+  jmsPriority: {
+    base: { destination: 1 },
+    topic: { jmsPriority: true },
+    observe: (scene) => exchange(scene, [0, 1, 3]),
+    effect: [3, 1, 0],
+  },
   queueCount: { topic: { queueCount: 2 }, observe: usedQueues, effect: 2 },
   'permission=read': {
     topic: { permission: 2 },

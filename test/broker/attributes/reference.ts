@@ -25,6 +25,7 @@ const REASONS = {
   toolsOnly: "The attribute is only stored, and reported to RocketMQ's tools.",
   noLite: 'An MQTT name that begins with a LITE topic is stored in the topic `MQTT`.',
   ownDelay: 'The client sets the delay of each retry, and its protocol cannot send it that of the group.',
+  amqpOnly: 'Messages that this protocol sends have the default JMS priority.',
   oldest: 'A JMS queue always starts at its oldest message.',
   logOrder:
     'MQTT delivers in the order of publication. Other consumers get its messages with the lowest priority.',
@@ -38,6 +39,8 @@ export type Cell = 'applies' | 'refused' | keyof typeof REASONS
 export const TOPIC_ROWS = rowsOf(`
   messageType=PRIORITY  applies      ownOffsets   ownOffsets  applies      logOrder     applies      applies      applies
   messageType=LITE      applies      refused      refused     refused      noLite       refused      refused      refused
+  destination           applies      applies      applies     applies      applies      applies      applies      applies
+  jmsPriority           amqpOnly     amqpOnly     amqpOnly    amqpOnly     amqpOnly     applies      applies      applies
   queueCount            applies      applies      applies     applies      applies      applies      applies      applies
   permission=read       applies      applies      applies     applies      applies      applies      applies      applies
   permission=write      applies      applies      applies     applies      byName       applies      applies      applies

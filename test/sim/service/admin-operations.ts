@@ -21,6 +21,7 @@ import { SettingsOperations } from '../../../src/broker/settings/settings-operat
 import type { Service } from './member.ts'
 import type { Operation, Scratch } from './scratch.ts'
 import { LOG_SHAPE } from './settings.ts'
+import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
 
 const OWN_GROUP = 'simulated'
 const BROKER_GROUPS = ['other', OWN_GROUP]
@@ -61,6 +62,25 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       }
       return admin.updateTopic({ name: scratch.anyTopic(), ...change })
     },
+  ],
+  createDestination: [
+    1,
+    ({ admin }, scratch) =>
+      admin.createTopic(scratch.anyTopic(), TOPIC_TYPE_MIXED, 1, 0, scratch.prng.below(3, 1)),
+  ],
+  updateDestination: [
+    1,
+    ({ admin }, scratch) =>
+      admin.updateTopic({
+        name: scratch.anyTopic(),
+        destination: scratch.prng.below(3),
+        jmsPriority: scratch.prng.chance(0.3),
+      }),
+  ],
+  withdrawCopy: [
+    1,
+    ({ broker }, scratch) =>
+      withdrawCopy(broker.machine, broker.log, { topic: scratch.anyTopic(), dryRun: false }),
   ],
   setQueueMapping: [
     1,

@@ -89,6 +89,7 @@ export const REQUEST_BATCH = struct<Batch<Request>>({
       resolve: { connection: NUMBER, address: TEXT },
       explain: EXPLAIN_FIELDS,
       bar: { link: NUMBER, receipt: RECEIPT, expiresAtMs: NUMBER },
+      declare: { connection: NUMBER, address: TEXT, kind: TEMPORARY_KIND },
     }),
   ),
 })

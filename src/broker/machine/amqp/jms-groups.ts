@@ -39,7 +39,11 @@ export function readingGroup(
 }
 
 /** Why `readingGroup` would fail. A topic that does not exist yet has the id 0. */
-export function readingRefusal(state: MachineState, name: string, topic: Pick<Topic, 'id' | 'name'>): Refused | undefined {
+export function readingRefusal(
+  state: MachineState,
+  name: string,
+  topic: Pick<Topic, 'id' | 'name'>,
+): Refused | undefined {
   const existing = state.groups.named(name)
   if (existing?.fifo === true)
     return refusedAs('notAllowed', `consumer group ${name} is FIFO, so it cannot have AMQP consumers`)

@@ -210,6 +210,12 @@ export interface GrantPart {
   readonly expired: readonly number[]
 }
 
+/** A `Resolve` of a sender that states the kind of its destination. */
+export interface Declare extends Omit<Resolve, 'type'> {
+  readonly type: 'declare'
+  readonly kind: 'queue' | 'topic'
+}
+
 /** Checks that a sender may use the address, and creates its topic if allowed. Its result is `done`. */
 export interface Resolve {
   readonly type: 'resolve'
@@ -261,7 +267,15 @@ type Unconverted =
   | Nothing
   | Refused
 
-export type Request = Unconverted | Attach | Resolve | Bar | Take | Send<Transfer> | Commit<Transfer>
+export type Request =
+  | Unconverted
+  | Attach
+  | Resolve
+  | Declare
+  | Bar
+  | Take
+  | Send<Transfer>
+  | Commit<Transfer>
 
 export type Operation = Unconverted | Attach | Grant | Send<StoredTransfer> | Commit<StoredTransfer>
 

@@ -6,7 +6,12 @@ import {
   TRANSACTION_SENDS_MAX,
 } from '../../../base/amqp/amqp-limits.ts'
 import { viewOf } from '../../../base/bytes.ts'
-import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE, MESSAGE_TYPE_TRANSACTION, type Topic } from '../catalog/topics.ts'
+import {
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_TRANSACTION,
+  type Topic,
+} from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'

@@ -59,7 +59,9 @@ export function createTopic(state: MachineState, command: CreateTopic): Reply {
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const existing = state.topics.named(name)
   if (existing !== undefined) {
-    const same = existing.messageType === messageType && (existing.queues.length === queueCount || (existing.jmsPriority && queueCount === 1))
+    const same =
+      existing.messageType === messageType &&
+      (existing.queues.length === queueCount || (existing.jmsPriority && queueCount === 1))
     if (same && existing.liteExpirationMs === liteExpirationMs) return { type: 'topic', topicId: existing.id }
     const what = same ? 'another lite.topic.expiration' : `${existing.queues.length} queues`
     return refused(

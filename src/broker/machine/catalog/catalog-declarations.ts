@@ -1,6 +1,7 @@
 /** Declares the commands for topics and consumer groups. */
 import { BytesError } from '../../../base/bytes.ts'
 import {
+  FLAG,
   type Layout,
   list32,
   merged,
@@ -79,7 +80,11 @@ export const CATALOG_COMMANDS = {
   },
   deleteTopic: {
     kind: 2,
-    versions: [{ level: FIRST_LEVEL, layout: NAMED }],
+    versions: [
+      { level: FIRST_LEVEL, layout: NAMED },
+      { level: RESOURCES_LEVEL, layout: struct({ name: TEXT, ifUnused: FLAG }) },
+    ],
+    versionOf: ({ ifUnused }) => (ifUnused === undefined ? 1 : 2),
     apply: deleteTopic,
     diskSpace: 'frees',
     isBulk: true,

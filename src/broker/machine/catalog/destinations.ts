@@ -68,14 +68,23 @@ export function forgetEndedQueues(state: MachineState): void {
       recordDestination(state, topic, NONE)
 }
 
-/** Refuses to take the consumer group from a queue that keeps its messages. It must precede the start of a bulk operation. */
-export function queueGroupRefusal(state: MachineState, command: Command): Refused | undefined {
+/**
+ * Refuses to take the consumer group from a queue that keeps its messages, and a conditional deletion of a used topic. The
+ * check precedes the start of a bulk operation, which always completes.
+ */
+export function deletionRefusal(state: MachineState, command: Command): Refused | undefined {
+  if (command.type === 'deleteTopic' && command.ifUnused === true && isUsed(state, command.name))
+    return refused('CONDITION_FAILED', `topic ${command.name} is in use`)
   if (command.type !== 'deleteGroup' && command.type !== 'leaveTopic') return undefined
   const name = command.type === 'deleteGroup' ? command.name : command.group
   for (const id of state.groups.named(name)?.topics ?? []) {
     const topic = state.topics.byId.get(id)
     if (topic?.keepUnconsumed !== true || !isQueue(topic.destination)) continue
-    if (queueGroupName(topic.name) !== name || (command.type === 'leaveTopic' && command.topic !== topic.name)) continue
+    if (
+      queueGroupName(topic.name) !== name ||
+      (command.type === 'leaveTopic' && command.topic !== topic.name)
+    )
+      continue
     const text = `consumer group ${name} holds the messages of a JMS queue; use "amqp queue purge" or "amqp queue delete"`
     return refused('BAD_REQUEST', text)
   }
@@ -113,12 +122,17 @@ export function destinationUpdateFault(
   if (jmsPriority !== topic.jmsPriority && (topic.queueCount > 1 || (jmsPriority && !isQueue(destination))))
     return `the JMS priority of topic ${name} can change only while it is a JMS queue with one queue`
   const hidesQueues = (update.readQueueCount || queueCount) < queueCount
-  if (jmsPriority && (movesGroups || hidesQueues || queueCount !== topic.queueCount || messageType === MESSAGE_TYPE_PRIORITY))
+  if (
+    jmsPriority &&
+    (movesGroups || hidesQueues || queueCount !== topic.queueCount || messageType === MESSAGE_TYPE_PRIORITY)
+  )
     return `the queues of topic ${name} stand for JMS priorities, so they cannot change; any number of JMS consumers can share them`
-  if (becomesStatic && (destination !== NONE || jmsPriority)) return `topic ${name} is a JMS destination, so it cannot be static`
+  if (becomesStatic && (destination !== NONE || jmsPriority))
+    return `topic ${name} is a JMS destination, so it cannot be static`
   if (movesGroups && hasJmsBacklog(state, topic))
     return `topic ${name} has unconsumed JMS messages, whose order depends on its write queues: set --permission read, and let the consumers catch up first`
-  if (destination !== topic.destination && destination === UNDECIDED) return 'only a new destination can be undecided'
+  if (destination !== topic.destination && destination === UNDECIDED)
+    return 'only a new destination can be undecided'
   return update.destination === undefined ? undefined : kindFault(state, topic, destination)
 }
 
@@ -129,7 +143,11 @@ function kindFault(
 ): string | undefined {
   if (kind === NONE) return undefined
   if (!isHomeGroup(state)) return 'a JMS destination must be in the home group only'
-  if (topic.messageType === MESSAGE_TYPE_LITE || holdsOldMessages(topic.name) || topic.queueMapping !== undefined)
+  if (
+    topic.messageType === MESSAGE_TYPE_LITE ||
+    holdsOldMessages(topic.name) ||
+    topic.queueMapping !== undefined
+  )
     return 'lite, static, retry and dead letter topics cannot be recorded as JMS destinations'
   return isQueue(kind) ? readingRefusal(state, queueGroupName(topic.name), topic)?.text : undefined
 }
@@ -143,6 +161,16 @@ function endUnreadQueue(state: MachineState, topic: Topic): void {
   state.rows.expectKeysAgain()
   forgetTopic(state, group, topic)
   if (group.topics.length === 0) deleteGroup(state, { type: 'deleteGroup', name: group.name })
+}
+
+function isUsed({ topics, timers, transactions, groups }: MachineState, name: string): boolean {
+  const topic = topics.named(name)
+  if (topic === undefined) return false
+  return (
+    topic.queueList.some(({ nextOffset }) => nextOffset > 0) ||
+    [timers, transactions].some(({ topicCounts }) => (topicCounts.get(topic.id) ?? 0) > 0) ||
+    [...groups.byId.values()].some((group) => group.topics.includes(topic.id))
+  )
 }
 
 function hasJmsBacklog({ amqp, groups }: MachineState, { queues }: Topic): boolean {

@@ -4,6 +4,7 @@ import type { AmqpSummary } from '../../../rpc/generated/amqp-types.ts'
 import { formatNumber, Page, type PageProps, Stat, Stats, Tabs, useRpc } from '../../kit/index.ts'
 import { QueueList, SubscriptionList } from './backlogs.tsx'
 import { ConnectionList, ConnectionPage } from './connections.tsx'
+import { TopicList } from './destinations.tsx'
 import { t } from './strings.ts'
 
 /** `#/amqp` and `#/amqp/connections/ID`. */
@@ -25,6 +26,7 @@ function Overview(): JSX.Element {
             render: () => <ConnectionList members={summary?.members ?? []} />,
           },
           { id: 'queues', label: t.queues, render: () => <QueueList /> },
+          { id: 'topics', label: t.topics, render: () => <TopicList /> },
           { id: 'subscriptions', label: t.subscriptions, render: () => <SubscriptionList /> },
         ]}
       />

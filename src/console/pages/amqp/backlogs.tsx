@@ -29,6 +29,7 @@ import {
   pageRequest,
   textColumn,
 } from '../home-lists/parts.tsx'
+import { CreateDestination, DestinationActions } from './destinations.tsx'
 import { t } from './strings.ts'
 
 export function QueueList(): JSX.Element {
@@ -41,12 +42,19 @@ export function QueueList(): JSX.Element {
       render: ({ address, group }) => <GroupLink name={address} group={group} />,
     },
     ...backlogColumns(),
+    {
+      key: 'actions',
+      title: t.actions,
+      align: 'right',
+      render: (row) => row.topic !== '' && <DestinationActions {...row} />,
+    },
   ]
   return (
     <>
       <Toolbar>
         <SearchBox label={t.searchQueues} />
         <OrderSwitch />
+        <CreateDestination kind="queue" />
       </Toolbar>
       <PagedTable
         label={t.queues}

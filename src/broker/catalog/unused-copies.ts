@@ -1,0 +1,61 @@
+/**
+ * `topic create` puts a topic into every broker group, but AMQP consumers read only the home group. The first of them
+ * therefore has the other copies deleted, provided that nothing has used them.
+ */
+import type { ConsumerGroupPeers, Withdrawal } from '../consume/cluster-start.ts'
+import { topicsReadBy } from '../consume/group-lags.ts'
+import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicView } from '../machine/view.ts'
+import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
+import { expectReply } from './name-resolver.ts'
+
+/** Runs on the home group's leader, and returns whether the topic is now only there. A repeat completes an interrupted run. */
+export async function confineTopic(
+  { view, log }: { readonly view: MachineView; readonly log: Pick<ReplicatedLog, 'propose'> },
+  peers: Pick<ConsumerGroupPeers, 'withdraw'>,
+  { name: topic, placement }: TopicView,
+  holders: readonly string[],
+): Promise<boolean> {
+  const own = view.brokerGroups.own?.name
+  const others = [...new Set([...holders, ...(placement?.groups ?? [])])].filter((group) => group !== own)
+  if (others.length === 0) return true
+  if (own === undefined || placement?.next !== undefined) return false
+  for (const dryRun of [true, false]) {
+    const answers = await Promise.all(others.map((group) => peers.withdraw(group, { topic, dryRun })))
+    if (answers.includes(false)) return false
+  }
+  if (placement === undefined) return true
+  const alone = { epoch: placement.epoch + 1, groups: [own], next: undefined }
+  const command = { type: 'setPlacement', topic, expectedEpoch: placement.epoch, placement: alone } as const
+  expectReply((await log.propose(encodeCommand(command))).reply, 'done')
+  return true
+}
+
+/** Runs on another group's leader, and returns whether its copy is gone or could be deleted. `apply` checks again for messages. */
+export async function withdrawCopy(
+  view: MachineView,
+  log: ReplicatedLog,
+  { topic: name, dryRun }: Withdrawal,
+): Promise<boolean> {
+  await readBarrier(log)
+  const topic = view.topic(name)
+  if (topic === undefined) return true
+  if (view.level < RESOURCES_LEVEL || isNeeded(view, topic)) return false
+  if (dryRun) return true
+  await log.propose(encodeCommand({ type: 'deleteTopic', name, ifUnused: true }))
+  return view.topic(name) === undefined
+}
+
+function isNeeded(view: MachineView, topic: TopicView): boolean {
+  const { id } = topic
+  return (
+    topic.messageType === MESSAGE_TYPE_LITE ||
+    topic.queueMapping !== undefined ||
+    topic.queues.some((queue) => view.queue(queue)?.nextOffset !== 0) ||
+    [view.timersByTopic, view.transactionsByTopic].some((counts) => (counts.get(id) ?? 0) > 0) ||
+    [...view.forwards()].some(({ from, to }) => from === id || to === id) ||
+    [...view.groups()].some((group) => [...topicsReadBy(view, group)].includes(topic))
+  )
+}

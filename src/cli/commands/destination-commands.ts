@@ -1,0 +1,88 @@
+/** `amqp queue|topic create|describe|purge|delete`. A destination is a topic, so these use the calls for topics. */
+import type { Command } from 'commander'
+import { destinationTopic } from '../../base/amqp/destination.ts'
+import { addressOfTopic, queueGroupName, topicOfAddress } from '../../base/amqp/names.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { HOME_LIST_MAX } from '../../base/limits.ts'
+import type { AmqpCalls } from '../../rpc/generated/amqp-types.ts'
+import { withAdmin } from '../clients/admin-client.ts'
+import { callerOf } from '../clients/service-calls.ts'
+import { confirmDeletion } from '../input/confirmation.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { queuesText, subscriptionsText } from '../output/amqp-text.ts'
+import { topicText } from '../output/topic-text.ts'
+import { HOME_CALL_MS, print } from './home-commands.ts'
+import { addPurgeCommand } from './storage-commands.ts'
+
+type Kind = 'queue' | 'topic'
+
+const call = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
+
+export function addDestinationCommands(parent: Command, kind: Kind): void {
+  withCommonOptions(parent.command('create <NAME>'))
+    .description(`create a JMS ${kind} in the home group`)
+    .action((address: string, options: CommonOptions) => create(kind, address, options))
+  withCommonOptions(parent.command('describe <NAME>'))
+    .description(`show the settings, consumers and backlog of a JMS ${kind}`)
+    .action(describe)
+  addPurgeCommand(parent, `JMS ${kind}`, topicOfAddress)
+  withCommonOptions(parent.command('delete <NAME>'))
+    .description(`delete a JMS ${kind} with its messages, and close its consumers`)
+    .option('--yes', 'skip the confirmation')
+    .action(remove)
+}
+
+async function create(kind: Kind, address: string, options: CommonOptions): Promise<void> {
+  const request = destinationTopic(address, kind)
+  const { summary } = await withAdmin(options, async (client) => {
+    await client.call('CreateTopic', request)
+    // A user may be allowed to create a topic, but not to describe it.
+    return client.call('DescribeTopic', { name: request.name }).catch(() => ({ summary: null }))
+  })
+  if (summary?.destination === 0)
+    throw new BrokerError(
+      'NOT_IMPLEMENTED',
+      `a member of an older version created ${address} as a plain topic`,
+    )
+  print(options, { address, kind, topic: request.name }, () => `JMS ${kind} ${address} is ready.`)
+}
+
+async function describe(address: string, options: CommonOptions): Promise<void> {
+  const name = topicOfAddress(address)
+  const topic = await withAdmin(options, (client) => client.call('DescribeTopic', { name, withUsage: true }))
+  const search = { contains: addressOfTopic(name), largestBacklogFirst: false, limit: HOME_LIST_MAX }
+  const own = async <Row extends { readonly address: string }>(
+    list: (cursor: string) => Promise<readonly [rows: readonly Row[], next: string]>,
+    cursor = '',
+  ): Promise<Row[]> => {
+    const [rows, next] = await list(cursor)
+    const rest = next === '' ? [] : await own(list, next)
+    return [...rows.filter((row) => topicOfAddress(row.address) === name), ...rest]
+  }
+  const queues = await own((cursor) =>
+    call(options, 'ListQueues', { ...search, cursor }).then((page) => [page.queues, page.next]),
+  )
+  const subscriptions = await own((cursor) =>
+    call(options, 'ListSubscriptions', { ...search, cursor }).then((page) => [page.subscriptions, page.next]),
+  )
+  print(options, { address, topic, queue: queues[0], subscriptions }, () =>
+    [
+      ...(queues.length === 0 ? [] : [queuesText({ queues })]),
+      ...(subscriptions.length === 0 ? [] : [subscriptionsText({ subscriptions })]),
+      topicText(address, topic),
+    ].join('\n\n'),
+  )
+}
+
+async function remove(address: string, options: CommonOptions & { readonly yes?: true }): Promise<void> {
+  const name = topicOfAddress(address)
+  const { groups } = await withAdmin(options, (client) => client.call('DescribeTopic', { name }))
+  const what = `destination ${address} with its messages and subscriptions`
+  if (options.yes !== true && !(await confirmDeletion(what))) return
+  await withAdmin(options, async (client) => {
+    await client.call('DeleteTopic', { name })
+    if (groups.includes(queueGroupName(name)))
+      await client.call('DeleteGroup', { name: queueGroupName(name) })
+  })
+  print(options, { deleted: address }, () => `Deleted destination ${address}.`)
+}
