@@ -64,11 +64,11 @@ export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): A
   }
 }
 
-/** A leader of level 14 cannot decode the details of an outcome or a sender's kind. The batch is then repeated without them. */
+/** A leader of level 14 cannot decode `inspect`, an outcome's details or a sender's kind. The batch is then repeated without them. */
 export function toAnyLevel(submit: AmqpStore['submit']): AmqpStore['submit'] {
   const plain = (one: Request): Request => {
     if (one.type === 'declare') return { ...one, type: 'resolve' }
-    return one.type === 'explain' || one.type === 'bar' ? { type: 'nothing' } : one
+    return one.type === 'explain' || one.type === 'bar' || one.type === 'inspect' ? { type: 'nothing' } : one
   }
   return (batch, signal) =>
     submit(batch, signal).catch((error: unknown) => {

@@ -1,4 +1,5 @@
 /** A link on which the client receives messages. The link is recorded in the log from its `attach` to its `detach`. */
+import { type Address, isTopicQueue } from '../../base/amqp/address.ts'
 import { assert } from '../../base/assert.ts'
 import type { Attach as AttachRequest, Lookup, Result, Source } from '../../broker/machine/amqp/operations.ts'
 import {
@@ -11,9 +12,18 @@ import { ClaimFeed } from './claim-feed.ts'
 import { CopyFeed } from './copy-feed.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { CONDITION, faultOf, faultOfResult, SOURCE_DELETED } from './faults.ts'
+import { interpret } from './interpret.ts'
 import { type Ending, Link } from './link.ts'
 import type { Fault } from './ports.ts'
-import { echoOf, kindOf, sourceOf, subscriptionOf, wireSourceOf } from './terminus.ts'
+import {
+  echoOf,
+  kindOf,
+  sourceOf,
+  statedKindOf,
+  subscriptionOf,
+  unservedOf,
+  wireSourceOf,
+} from './terminus.ts'
 import { WIRE_OUTCOMES } from './unsettled.ts'
 
 const NO_ADDRESS = faultOf(CONDITION.invalidField, 'the source of a receiving link needs an address')
@@ -63,13 +73,25 @@ export class ConsumerLink extends Link {
     if (feed !== undefined)
       this.session.unsettled.returnAll(feed, isExcused ? 'excuse' : isLost ? 'fail' : 'release')
     settlements.flush()
-    const unsubscribes = isClosed && source.subscription?.isDurable === true
+    const unsubscribes =
+      isClosed && source.subscription?.isDurable === true && !isTopicQueue(source.subscription)
     requests.submit({ type: 'detach', connection, link, unsubscribes }, (result) => {
       if (unsubscribes && result.type !== 'done') refused(faultOfResult(result))
     })
   }
 
   #attachTo(attach: Attach, wire: WireSource, address: string): void {
+    interpret(this.host, 'receiver', address, statedKindOf(wire), (result) => {
+      if (!this.isActive) return
+      if ('condition' in result) this.refuse(attach, result)
+      else this.#attachSource(attach, wire, result)
+    })
+  }
+
+  #attachSource(attach: Attach, wire: WireSource, address: Address): void {
+    const unserved = unservedOf(wire, address)
+    if (unserved !== undefined)
+      return this.refuse(attach, faultOf(CONDITION.notImplemented, `${unserved} is not supported`))
     const source = sourceOf(attach.name, wire, address)
     const fault = this.#faultOf(source)
     if (fault === undefined)

@@ -1,4 +1,5 @@
 /** Translates between the termini of an `attach` and the sources of the store, by the conventions of Qpid JMS. */
+import { type Address, type Kind, topicQueueName } from '../../base/amqp/address.ts'
 import { DESCRIPTOR } from '../../base/amqp/descriptors.ts'
 import type { Source, SubscriptionKey } from '../../broker/machine/amqp/operations.ts'
 import type { Attach, Filter, Source as WireSource } from '../codec/performatives.ts'
@@ -10,7 +11,28 @@ export function kindOf({ capabilities = [] }: Pick<WireSource, 'capabilities'>):
   return capabilities.includes('topic') || capabilities.includes('temporary-topic') ? 'topic' : 'queue'
 }
 
-export function sourceOf(linkName: string, wire: WireSource, address: string): Source {
+/** The kind that a terminus asks for, if any. */
+export function statedKindOf(wire: Pick<WireSource, 'capabilities' | 'distributionMode'>): Kind | undefined {
+  if (kindOf(wire) === 'topic') return 'topic'
+  return wire.capabilities?.includes('queue') === true || wire.distributionMode === 'move'
+    ? 'queue'
+    : undefined
+}
+
+/** What a source asks for that the broker does not serve. */
+export function unservedOf(wire: WireSource, { queue }: Address): string | undefined {
+  if (queue !== undefined && kindOf(wire) === 'queue' && wire.distributionMode === 'copy')
+    return 'browsing the queue of a topic'
+  const served = [...selectorsOf(wire).slice(0, 1), ...noLocalsOf(wire)]
+  const other = wire.filters?.find((filter) => !served.includes(filter))
+  return other && `the filter ${other.name}`
+}
+
+export function sourceOf(
+  linkName: string,
+  wire: WireSource,
+  { name: address, kind, queue }: Address,
+): Source {
   const { capabilities = [], durable = 0 } = wire
   const [selector] = selectorsOf(wire)
   const plain = {
@@ -20,8 +42,11 @@ export function sourceOf(linkName: string, wire: WireSource, address: string): S
     selector: selector?.value.type === 'string' ? selector.value.value : '',
     noLocal: false,
   }
-  if (kindOf(wire) === 'queue')
-    return { ...plain, mode: wire.distributionMode === 'copy' ? 'browser' : 'queue' }
+  if (queue !== undefined) {
+    const subscription = { name: topicQueueName(address, queue), isGlobal: true, isDurable: true }
+    return { ...plain, mode: 'subscription', subscription, isShared: true }
+  }
+  if (kind !== 'topic') return { ...plain, mode: wire.distributionMode === 'copy' ? 'browser' : 'queue' }
   const noLocal = noLocalsOf(wire).length > 0
   const isShared = capabilities.includes('shared')
   const isDurable = durable > 0 && wire.expiryPolicy === 'never'
@@ -39,7 +64,7 @@ export function subscriptionOf({ name, desiredCapabilities = [] }: Attach): Subs
 /** The client's source with only the filters that are applied. */
 export function echoOf(wire: WireSource, { address, noLocal }: Source): WireSource {
   const filters = [...selectorsOf(wire).slice(0, 1), ...(noLocal ? noLocalsOf(wire) : [])]
-  return { ...wire, address, filters }
+  return { ...wire, address: wire.dynamic === true ? address : wire.address, filters }
 }
 
 /** The source of a durable subscription. */

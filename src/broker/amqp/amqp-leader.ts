@@ -204,7 +204,11 @@ export class AmqpLeader {
     const refusal = textRefusal(request) ?? this.#memoryRefusal(request, conversion)
     if (refusal !== undefined) return refusal
     if (type === 'bar') conversion.planner.bar(request)
-    if (type === 'bar' || (type === 'explain' && this.#options.view.level < RESOURCES_LEVEL)) return NOTHING
+    if (
+      type === 'bar' ||
+      ((type === 'explain' || type === 'inspect') && this.#options.view.level < RESOURCES_LEVEL)
+    )
+      return NOTHING
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)
     if (type !== 'send' && type !== 'commit' && type !== 'attach' && type !== 'resolve') return request
     const connection = this.#options.view.amqp.connections.get(request.connection)

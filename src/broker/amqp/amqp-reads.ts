@@ -3,6 +3,7 @@ import { type LogIndex, queueOffset } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import { type ChangeJournal, CHANGES_WAIT_MS } from '../lease/change-journal.ts'
+import { type Link, WILDCARD_FEED } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -70,6 +71,12 @@ function count({ view, traffic }: AmqpReadsOptions, receipt: Receipt, stored: Ui
   traffic.delivered(view.groupById(receipt.group)?.id, view.queue(receipt.queue)?.topicId ?? 0, [delivery])
 }
 
+function matchesAny(view: MachineView, { wildcard }: Link, feeds: ReadonlySet<number>): boolean {
+  for (const feed of feeds)
+    if (feed < 0 && wildcard?.matches(view.topicById(-feed)?.name ?? '') === true) return true
+  return false
+}
+
 /** The member of an ended connection or link is no longer known, so every member learns of it. */
 function changesOf(
   { view }: AmqpReadsOptions,
@@ -85,6 +92,8 @@ function changesOf(
   }
   const ready: number[] = []
   const ended: number[] = []
+  for (const link of amqp.byFeed.get(WILDCARD_FEED) ?? [])
+    if (link.connection.holder.fields.member === member && matchesAny(view, link, ids)) ready.push(link.id)
   for (const id of ids) {
     for (const link of amqp.byFeed.get(id) ?? [])
       if (link.connection.holder.fields.member === member) ready.push(link.id)

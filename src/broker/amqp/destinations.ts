@@ -17,6 +17,7 @@ import { expectReply, type NameResolver, topicMissing } from '../catalog/name-re
 import { deliveryRefusal, requireWritable } from '../catalog/topic-rules.ts'
 import { confineTopic } from '../catalog/unused-copies.ts'
 import { parseSelector } from '../filter/jms/selector.ts'
+import { isWildcardSource } from '../machine/amqp/addresses.ts'
 import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/amqp-rows.ts'
 import type { Request, Source } from '../machine/amqp/operations.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
@@ -73,7 +74,8 @@ export class Destinations {
     const users = new Map<string, Set<Connection>>()
     for (const request of requests) {
       const connection = 'connection' in request ? view.amqp.connections.get(request.connection) : undefined
-      if (connection === undefined) continue
+      if (connection === undefined || (request.type === 'attach' && this.#isWildcard(request.source)))
+        continue
       for (const address of addressesOf(request)) {
         if (isTemporaryAddress(address)) continue
         const name = this.#topicName(address)
@@ -100,9 +102,12 @@ export class Destinations {
   }
 
   /** Checks the selector and the topic of a receiving link. `apply` checks temporaries, subscriptions and limits. */
-  checkSource({ address, selector, mode, subscription }: Source, connection: Connection): void {
+  checkSource(source: Source, connection: Connection): void {
+    const { address, selector, mode, subscription } = source
     parseSelector(selector)
     if (isTemporaryAddress(address)) return
+    const group = subscription && subscriptionGroupName(subscription, connection.fields.containerId)
+    if (this.#isWildcard(source)) return this.#requireRoomFor(group)
     const topic = this.#topic(address, connection)
     this.#requireDerived(connection, 'Sub', topic)
     const failure = this.#failures.get(topic.name)
@@ -112,15 +117,21 @@ export class Destinations {
       const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; delete the topic, and create it with "dledger-cli amqp queue create" or "amqp topic create"`
       throw new BrokerError('FORBIDDEN', text)
     }
-    const name =
-      subscription === undefined
-        ? queueGroupName(topic.name)
-        : subscriptionGroupName(subscription, connection.fields.containerId)
+    const name = group ?? queueGroupName(topic.name)
     const isClaiming = mode === 'queue' || mode === 'subscription'
     const refusal = deliveryRefusal(isClaiming ? this.#options.view.group(name) : undefined, topic)
     if (refusal !== undefined) throw refusal
+    if (mode !== 'topic') this.#requireRoomFor(name)
+  }
+
+  #isWildcard(source: Source): boolean {
+    const { view } = this.#options
+    return isWildcardSource(view.level, source) && view.topic(this.#topicName(source.address)) === undefined
+  }
+
+  #requireRoomFor(group: string | undefined): void {
     const full =
-      mode !== 'topic' && this.#options.view.group(name) === undefined ? this.catalogRefusal() : null
+      group !== undefined && this.#options.view.group(group) === undefined ? this.catalogRefusal() : null
     if (full !== null) throw full
   }
 

@@ -229,7 +229,7 @@ export class GrantPlanner {
     const drafts = this.#draftsOf(link).filter(({ position }) =>
       mayRead(this.#options, link, position.topicId),
     )
-    const retries = drafts.filter(({ position }) => position.topicId !== topicId)
+    const retries = drafts.filter(({ position }) => topicId !== 0 && position.topicId !== topicId)
     return new QueueOrder(
       view.groupById(groupId),
       view.topicById(topicId),

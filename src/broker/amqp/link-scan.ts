@@ -1,5 +1,6 @@
 /** Reads the next page for a link that copies messages: a topic subscriber or a browser. */
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
+import { isOpenToWildcards } from '../../base/amqp/wildcard.ts'
 import { queueOffset } from '../../base/brand.ts'
 import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
@@ -8,6 +9,8 @@ import { QueueOrder } from '../delivery/queue-order.ts'
 import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
+import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import type { TopicView } from '../machine/view.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
 import type { May } from './destinations.ts'
@@ -19,6 +22,8 @@ import { type PointerLookup, SCAN_MAX } from '../delivery/scanner.ts'
 
 /** The selection for a message that the link's selector has already matched. */
 const MATCHED: Selection = { matches: () => true, mismatch: 'filtered' }
+
+const matches = new WeakMap<Link, { readonly topicChanges: number; readonly topics: readonly TopicView[] }>()
 
 export interface LinkScanOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
   readonly matcher: Matcher
@@ -60,6 +65,8 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
   )
     return { messages: [], receipts: [], cursor: request.cursor, isExhausted: true, skipped: 0 }
   const cursor = new Map(request.cursor.map(({ queue, offset }) => [queue, offset]))
+  if (link.wildcard !== undefined)
+    for (const queue of cursor.keys()) if (view.queue(queue) === undefined) cursor.delete(queue)
   const remainders = remaindersOf(options, link, cursor)
   const isBrowser = link.fields.source.mode === 'browser'
   const hasSelector = link.fields.source.selector !== ''
@@ -102,7 +109,8 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     if (verdict !== 'deliver' || stored === undefined) continue
     messages.push(await page.add(stored, 0, queue, offset))
     receipts.push({ group: groupOf(link), queue, offset, attempt: 1 })
-    delivered.push({ stored })
+    if (link.wildcard === undefined) delivered.push({ stored })
+    else traffic.delivered(undefined, view.queue(queue)?.topicId ?? 0, [{ stored }])
   }
   if (!isBrowser) traffic.delivered(undefined, link.fields.topicId, delivered)
   return {
@@ -139,7 +147,10 @@ function remaindersOf(
       }
     })
   }
-  const queues = topic?.queues ?? [view.amqp.temporaries.get(link.fields.temporary)?.fields.queue ?? 0]
+  const queues = topic?.queues ??
+    wildcardQueues(options, link, cursor) ?? [
+      view.amqp.temporaries.get(link.fields.temporary)?.fields.queue ?? 0,
+    ]
   const known = new Set(queues)
   const inTurn = [...new Set([...cursor.keys(), ...queues])].filter((queue) => known.has(queue))
   const order = new QueueOrder(undefined, topic, [], queues)
@@ -147,6 +158,28 @@ function remaindersOf(
     const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
     return { queue, claims: [], start: Math.max(cursor.get(queue) ?? 0, minOffset), end: nextOffset }
   })
+}
+
+/** The queues with unread messages that a wildcard subscriber may read; `undefined` for any other link. */
+function wildcardQueues(
+  options: LinkScanOptions,
+  link: Link,
+  cursor: ReadonlyMap<number, number>,
+): number[] | undefined {
+  const [{ view }, { wildcard }] = [options, link]
+  if (wildcard === undefined) return undefined
+  const { topicChanges } = view.amqp
+  let known = matches.get(link)
+  if (known?.topicChanges !== topicChanges) {
+    known = { topicChanges, topics: [...view.topics()].filter(({ name }) => wildcard.matches(name)) }
+    matches.set(link, known)
+  }
+  const isUnread = (queue: number): boolean => (view.queue(queue)?.nextOffset ?? 0) > (cursor.get(queue) ?? 0)
+  return known.topics
+    .filter(
+      (topic) => topic.queues.some(isUnread) && isOpenToWildcards(topic) && mayRead(options, link, topic.id),
+    )
+    .flatMap(({ queues, messageType }) => (messageType === MESSAGE_TYPE_LITE ? [] : queues))
 }
 
 function* placesOf(remainders: readonly Remainder[]): Generator<readonly [queue: number, offset: number]> {

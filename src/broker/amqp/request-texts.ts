@@ -10,6 +10,7 @@ export function textRefusal(request: Request): Refused | undefined {
     if (request.type === 'open') checkText('a container id', request.containerId, NAME_BYTES_MAX)
     if (request.type === 'lookup') checkText('a subscription name', request.subscription.name, NAME_BYTES_MAX)
     if (request.type === 'explain') checkText('a reason', request.reason, REASON_BYTES_MAX)
+    if (request.type === 'inspect') checkText('an address', request.address, NAME_BYTES_MAX)
     if (request.type === 'attach') {
       const { address, subscription, selector } = request.source
       checkText('an address', address, NAME_BYTES_MAX)

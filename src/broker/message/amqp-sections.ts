@@ -11,6 +11,7 @@ import {
   MESSAGE_OVERHEAD_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../base/limits.ts'
+import { SCHEDULE_KEYS } from './amqp-schedule.ts'
 
 export const DELIVERY_TIME_ANNOTATION = 'x-opt-delivery-time'
 export const DEFAULT_PRIORITY = 4
@@ -47,6 +48,8 @@ export interface Envelope {
 
 /** Rule: the four byte ranges, in this order, are the message without its header and delivery annotations. */
 export interface Sections extends Envelope {
+  /** The message annotations that say when the message is due. */
+  readonly schedule: ReadonlyMap<string, Value> | undefined
   /** The message annotations, properties and application properties. */
   readonly head: Uint8Array
   /** The descriptor and the constructor of a body that is one string, binary or null. Otherwise empty. */
@@ -131,9 +134,11 @@ class SectionReader {
     const bodyEnd = this.#start
     if (!hasEarlyFooter) this.#overhead(DESCRIPTOR.footer)?.map()
     if (this.#descriptor !== undefined) throw new BytesError('a section is unknown, repeated or out of order')
+    const schedule = annotations && readSchedule(annotations)
     return {
       header: header === undefined ? NO_HEADER : readHeader(header),
-      deliveryTimeMs: annotations && readDeliveryTime(annotations),
+      deliveryTimeMs: schedule && deliveryTimeOf(schedule),
+      schedule,
       properties: properties === undefined ? {} : readProperties(properties),
       applicationProperties: readApplicationProperties(applicationProperties),
       head: bytes.subarray(headStart, headEnd),
@@ -218,18 +223,27 @@ function readHeader(fields: AmqpReader): Header {
   return { isDurable: fields.boolean() === true, priority: fields.unsigned(0xff), ttlMs: fields.uint() }
 }
 
-function readDeliveryTime(annotations: AmqpReader): number | undefined {
+function readSchedule(annotations: AmqpReader): Map<string, Value> | undefined {
+  let schedule: Map<string, Value> | undefined
   while (annotations.hasMore) {
-    if (annotations.value().value !== DELIVERY_TIME_ANNOTATION) annotations.skip()
+    const key = annotations.value().value
+    if (typeof key !== 'string' || (key !== DELIVERY_TIME_ANNOTATION && !SCHEDULE_KEYS.has(key)))
+      annotations.skip()
     else {
-      const { value } = annotations.value()
-      if (value === null) return undefined
-      if ((typeof value === 'number' && !Number.isNaN(value)) || typeof value === 'bigint')
-        return Math.ceil(Number(value))
-      throw new BytesError(`${DELIVERY_TIME_ANNOTATION} is not a number`)
+      schedule = (schedule ?? new Map<string, Value>()).set(key, annotations.value())
+      // Stored messages were validated only up to this annotation.
+      if (key === DELIVERY_TIME_ANNOTATION) break
     }
   }
-  return undefined
+  return schedule
+}
+
+function deliveryTimeOf(schedule: ReadonlyMap<string, Value>): number | undefined {
+  const value = schedule.get(DELIVERY_TIME_ANNOTATION)?.value ?? null
+  if (value === null) return undefined
+  if ((typeof value === 'number' && !Number.isNaN(value)) || typeof value === 'bigint')
+    return Math.ceil(Number(value))
+  throw new BytesError(`${DELIVERY_TIME_ANNOTATION} is not a number`)
 }
 
 function readProperties(fields: AmqpReader): Properties {

@@ -32,6 +32,7 @@ import {
 } from '../machine/queue/stored-message.ts'
 import type { TopicView } from '../machine/view.ts'
 import { AMQP_PART, AMQP_PART_FIELD } from './amqp-part.ts'
+import { scheduledMsOf } from './amqp-schedule.ts'
 import { DEFAULT_PRIORITY, type Envelope, readSections, type Sections } from './amqp-sections.ts'
 import { isCopiedProperty, MESSAGE, SYSTEM, TIMESTAMP_MS_MAX } from './message-fields.ts'
 import { MessageIdentity } from './message-identity.ts'
@@ -158,10 +159,12 @@ function messageGroupOf(groupId: string): string {
   return fits ? groupId : sha256Hex(bytes)
 }
 
-function dueMsOf(
-  { deliveryTimeMs = 0 }: Envelope,
-  { nowMs, delayMsMax }: TransferContext,
-): number | undefined {
+function dueMsOf(sections: Sections, { nowMs, delayMsMax }: TransferContext): number | undefined {
+  const deliveryTimeMs = Math.max(
+    sections.deliveryTimeMs ?? 0,
+    scheduledMsOf(sections.schedule, nowMs),
+    scheduledMsOf(sections.applicationProperties, nowMs),
+  )
   if (deliveryTimeMs <= nowMs) return undefined
   if (deliveryTimeMs <= nowMs + delayMsMax) return deliveryTimeMs
   throw new BrokerError('BAD_REQUEST', `a message can be delayed by at most ${delayMsMax / 3600_000} hours`)

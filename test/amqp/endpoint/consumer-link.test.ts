@@ -229,7 +229,10 @@ test('a receiver that settles second is answered once its outcome is in the log'
 test('only the filters that are applied are echoed', async () => {
   const { amqp, session } = await filled([colored('blue'), colored('red')])
   const unknown = { ...RED, name: 'u', descriptor: 1 }
-  const receiver = await session.receiver({ address: 'q', filters: [RED, NO_LOCAL, unknown] })
+  expect((await session.receiver({ address: 'q', filters: [unknown] })).condition).toBe(
+    'amqp:not-implemented',
+  )
+  const receiver = await session.receiver({ address: 'q', filters: [RED, NO_LOCAL] })
   expect([receiver.remote?.source?.filters, marked(await receiver.drain())]).toEqual([[RED], ['red']])
   expect(await amqp.empty('q')).toEqual(['blue'])
   const invalid = { ...RED, value: { type: 'string', value: 'color =' } } as const

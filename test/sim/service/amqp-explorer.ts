@@ -30,6 +30,7 @@ const PAUSE_MS_MAX = 800
 const CONTAINER_IDS = ['x', 'y', 'größe']
 const SUBSCRIPTIONS = ['s', 't']
 const ADDRESSES = ['t0', 't1', 'x.订单', 'x.订单', '%DLQ%JMS_QUEUE_t0', 'DLQ']
+const ADDRESS_FORMS = ['x.#', 'topic://x.*', 'x.订单::q', 'queue://t0']
 const OUTCOMES: readonly Outcome[] = [
   ACCEPTED,
   ACCEPTED,
@@ -104,7 +105,11 @@ export class AmqpExplorer {
       'unsubscribe',
       'operate',
     ] as const)
-    if (action === 'attach') await this.#attach(user, { ...prng.pick(SOURCES), address: this.#address() })
+    if (action === 'attach')
+      await this.#attach(user, {
+        ...prng.pick(SOURCES),
+        address: prng.chance(0.2) ? prng.pick(ADDRESS_FORMS) : this.#address(),
+      })
     if (action === 'send') await this.#send(user)
     if (action === 'settle') await this.#settle(user)
     if (action === 'detach') await this.#detach(user.links.splice(prng.below(user.links.length + 1), 1)[0])
@@ -199,7 +204,9 @@ export class AmqpExplorer {
     const address = prng.pick(ADDRESSES)
     const topic = topicOfAddress(address)
     const group = queueGroupName(topic)
-    const own = [...subscriptions.values()].filter(({ fields }) => ADDRESSES.includes(fields.source.address))
+    const own = [...subscriptions.values()].filter(
+      ({ fields }) => ADDRESSES.includes(fields.source.address) || fields.topicId === 0,
+    )
     const steps = [
       () =>
         proposeSteps(broker.log, [{ type: 'disconnect', connection: prng.pick([0, ...connections.keys()]) }]),

@@ -47,6 +47,7 @@ const AMQP_PARTS: readonly (amqp.Operation | amqp.Step)['type'][] = [
   'grant',
   'settle',
   'explain',
+  'inspect',
   'commit',
   'nothing',
   'refused',

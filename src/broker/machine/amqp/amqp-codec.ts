@@ -48,6 +48,7 @@ export const CURSOR = list(struct<Cursor[number]>({ queue: NUMBER, offset: NUMBE
 
 const SETTLEMENTS = list(struct<Settlement>({ ...RECEIPT_FIELDS, outcome: choice(OUTCOMES) }))
 const EXPLAIN_FIELDS = { connection: NUMBER, receipt: RECEIPT, reason: TEXT }
+const INSPECT_FIELDS = { connection: NUMBER, address: TEXT, name: TEXT }
 const REFUSED_FIELDS = { refusal: choice(REFUSALS), text: TEXT }
 
 export const RESULTS = list(
@@ -58,6 +59,7 @@ export const RESULTS = list(
     created: { address: TEXT },
     attached: { link: NUMBER, source: SOURCE, cursor: CURSOR },
     taken: { receipts: list(RECEIPT), isExhausted: FLAG },
+    inspected: { exists: FLAG, kind: optional(TEMPORARY_KIND) },
   }),
 )
 
@@ -88,6 +90,7 @@ export const REQUEST_BATCH = struct<Batch<Request>>({
       take: { connection: NUMBER, link: NUMBER, countMax: NUMBER },
       resolve: { connection: NUMBER, address: TEXT },
       explain: EXPLAIN_FIELDS,
+      inspect: INSPECT_FIELDS,
       bar: { link: NUMBER, receipt: RECEIPT, expiresAtMs: NUMBER },
       declare: { connection: NUMBER, address: TEXT, kind: TEMPORARY_KIND },
     }),
@@ -120,6 +123,7 @@ export const BATCH = struct<Batch<Operation>>({
       commit: { connection: NUMBER, messages: list(STORED_TRANSFER), settlements: SETTLEMENTS },
       grant: { connection: NUMBER, link: NUMBER, parts: list(GRANT_PART), isExhausted: FLAG },
       explain: EXPLAIN_FIELDS,
+      inspect: INSPECT_FIELDS,
     }),
   ),
 })

@@ -13,7 +13,8 @@ export const AMQP_COMMANDS = {
       { level: AMQP_LEVEL, layout: BATCH },
       { level: RESOURCES_LEVEL, layout: BATCH },
     ],
-    versionOf: ({ operations }) => (operations.some(({ type }) => type === 'explain') ? 2 : 1),
+    versionOf: ({ operations }) =>
+      operations.some(({ type }) => type === 'explain' || type === 'inspect') ? 2 : 1,
     apply: (state, command, _position, origin) => applyAmqp(state, command, origin),
     diskSpace: 'uses',
     isBulk: false,

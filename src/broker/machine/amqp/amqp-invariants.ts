@@ -96,7 +96,7 @@ function checkLink(state: MachineState, link: Link, rule: Rule): void {
       'only its owner reads a temporary',
     )
   }
-  rule(topics.byId.has(topicId), 'a link has a topic')
+  rule(link.wildcard !== undefined || topics.byId.has(topicId), 'a link has a topic')
   // A lookup link is exempt: it reads nothing, and can attach to a subscription whose deletion waits for a bulk operation.
   rule(groupId === 0 || isLookup || readsItsTopic(state, link), 'the group of a link reads its topic')
   rule(groups.byId.get(groupId)?.fifo !== true, 'the group of a link is not FIFO')

@@ -1,5 +1,6 @@
 /** The rows of AMQP, each with the layout of its table. Times named `At` are log time. */
 import type { Owner } from '../../../base/access/fair-share.ts'
+import { Wildcard } from '../../../base/amqp/wildcard.ts'
 import { converted, FLAG, list, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -75,6 +76,7 @@ export interface SubscriptionFields {
   readonly source: Source
   /** The user who created the subscription; empty without access control. */
   readonly user: string
+  /** 0 for a wildcard. */
   readonly topicId: number
   readonly groupId: number
   readonly createdAt: number
@@ -95,6 +97,7 @@ export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
 /** A durable or shared subscription. A consumer group stores its progress. */
 export class Subscription extends NumberedRow<SubscriptionFields> {
   readonly links = new Set<Link>()
+  readonly wildcard = this.fields.topicId === 0 ? new Wildcard(this.fields.source.address) : undefined
 
   get isDurable(): boolean {
     return this.fields.source.subscription?.isDurable === true
@@ -179,7 +182,7 @@ export class Temporary extends NumberedRow<TemporaryFields> {
 export interface LinkFields {
   readonly connection: number
   readonly source: Source
-  /** 0 for a link to a temporary. */
+  /** 0 for a link to a temporary or a wildcard. */
   readonly topicId: number
   /** 0 for a link to a temporary, and for the mode `topic`. */
   readonly groupId: number
@@ -204,9 +207,13 @@ export const LINKS: NumberedTable<LinkFields> = {
   }),
 }
 
+/** The `Link.feed` of all links with a wildcard. */
+export const WILDCARD_FEED = 0
+
 /** A link on which a client receives. Links on which it sends have no row. */
 export class Link extends NumberedRow<LinkFields> {
   readonly connection: Connection
+  readonly wildcard = this.feed === WILDCARD_FEED ? new Wildcard(this.fields.source.address) : undefined
 
   constructor(id: number, fields: LinkFields, connection: Connection) {
     super(LINKS, id, fields)

@@ -21,6 +21,7 @@ import {
   ownerOf,
   type Subscription,
   type Temporary,
+  WILDCARD_FEED,
 } from './amqp-rows.ts'
 import { LostConnections } from './lost-connections.ts'
 import type { Request, Result, Source } from './operations.ts'
@@ -66,6 +67,7 @@ export type AmqpView = Readonly<
     | 'byQueue'
     | 'memoryBytes'
     | 'holdings'
+    | 'topicChanges'
     | 'hasState'
     | 'reserves'
   >
@@ -99,6 +101,8 @@ export class AmqpState {
     temporaries: new Holdings(),
     memoryBytes: new Holdings(),
   }
+  /** Counts the creations and updates of topics, for caches of wildcard matches. It is not stored. */
+  topicChanges = 0
   #changed = new Set<number>()
   readonly #rows: RowTracker
   readonly #topics: Topics
@@ -137,7 +141,7 @@ export class AmqpState {
 
   /** Records that the links of a feed may find messages. */
   markReady(feed: number): void {
-    if (this.byFeed.has(feed)) this.#changed.add(feed)
+    if (this.byFeed.has(feed) || (feed < 0 && this.byFeed.has(WILDCARD_FEED))) this.#changed.add(feed)
   }
 
   /** Wakes all links of a connection that may have dropped below its limit of claims. */

@@ -35,6 +35,7 @@ function traceOperation(operation: Operation, tracer: Tracer): void {
     case 'createTemporary':
     case 'deleteTemporary':
     case 'send':
+    case 'inspect':
     case 'explain':
     case 'nothing':
     case 'refused':

@@ -4,6 +4,7 @@ import type { Reply } from '../commands.ts'
 import { applyNumbered, endHolder } from '../lease/holders.ts'
 import { isHomeGroup } from '../lease/home-group.ts'
 import { type MachineState, refused } from '../state.ts'
+import { inspect } from './addresses.ts'
 import type { Holder } from './amqp-rows.ts'
 import { endConnection, open } from './connections.ts'
 import { grant } from './grant.ts'
@@ -53,6 +54,8 @@ function applyOperation(state: MachineState, holder: Holder, operation: Operatio
     case 'settle':
       settle(state, connection, operation.settlements)
       return DONE
+    case 'inspect':
+      return inspect(state, operation)
     case 'explain':
       explain(state, connection, operation)
       return DONE

@@ -20,18 +20,24 @@ export function readingGroup(
   state: MachineState,
   name: string,
   from: 'earliest' | 'latest',
-  topic: Topic,
+  topic: Topic | undefined,
 ): GroupId | Refused {
-  const refusal = readingRefusal(state, name, topic)
+  const refusal = readingRefusal(state, name, topic ?? { id: -1, name: 'of the wildcard' })
   if (refusal !== undefined) return refusal
   if (state.groups.named(name) === undefined) {
     const policy = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
     const created = createGroup(state, { type: 'createGroup', name, start: { from }, ...policy })
     if (created.type === 'refused') return refusalOf(created)
   }
-  const timeOffsets = topic.queues.map(() => queueOffset(0))
+  const timeOffsets = topic?.queues.map(() => queueOffset(0)) ?? []
   const bound = from === 'earliest' && state.level >= RESOURCES_LEVEL && { startedAt: millis(0) }
-  const reply = contact(state, { type: 'contact', group: name, topicId: topic.id, timeOffsets, ...bound })
+  const reply = contact(state, {
+    type: 'contact',
+    group: name,
+    topicId: topic?.id ?? null,
+    timeOffsets,
+    ...bound,
+  })
   if (reply.type === 'refused') return refusalOf(reply)
   const group = state.groups.named(name) ?? broken('a contact leaves a group', { name })
   unmarkAutomatic(state, group)

@@ -10,6 +10,7 @@ import { utf8 } from '../../../base/bytes.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { noteReceiver } from '../catalog/destinations.ts'
 import type { MachineState } from '../state.ts'
+import { isWildcardSource, matchingQueues } from './addresses.ts'
 import { type Connection, Link, type LinkFields, Subscription } from './amqp-rows.ts'
 import { collectExisting } from './common-dead-letters.ts'
 import { readingGroup } from './jms-groups.ts'
@@ -96,14 +97,15 @@ function temporaryTarget({ amqp }: MachineState, connection: Connection, source:
 
 function topicTarget(state: MachineState, connection: Connection, source: Source): Target | Refused {
   const topic = state.topics.named(topicOfAddress(source.address))
-  if (topic === undefined) return refusedAs('notFound', `destination ${source.address} does not exist`)
-  if (topic.messageType === MESSAGE_TYPE_LITE || isRetryTopic(topic.name))
+  if (topic === undefined && !isWildcardSource(state.level, source))
+    return refusedAs('notFound', `destination ${source.address} does not exist`)
+  if (topic !== undefined && (topic.messageType === MESSAGE_TYPE_LITE || isRetryTopic(topic.name)))
     return refusedAs('notAllowed', `topic ${topic.name} is a LITE or retry topic, which AMQP cannot read`)
-  if (source.mode === 'topic') return { topicId: topic.id }
   if (source.subscription !== undefined) {
     const subscription = subscribe(state, connection, source, source.subscription, topic)
     return subscription instanceof Subscription ? targetOf(subscription) : subscription
   }
+  if (topic === undefined || source.mode === 'topic') return { topicId: topic?.id ?? 0 }
   const groupId = readingGroup(state, queueGroupName(topic.name), 'earliest', topic)
   if (typeof groupId === 'number') collectExisting(state, topic)
   return typeof groupId === 'number' ? { topicId: topic.id, groupId } : groupId
@@ -130,6 +132,11 @@ function addLink(state: MachineState, connection: Connection, source: Source, ta
   const own = amqp.temporaries.get(temporary)?.queue
   const queues = own === undefined ? (topic?.queueList ?? []) : [own]
   const cursor =
-    source.mode === 'topic' ? queues.map(({ queue, nextOffset }) => ({ queue, offset: nextOffset })) : []
+    source.mode === 'topic'
+      ? [...queues, ...matchingQueues(state, link)].map(({ queue, nextOffset }) => ({
+          queue,
+          offset: nextOffset,
+        }))
+      : []
   return { type: 'attached', link: link.id, source, cursor }
 }

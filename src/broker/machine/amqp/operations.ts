@@ -223,6 +223,17 @@ export interface Resolve {
   readonly address: string
 }
 
+/**
+ * Looks up the destination `name` that was parsed from `address`. The result is `inspected`, or `done` if the address is a
+ * literal name: below level 15, and if a topic has that name.
+ */
+export interface Inspect {
+  readonly type: 'inspect'
+  readonly connection: number
+  readonly address: string
+  readonly name: string
+}
+
 /** Changes nothing. As a request it is a read barrier; the leader also uses it for a request that needs no change. */
 export interface Nothing {
   readonly type: 'nothing'
@@ -264,6 +275,7 @@ type Unconverted =
   | DeleteTemporary
   | Settle
   | Explain
+  | Inspect
   | Nothing
   | Refused
 
@@ -288,6 +300,7 @@ export type Result =
   | { readonly type: 'opened'; readonly connection: number }
   | { readonly type: 'created'; readonly address: string }
   | { readonly type: 'attached'; readonly link: number; readonly source: Source; readonly cursor: Cursor }
+  | { readonly type: 'inspected'; readonly exists: boolean; readonly kind: 'queue' | 'topic' | undefined }
   /** Unless `isExhausted`, another `take` may find more at once. */
   | { readonly type: 'taken'; readonly receipts: readonly Receipt[]; readonly isExhausted: boolean }
 

@@ -32,6 +32,7 @@ export function consumerOf(state: MachineState, { fields }: Link, queue: number)
   if (group === undefined || consumer === undefined) return undefined
   const { topicId } = consumer.queue
   if (
+    fields.topicId !== 0 &&
     topicId !== fields.topicId &&
     topicId !== group.retryTopics.get(fields.topicId) &&
     !collects(state, fields, topicId)

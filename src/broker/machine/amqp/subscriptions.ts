@@ -1,10 +1,13 @@
 /** Durable and shared subscriptions (Jakarta Messaging 3.1, section 8.3). */
+import { isTopicQueue } from '../../../base/amqp/address.ts'
 import { assert } from '../../../base/assert.ts'
 import { subscriptionGroupName } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { deleteGroup } from '../catalog/catalog-commands.ts'
 import type { Topic } from '../catalog/topics.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
+import { followTopic, matchingTopics } from './addresses.ts'
 import { type Connection, Subscription, SUBSCRIPTIONS } from './amqp-rows.ts'
 import { keepOrigin, originRefusal } from './dead-letter-origins.ts'
 import { readingGroup } from './jms-groups.ts'
@@ -16,14 +19,17 @@ export const BEING_CHANGED = refusedAs(
   'a topic or a consumer group is being deleted or reset; try again',
 )
 
-/** The subscription for a new link. An inactive one with another topic, selector or `noLocal` is replaced. */
+/** The subscription for a new link. An inactive one with another topic, selector or `noLocal` is replaced. A wildcard has no `topic`. */
 export function subscribe(
   state: MachineState,
   connection: Connection,
-  source: Source,
+  linkSource: Source,
   key: SubscriptionKey,
-  topic: Topic,
+  topic: Topic | undefined,
 ): Subscription | Refused {
+  // In the queue of a topic, a selector belongs to its link.
+  const source =
+    state.level >= RESOURCES_LEVEL && isTopicQueue(key) ? { ...linkSource, selector: '' } : linkSource
   const known = findSubscription(state, connection, key)
   if (known === undefined)
     return (
@@ -35,8 +41,9 @@ export function subscribe(
   const { isShared, selector, noLocal } = known.fields.source
   if (isShared !== source.isShared)
     return refusedAs('notAllowed', `subscription ${key.name} exists and is ${isShared ? '' : 'not '}shared`)
-  const isSame =
-    known.fields.topicId === topic.id && selector === source.selector && noLocal === source.noLocal
+  const isSameTopic =
+    topic === undefined ? known.fields.source.address === source.address : known.fields.topicId === topic.id
+  const isSame = isSameTopic && selector === source.selector && noLocal === source.noLocal
   if (known.isActive && !isShared)
     return refusedAs('inUse', `subscription ${key.name} has an active consumer`)
   if (known.isActive && !isSame)
@@ -84,6 +91,7 @@ export function readsItsTopic(
   { groups }: MachineState,
   { fields }: { readonly fields: { readonly groupId: number; readonly topicId: number } },
 ): boolean {
+  if (fields.topicId === 0) return groups.byId.has(fields.groupId)
   return groups.byId.get(fields.groupId)?.topics.includes(fields.topicId) === true
 }
 
@@ -100,7 +108,7 @@ function create(
   connection: Connection,
   source: Source,
   key: SubscriptionKey,
-  topic: Topic,
+  topic: Topic | undefined,
 ): Subscription | Refused {
   const { containerId, user } = connection.fields
   const groupId = readingGroup(state, subscriptionGroupName(key, containerId), 'latest', topic)
@@ -110,11 +118,12 @@ function create(
     containerId: key.isGlobal ? '' : containerId,
     source,
     user,
-    topicId: topic.id,
+    topicId: topic?.id ?? 0,
     groupId,
     createdAt: state.now,
   })
   state.amqp.addSubscription(subscription)
   state.rows.touch(subscription)
+  for (const match of matchingTopics(state, subscription.wildcard)) followTopic(state, subscription, match)
   return subscription
 }

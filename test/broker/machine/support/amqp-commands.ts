@@ -63,11 +63,7 @@ function anyOperation(random: Prng, view: MachineView, owner: Connection): Opera
 }
 
 function anyAddress(random: Prng, view: MachineView): string {
-  return random.pick([
-    'missing',
-    ...view.amqp.byAddress.keys(),
-    ...Array.from(view.topics(), ({ name }) => name),
-  ])
+  return random.pick(['#', ...view.amqp.byAddress.keys(), ...Array.from(view.topics(), ({ name }) => name)])
 }
 
 function anyKey(random: Prng): SubscriptionKey {
