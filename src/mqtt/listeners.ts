@@ -14,6 +14,7 @@ export class MqttListeners extends StreamListeners<Connection> {
     super(parts, {
       name: 'mqtt',
       section: mqtt,
+      isOnePacket,
       webSocket: {
         subprotocol: 'mqtt',
         messageBytesMax: PACKET_BYTES_MAX + WEB_SOCKET_SLACK_BYTES,
@@ -45,4 +46,10 @@ export class MqttListeners extends StreamListeners<Connection> {
       return result
     }
   }
+}
+
+/** Recognizes packets with a Remaining Length of one or two bytes. Longer ones take several TLS records anyway. */
+function isOnePacket(bytes: Uint8Array): boolean {
+  const [, low = 0, high = 0] = bytes
+  return bytes.length === (low < 128 ? 2 + low : 3 + (low - 128) + 128 * high)
 }

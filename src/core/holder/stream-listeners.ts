@@ -12,7 +12,7 @@ import type { Peer, Transport } from './ports.ts'
 export type ListenerParts = Pick<Core, 'config' | 'overload' | 'access' | 'clock' | 'logger'>
 
 export interface StreamProtocol<Connection extends StreamReader>
-  extends Pick<StreamPortOptions<Connection>, 'webSocket' | 'dismiss'> {
+  extends Pick<StreamPortOptions<Connection>, 'webSocket' | 'dismiss' | 'isOnePacket'> {
   /** The key of the protocol's configuration section, which also names its connection limit. */
   readonly name: string
   readonly section: ListenersConfig
@@ -26,7 +26,7 @@ export class StreamListeners<Connection extends StreamReader> {
 
   constructor(
     { config, overload, access, clock, logger }: ListenerParts,
-    { name, section, webSocket, accept, dismiss }: StreamProtocol<Connection>,
+    { name, section, webSocket, accept, dismiss, isOnePacket }: StreamProtocol<Connection>,
   ) {
     const connectionsMax = section.connectionsMax ?? planMemory(config.memory?.limitBytes).streamConnections
     const limit = overload.connections.share(name, connectionsMax)
@@ -51,6 +51,7 @@ export class StreamListeners<Connection extends StreamReader> {
               return accept(stream)
             },
             dismiss,
+            isOnePacket,
             clock,
             logger,
           }),

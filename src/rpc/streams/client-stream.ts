@@ -41,15 +41,26 @@ export interface Carrier extends ClientStream {
   read(reader: StreamReader): void
 }
 
+/**
+ * Paho for Python under asyncio, as in Home Assistant, reads one packet each time its socket is readable, and so overlooks
+ * the other packets of the last TLS record. For a protocol with this test, the last byte of several packets gets a record of
+ * its own, which keeps the socket readable until all of them are read.
+ */
+export type PacketTest = (bytes: Uint8Array) => boolean
+
 export class SocketStream implements Carrier {
   readonly peer: StreamPeer
   readonly #socket: Socket
   readonly #clock: Clock
   /** What a TLS socket has not been given yet. Rule: empty unless the socket is blocked or closed. */
   readonly #pieces: Uint8Array[] = []
+  readonly #isOnePacket: PacketTest | undefined
+  /** Follows `#pieces` once the socket is idle, because the socket joins waiting writes into one record. */
+  #lastByte: Uint8Array | undefined
   #isEnded = false
 
-  constructor(socket: Socket, peer: StreamPeer, clock: Clock) {
+  constructor(socket: Socket, peer: StreamPeer, clock: Clock, isOnePacket?: PacketTest) {
+    this.#isOnePacket = isOnePacket
     this.peer = peer
     this.#socket = socket
     this.#clock = clock
@@ -81,8 +92,12 @@ export class SocketStream implements Carrier {
   write(bytes: Uint8Array): void {
     if (!this.#socket.writable) return
     if (!this.peer.isTls) return void this.#socket.write(bytes)
-    for (let at = 0; at < bytes.length; at += TLS_WRITE_BYTES_MAX)
-      this.#pieces.push(bytes.subarray(at, at + TLS_WRITE_BYTES_MAX))
+    this.#queueLastByte()
+    let end = bytes.length
+    if (this.#isOnePacket !== undefined && end > 0 && !(this.#isIdle && this.#isOnePacket(bytes)))
+      this.#lastByte = Buffer.from(bytes.subarray(--end))
+    for (let at = 0; at < end; at += TLS_WRITE_BYTES_MAX)
+      this.#pieces.push(bytes.subarray(at, Math.min(end, at + TLS_WRITE_BYTES_MAX)))
     this.#writePieces()
   }
 
@@ -98,6 +113,7 @@ export class SocketStream implements Carrier {
   end(discardsUnread = false): void {
     if (this.#isEnded) return
     this.#isEnded = true
+    this.#queueLastByte()
     const pieces = this.#pieces.splice(0)
     if (discardsUnread) return void this.#socket.destroy()
     if (this.#socket.writable) for (const piece of pieces) this.#socket.write(piece)
@@ -105,11 +121,21 @@ export class SocketStream implements Carrier {
     destroyAfter(this.#socket, LINGER_MS_MAX, this.#clock)
   }
 
-  #writePieces(): void {
+  get #isIdle(): boolean {
+    return this.#pieces.length === 0 && this.#socket.writableLength === 0
+  }
+
+  #queueLastByte(): void {
+    if (this.#lastByte !== undefined) this.#pieces.push(this.#lastByte)
+    this.#lastByte = undefined
+  }
+
+  readonly #writePieces = (): void => {
+    if (this.#isIdle) this.#queueLastByte()
     while (this.#socket.writable && !this.isBlocked) {
       const piece = this.#pieces.shift()
       if (piece === undefined) return
-      this.#socket.write(piece)
+      this.#socket.write(piece, this.#writePieces)
     }
   }
 }

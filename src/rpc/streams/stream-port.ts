@@ -16,6 +16,7 @@ import { type DetectedProtocol, listenFirst, type ServerTls } from '../transport
 import {
   type Carrier,
   type ClientStream,
+  type PacketTest,
   SocketStream,
   type StreamPeer,
   type StreamReader,
@@ -32,6 +33,7 @@ export interface StreamPortOptions<Reader extends StreamReader>
   readonly webSocket?: WebSocketRules | undefined
   /** Restricts the port to streams on TLS, or on WebSocket. */
   readonly only?: 'TLS' | 'WebSocket' | undefined
+  readonly isOnePacket?: PacketTest | undefined
   /** Also gets the streams that the port refuses, so that the protocol can tell the client why. */
   readonly accept: (stream: ClientStream, admission: Admission) => Reader
   /** Must end the stream: the client has not authenticated in time, or a new TLS mode does not allow it. */
@@ -106,7 +108,7 @@ export class StreamPort<Reader extends StreamReader> {
       isWebSocket: protocol === 'http1' && webSocket !== undefined,
     }
     if (!opened.isWebSocket || webSocket === undefined)
-      return this.#serve(new SocketStream(socket, peer, clock), opened)
+      return this.#serve(new SocketStream(socket, peer, clock, this.#options.isOnePacket), opened)
     const disarm = destroyAfter(socket, OPENING_MS_MAX, clock)
     this.#upgrade(socket, peer, webSocket, (stream) => {
       disarm()

@@ -25,9 +25,9 @@ async def count(hass, state):
 
 
 async def switch_all(hass, stage, before, after):
-    sensors, _ = await asyncio.gather(count(hass, "42"), count(hass, before))
+    sensors, switches = await asyncio.gather(count(hass, "42"), count(hass, before))
     await hass.services.async_call("switch", f"turn_{after}", {"entity_id": "all"})
-    print(f"{stage}: {sensors} sensors, {await count(hass, after)} switched", flush=True)
+    print(f"{stage}: {sensors} sensors, {switches} switches, {await count(hass, after)} switched", flush=True)
 
 
 async def main():

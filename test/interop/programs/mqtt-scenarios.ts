@@ -28,8 +28,12 @@ export function mqttScenarios(broker: () => Broker, isControl: boolean): void {
         .map(([name, text]) => house.publish(name, text, true)),
     )
     const hub = startHomeAssistant(site, broker())
-    expect(await hub.prints(/^started: (.*)\n/m)).toBe(`${PLUGS} sensors, ${PLUGS} switched`)
-    expect(await hub.prints(/^reloaded: (.*)\n/m)).toBe(`${PLUGS} sensors, ${PLUGS} switched`)
+    expect(await hub.prints(/^started: (.*)\n/m)).toBe(
+      `${PLUGS} sensors, ${PLUGS} switches, ${PLUGS} switched`,
+    )
+    expect(await hub.prints(/^reloaded: (.*)\n/m)).toBe(
+      `${PLUGS} sensors, ${PLUGS} switches, ${PLUGS} switched`,
+    )
   })
 
   test('Node-RED fires each node once for overlapping filters, with MQTT 3.1 and 3.1.1', async () => {
