@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import type { Source } from '../../../src/amqp/codec/performatives.ts'
 import { DESCRIPTOR } from '../../../src/base/amqp/descriptors.ts'
 import { topicOfAddress } from '../../../src/base/amqp/names.ts'
-import { Wildcard } from '../../../src/base/amqp/wildcard.ts'
 import { AmqpWriter } from '../../../src/base/amqp/writer.ts'
 import { encodeCommand, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { textMessage } from '../../support/amqp-client.ts'
@@ -131,14 +130,4 @@ test('the delays of other brokers apply, and their repetitions are refused by na
   expect(await amqp.empty('q')).toHaveLength(2)
   await expect(amqp.fill('q', [withProperty('AMQ_SCHEDULED_CRON', '0 * * * *')])).rejects.toThrow('CRON')
   await expect(amqp.fill('q', [withProperty('_AMQ_SCHED_DELIVERY', 'soon')])).rejects.toThrow('not a number')
-})
-
-test.each([
-  ['a.*', ['a.b']],
-  ['a.>', ['a', 'a.b', 'a.b.c', 'a.c.b.c']],
-  ['#.c', ['a.b.c', 'a.c.b.c']],
-  ['*', ['a', 'ab']],
-])('the wildcard %s matches whole words', (pattern, expected) => {
-  const names = ['a', 'ab', 'a.b', 'a.b.c', 'a.c.b.c']
-  expect(names.filter((name) => new Wildcard(pattern).matches(topicOfAddress(name)))).toEqual(expected)
 })

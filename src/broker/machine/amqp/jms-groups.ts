@@ -31,13 +31,8 @@ export function readingGroup(
   }
   const timeOffsets = topic?.queues.map(() => queueOffset(0)) ?? []
   const bound = from === 'earliest' && state.level >= RESOURCES_LEVEL && { startedAt: millis(0) }
-  const reply = contact(state, {
-    type: 'contact',
-    group: name,
-    topicId: topic?.id ?? null,
-    timeOffsets,
-    ...bound,
-  })
+  const topicId = topic?.id ?? null
+  const reply = contact(state, { type: 'contact', group: name, topicId, timeOffsets, ...bound })
   if (reply.type === 'refused') return refusalOf(reply)
   const group = state.groups.named(name) ?? broken('a contact leaves a group', { name })
   unmarkAutomatic(state, group)
