@@ -15,7 +15,7 @@ const MISSING = new AccessRefusal(
 )
 const SECRET_IN_PLAINTEXT = new AccessRefusal(
   'unauthenticated',
-  'without TLS, the password must be the HMAC-SHA1 of the client id in base64, and not the secret key',
+  'without TLS, the password must be the HMAC-SHA1 of the client id in base64, and not the secret key, except on mqtt.plaintextListen',
 )
 
 /** Never throws. */
@@ -25,11 +25,11 @@ export function mqttCredentials(
     readonly userName: string | undefined
     readonly password: Uint8Array | undefined
   },
-  isTls: boolean,
+  acceptsSecret: boolean,
 ): Credentials | AccessRefusal {
   const { clientId, userName, password } = connect
   if (userName === undefined || userName === '' || password === undefined) return MISSING
-  if (!isTls && !SIGNATURE.test(Buffer.from(password).toString('latin1'))) return SECRET_IN_PLAINTEXT
+  if (!acceptsSecret && !SIGNATURE.test(Buffer.from(password).toString('latin1'))) return SECRET_IN_PLAINTEXT
   const isPassword = sameBytesAs(password)
   // A gRPC signature is the same HMAC of a time. It must not become a password that never expires.
   const maySign = validityOf(clientId) === undefined
@@ -38,7 +38,7 @@ export function mqttCredentials(
     proves: (secret) => {
       const isSecret = isPassword(secret)
       const isSignature = isPassword(createHmac('sha1', secret).update(clientId).digest('base64'))
-      return (isTls && isSecret) || (maySign && isSignature)
+      return (acceptsSecret && isSecret) || (maySign && isSignature)
     },
     firstMs: Number.NEGATIVE_INFINITY,
     lastMs: Number.POSITIVE_INFINITY,

@@ -20,9 +20,10 @@ export function coversFilter(selector: ResourceSelector, filter: string, clientI
     if (isWildcard(first) || !mayNameTopic(first)) return false
     return pattern === 'Literal' ? first === selector.name : first.startsWith(selector.name)
   }
-  const name = substituted(selector.name, clientId)
-  if (name === undefined) return false
-  // `name` has no wildcard, so a filter that starts with it has none there. As `a/#` does, the prefix `a/` includes `a`.
+  const own = substituted(selector.name, clientId)
+  if (own === undefined) return false
+  const name = narrowed(own, filter)
+  // A filter that starts with `name` has a wildcard there only where the entry has one. As `a/#` does, the prefix `a/` includes `a`.
   return pattern === 'Literal' ? filter === name : `${filter}/`.startsWith(name)
 }
 
@@ -43,7 +44,7 @@ export function topicOfFilter(filter: string): string | undefined {
 /** Whether the filter matches `name`, or with `isPrefix` some name that the prefix includes. */
 function matchesSome(filter: string, name: string, isPrefix: boolean): boolean {
   const patterns = filter.split('/')
-  const levels = name.split('/')
+  const levels = narrowed(name, filter).split('/')
   for (const [depth, level] of levels.entries()) {
     const pattern = patterns[depth]
     const isPartial = isPrefix && depth === levels.length - 1
@@ -54,7 +55,19 @@ function matchesSome(filter: string, name: string, isPrefix: boolean): boolean {
     if (isPartial) return pattern === '+' || pattern.startsWith(level)
     if (pattern !== '+' && pattern !== level) return false
   }
-  return (patterns[levels.length] ?? '#') === '#'
+  // The entry `+` and the filter `/#` have only the empty text in common, which is no name.
+  return levels.join('/') !== '' && (patterns[levels.length] ?? '#') === '#'
+}
+
+/** Replaces each `+` of an entry with the filter's level at that depth, if the `+` can stand for that level. */
+function narrowed(name: string, filter: string): string {
+  if (!name.includes('+')) return name
+  const patterns = filter.split('/')
+  const narrow = (level: string, depth: number): string => {
+    const pattern = patterns[depth] ?? '#'
+    return level === '+' && pattern !== '#' && isOpenToWildcard(pattern, depth) ? pattern : level
+  }
+  return name.split('/').map(narrow).join('/')
 }
 
 function substituted(name: string, clientId: string): string | undefined {

@@ -152,6 +152,8 @@ export interface ListenersConfig {
   readonly tlsListen?: string | undefined
   /** Refuses all but WebSocket. */
   readonly webSocketListen?: string | undefined
+  /** Accepts plaintext, and secret keys in it, whatever the TLS mode. */
+  readonly plaintextListen?: string | undefined
   /** `undefined`: as the memory plan allows. */
   readonly connectionsMax?: number | undefined
 }
@@ -165,13 +167,13 @@ export interface MqttConfig extends ListenersConfig {
 }
 
 /** The keys of `MqttConfig` that hold a bind address. */
-export const MQTT_LISTEN_KEYS = ['listen', 'tlsListen', 'webSocketListen'] as const
+export const MQTT_LISTEN_KEYS = ['listen', 'tlsListen', 'webSocketListen', 'plaintextListen'] as const
 
 /** The registered ports of MQTT. */
 export const MQTT_DEFAULTS = { port: 1883, tlsPort: 8883 } as const
 
 /** The listeners for AMQP 1.0 clients. Rule: at least one has an address. */
-export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen'> {
+export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen' | 'plaintextListen'> {
   readonly idleTimeoutMs?: number | undefined
   /** Whether the first use of a destination creates its topic. `undefined`: as `topics.autoCreate`. */
   readonly autoCreateTopics?: boolean | undefined

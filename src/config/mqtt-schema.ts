@@ -2,7 +2,13 @@
 import { z } from 'zod'
 import { USER_NAME_LENGTH_MAX, userNameFault } from '../base/access/access-limits.ts'
 import { STREAM_CONNECTIONS_DEFAULT } from '../base/limits.ts'
-import { joinEndpoint, MQTT_DEFAULTS as DEFAULTS, type MqttConfig, splitEndpoint } from './config.ts'
+import {
+  joinEndpoint,
+  MQTT_DEFAULTS as DEFAULTS,
+  MQTT_LISTEN_KEYS,
+  type MqttConfig,
+  splitEndpoint,
+} from './config.ts'
 import { flag, integer, listenAddress, section, structured } from './value-types.ts'
 
 const USER_EXPECTED = `a user name of 1 to ${USER_NAME_LENGTH_MAX} letters, digits, ".", "@", "_" or "-"`
@@ -25,6 +31,11 @@ export const mqtt = section({
     .optional()
     .describe(`A bind address for MQTT that refuses plaintext, usually on port ${DEFAULTS.tlsPort}.`),
   webSocketListen: listenAddress.optional().describe('A bind address for MQTT over WebSocket only.'),
+  plaintextListen: listenAddress
+    .optional()
+    .describe(
+      'A bind address for devices without TLS. Whatever `tls.mode` is, it accepts plaintext, and secret keys as passwords.',
+    ),
   origins: structured(
     'origin list',
     z.array(origin, { error: ORIGINS_EXPECTED }).max(100, { error: ORIGINS_EXPECTED }),
@@ -56,6 +67,6 @@ export function resolveMqtt(
 ): MqttConfig | undefined {
   if (written === undefined || written.enabled === false) return undefined
   const { enabled: _enabled, ...keys } = written
-  if ((keys.listen ?? keys.tlsListen ?? keys.webSocketListen) !== undefined) return keys
+  if (MQTT_LISTEN_KEYS.some((key) => keys[key] !== undefined)) return keys
   return { ...keys, listen: joinEndpoint(splitEndpoint(client)?.host ?? '', DEFAULTS.port) }
 }

@@ -27,6 +27,11 @@ export class ClientService {
       member: holderName(config.group, core.ownId),
       authenticate: this.listeners.admitting(levelFault, authenticator(core)),
       memory: clientMemoryOf(core.overload.budget),
+      totals: () => {
+        const { sessions, subscriptions, retained } = broker.machine.mqtt
+        if (sessions.size === 0) return undefined
+        return { sessions: sessions.size, subscriptions: subscriptions.size, retained: retained.size }
+      },
       random: () => randomInt(2 ** 48 - 1),
       clock,
       schedule: setImmediate,

@@ -17,6 +17,7 @@ export class MqttListeners extends StreamListeners<Connection> {
       isOnePacket,
       webSocket: {
         subprotocol: 'mqtt',
+        legacySubprotocol: 'mqttv3.1',
         messageBytesMax: PACKET_BYTES_MAX + WEB_SOCKET_SLACK_BYTES,
         origins: mqtt.origins ?? [],
         originsKey: 'mqtt.origins',
@@ -38,7 +39,7 @@ export class MqttListeners extends StreamListeners<Connection> {
         return { reason: refusal.type === 'full' ? 'busy' : 'notAuthorized', text: refusal.text }
       const text = await levelFault()
       if (text !== undefined) return { reason: 'unavailable', text }
-      const result = await authenticate(packet, clientId, peer)
+      const result = await authenticate(packet, clientId, peer, admission.allowsPlaintext)
       if ('reason' in result) return result
       const excess = admission.assign(result.user)
       if (excess !== undefined) return { reason: 'busy', text: excess }

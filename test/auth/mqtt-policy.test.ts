@@ -58,8 +58,10 @@ test('an Mqtt entry neither allows nor denies anything else', () => {
 })
 
 test.each([
-  ['Mqtt:cars/#', 'has no + or #'],
-  ['Mqtt:cars/+/speed', 'has no + or #'],
+  ['Mqtt:cars/#', 'has no #'],
+  ['Mqtt:cars/a+/speed', 'whole level'],
+  ['Mqtt:cars/+*', 'whole level'],
+  ['Mqtt:a\nb', 'control character'],
   ['Mqtt:$share/g/cars', 'its filter and for Group:NAME'],
   ['Mqtt:cars/${clientid}/*', 'the only variable is ${clientId}'],
   ['Mqtt:cars/${clientId}*', 'a / must follow ${clientId}'],
@@ -68,7 +70,13 @@ test.each([
 })
 
 test('other types keep their names, and an Mqtt resource survives its text', () => {
-  for (const text of ['Topic:%RETRY%g+t', 'Group:${a}*', 'Mqtt:cars/${clientId}', 'Mqtt:*'])
+  for (const text of [
+    'Topic:%RETRY%g+t',
+    'Group:${a}*',
+    'Mqtt:cars/${clientId}',
+    'Mqtt:*',
+    'Mqtt:+/Küche oben/*',
+  ])
     expect(selectorText(parseSelector(text))).toBe(text)
 })
 
@@ -96,7 +104,12 @@ function namesOf(filter: string): string[] {
 }
 
 function includes({ pattern, name: text }: ResourceSelector, name: string): boolean {
-  return pattern === 'Literal' ? name === text : name.startsWith(text) || `${name}/` === text
+  const levels = name.split('/')
+  const own = text
+    .split('/')
+    .map((level, at) => (level === '+' && (at > 0 || name[0] !== '$') ? (levels[at] ?? '+') : level))
+    .join('/')
+  return pattern === 'Literal' ? name === own : `${name}/`.startsWith(own)
 }
 
 const path = (...levels: string[]): fc.Arbitrary<string> =>
@@ -109,16 +122,18 @@ const filters = fc
   .map((parts) => parts.join(''))
   .filter((filter) => filter !== '')
 const resources = fc
-  .tuple(path('', 'a', 'ab', '$a'), fc.constantFrom('', '*'))
+  .tuple(path('', 'a', 'ab', '$a', '+'), fc.constantFrom('', '*'))
   .map((parts) => parts.join(''))
-  .filter((name) => name !== '')
+  .filter((name) => name !== '' && !name.endsWith('+*'))
 
 test('cover and overlap agree with a comparison of all names', () => {
   fc.assert(
     fc.property(filters, resources, (filter, resource) => {
       const selector = parseSelector(`Mqtt:${resource}`)
       const names = namesOf(filter)
-      expect(coversFilter(selector, filter, 'c')).toBe(names.every((name) => includes(selector, name)))
+      // A + never covers a #, although these two filters have no parent level.
+      if (!/^\/?#/.test(filter) || !resource.includes('+'))
+        expect(coversFilter(selector, filter, 'c')).toBe(names.every((name) => includes(selector, name)))
       expect(overlapsFilter(selector, filter, 'c')).toBe(names.some((name) => includes(selector, name)))
     }),
     { numRuns: 1_000 },

@@ -7,6 +7,7 @@ import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
+import { freePort } from '../../harness/ports.ts'
 import { WAIT } from '../../harness/wait.ts'
 import { createPki, type TestPki } from '../support/test-pki.ts'
 import { cli } from './programs.ts'
@@ -14,6 +15,7 @@ import { cli } from './programs.ts'
 const ROOT = { accessKey: 'root', secretKey: 'the secret of root' }
 const FLEET_SECRET = 'the secret of the fleet'
 const OWN = 'Mqtt:cars/${clientId}/*'
+const plaintextListen = `127.0.0.1:${await freePort()}`
 
 let directory: string
 let group: Group
@@ -48,7 +50,8 @@ beforeAll(async () => {
     tls: { cert: file('member.crt', cert), key: file('member.key', key), ca: file('ca.crt', ca) },
     mqtt: { certificateUser: 'fleet' },
   }
-  group = await Group.start({ mqtt: true, user: ROOT, config })
+  const memberConfig = (id: number) => (id === 1 ? { mqtt: { ...config.mqtt, plaintextListen } } : {})
+  group = await Group.start({ mqtt: true, user: ROOT, config, memberConfig })
   await run('status --wait healthy --timeout 50s')
   await run(`user create fleet --secret-file ${file('secret', FLEET_SECRET)}`)
   await run(`acl set fleet ${OWN} --actions Pub,Sub`)
@@ -66,6 +69,16 @@ test('acl check takes a filter and a client id', async () => {
     run('acl check fleet Mqtt:cars/+/speed --action Sub --client-id 17', 1),
     run('acl check fleet Mqtt:cars/17/# --action Sub', 64),
   ])
+})
+
+test('the plaintext port takes a secret key, here from MQTT 3.1 on a WebSocket', async () => {
+  await run('acl set fleet Mqtt:+/Küche --actions Pub')
+  const options = { protocolId: 'MQIsdp', protocolVersion: 3, reconnectPeriod: 0, username: 'fleet' } as const
+  const signIn = (password: string) => connectAsync(`ws://${plaintextListen}`, { ...options, password })
+  await expect(signIn('wrong')).rejects.toMatchObject({ code: 4 })
+  const client = await signIn(FLEET_SECRET)
+  await client.publishAsync('home/Küche', '21', { qos: 1 })
+  await client.endAsync()
 })
 
 test('devices keep to their own names, outlast the leader, and end with their permission', async () => {

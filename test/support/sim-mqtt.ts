@@ -17,6 +17,7 @@ export const ALLOW_ALL: Permissions = {
   isSuspended: false,
   admit: allowed,
   pace: () => undefined,
+  quotaWaitMs: () => 0,
   willFault: allowed,
   subscribeFault: allowed,
   review: allowed,

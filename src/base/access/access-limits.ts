@@ -2,6 +2,7 @@
  * Limits and validity rules of users and policy entries. The state machine applies them, so a change to one needs a format
  * level. No message quotes a secret or an invalid name, which could be a misplaced secret.
  */
+import { utf8 } from '../bytes.ts'
 import { CLIENT_ID_VARIABLE, type PolicyEntry, type ResourceSelector } from './access.ts'
 
 export const USERS_MAX = 4_096
@@ -44,14 +45,24 @@ export function secretFault(secret: string): string | undefined {
 export function selectorFault({ type, pattern, name }: ResourceSelector): string | undefined {
   if (pattern === 'Any') return name === '' ? undefined : 'a resource that matches every name has no name'
   if (type === 'Any') return 'a resource with a name needs a type'
+  if (type === 'Mqtt') return mqttNameFault(name, pattern === 'Prefixed')
   if (name.length > RESOURCE_NAME_LENGTH_MAX || !RESOURCE_NAME.test(name))
     return `a resource name has 1 to ${RESOURCE_NAME_LENGTH_MAX} visible ASCII characters, no comma, and * only at its end`
-  return type === 'Mqtt' ? mqttNameFault(name, pattern === 'Prefixed') : undefined
+  return undefined
+}
+
+/** Whether a selector is an Mqtt resource with `+`, a blank or non-ASCII text, which needs a higher format level. */
+export function isExtendedMqtt({ type, name }: ResourceSelector): boolean {
+  return type === 'Mqtt' && /[^!-~]|\+/.test(name)
 }
 
 /** Refuses what would silently match other names than its author means. */
 function mqttNameFault(name: string, isPrefix: boolean): string | undefined {
-  if (/[+#]/.test(name)) return 'an Mqtt resource has no + or #; use a prefix, such as Mqtt:sensors/*'
+  if (utf8(name).length > RESOURCE_NAME_LENGTH_MAX || /^$|[*,]/.test(name) || NOT_IN_SECRET.test(name))
+    return `an Mqtt resource has 1 to ${RESOURCE_NAME_LENGTH_MAX} bytes, no control character or comma, and * only at its end`
+  if (name.includes('#')) return 'an Mqtt resource has no #; use a prefix, such as Mqtt:sensors/*'
+  if (/[^/]\+|\+[^/]/.test(isPrefix ? `${name}*` : name))
+    return 'a + must be a whole level, as in Mqtt:sensors/+/state'
   if (name.startsWith('$share/'))
     return 'a shared subscription needs entries for its filter and for Group:NAME'
   const parts = name.split(CLIENT_ID_VARIABLE)

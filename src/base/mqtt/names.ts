@@ -11,6 +11,7 @@ import { MQTT_LEVELS_MAX, MQTT_NAME_BYTES_MAX } from './mqtt-limits.ts'
 /** Stores the messages whose first level names no topic. */
 export const MQTT_DEFAULT_TOPIC = 'MQTT'
 const SHARE_PREFIX = '$share/'
+const BRIDGE_STATE = /^\$SYS\/broker\/connection\/[^/]+\/state$/
 const WILDCARD = /[+#]/
 /** A subscriber may close its connection over these, again at each redelivery (MQTT 5.0, sections 1.5.4 and 5.4.9). */
 export const DISALLOWED_CHARACTER = /[\p{Cc}\p{Noncharacter_Code_Point}]/u
@@ -21,10 +22,12 @@ export interface SharedFilter {
   readonly filter: string
 }
 
-/** Why nothing can be published under this name. */
-export function nameFault(name: string): string | undefined {
+/** Why nothing can be published under this name. `allowsBridgeState` admits the name under which a bridge reports its state. */
+export function nameFault(name: string, allowsBridgeState = false): string | undefined {
   if (WILDCARD.test(name)) return 'a topic name cannot contain + or #'
-  if (name.startsWith('$SYS/') || name.startsWith(SHARE_PREFIX)) return '$SYS/ and $share/ take no publishes'
+  const isReserved = name.startsWith('$SYS/') || name.startsWith(SHARE_PREFIX)
+  if (isReserved && !(allowsBridgeState && BRIDGE_STATE.test(name)))
+    return '$SYS/ and $share/ take no publishes, except $SYS/broker/connection/NAME/state from format level 15'
   return textFault(name, 'topic name')
 }
 

@@ -37,8 +37,9 @@ export function addCertCommand(program: Command): void {
   withNewFiles(cert.command('ca'), AUTHORITY_DAYS)
     .description('create a certificate authority')
     .requiredOption('--cluster <NAME>', 'name of the installation', nameOption)
-    .action(async ({ cluster, out, days }: NewFiles & { cluster: string }) =>
-      say(await writeAuthority(cluster, out, days)),
+    .option('--rsa', 'use RSA keys in the CA and its certificates, for devices without ECDSA')
+    .action(async ({ cluster, out, days, rsa }: NewFiles & { cluster: string; rsa?: true }) =>
+      say(await writeAuthority(cluster, out, days, rsa)),
     )
   withServerOptions(issuing(cert.command('member')))
     .description('issue the certificate of a member; it is valid for any member id')

@@ -32,8 +32,8 @@ export interface AuthorityPaths {
 }
 
 /** Creates a CA in `OUT.crt` and `OUT.key`. */
-export function writeAuthority(cluster: string, out: string, days: number): Promise<string> {
-  return writeNew(out, () => createAuthority(cluster, Date.now(), days))
+export function writeAuthority(cluster: string, out: string, days: number, isRsa = false): Promise<string> {
+  return writeNew(out, () => createAuthority(cluster, Date.now(), days, { isRsa }))
 }
 
 /** Issues a certificate into `OUT.crt` and `OUT.key`. */

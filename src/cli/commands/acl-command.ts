@@ -194,7 +194,7 @@ function permissionOf(resource: string, { action, clientId = '' }: CheckOptions)
     if (splitShare(filter).share !== '')
       throw new UsageError('check the filter of a shared subscription, and then Group:NAME')
     if (filter.endsWith('*')) throw new UsageError('check an MQTT name or filter, such as Mqtt:sensors/#')
-    const fault = actions.includes('Pub') ? nameFault(filter) : filterFault(filter)
+    const fault = actions.includes('Pub') ? nameFault(filter, true) : filterFault(filter)
     if (fault !== undefined) throw new UsageError(fault)
     return onMqtt(filter, clientId, ...actions)
   }

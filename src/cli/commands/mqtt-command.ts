@@ -76,7 +76,11 @@ function addSessionCommands(session: Command): void {
       ]),
     )
     .addOption(
-      new Option('--protocol <VERSION>', 'list only sessions of this MQTT version').choices(['3.1.1', '5.0']),
+      new Option('--protocol <VERSION>', 'list only sessions of this MQTT version').choices([
+        '3.1',
+        '3.1.1',
+        '5.0',
+      ]),
     )
     .option('--subscription <FILTER>', 'list only sessions that subscribe to exactly this filter')
     .option('--lost', 'list only sessions that have lost messages to retention')

@@ -41,6 +41,7 @@ export interface Ports {
   readonly dns?: number | undefined
   /** `undefined`: the members do not serve MQTT. */
   readonly mqtt?: number | undefined
+  readonly mqttPlaintext?: number | undefined
   /** `undefined`: the members do not serve AMQP. */
   readonly amqp?: number | undefined
 }

@@ -54,7 +54,9 @@ function groupOf({ group, members, remoting, mqtt, amqp }: BrokerConfig): Existi
     endpoints: members.map(({ client }) => client),
     addresses: members.flatMap(({ client, peer }) => [client, peer]),
     failoverHost: remoting?.failover && failoverHost(remoting.failover),
-    streamPorts: [mqtt, amqp].flatMap((section) => splitEndpoint(section?.listen ?? '')?.port ?? []),
+    streamPorts: [mqtt?.listen, mqtt?.plaintextListen, amqp?.listen].flatMap(
+      (address) => splitEndpoint(address ?? '')?.port ?? [],
+    ),
   }
 }
 

@@ -23,7 +23,10 @@ export function checkedName(flag: string, name: string): string {
 }
 
 /** The ports of the group at `index`. */
-export function portsAt({ client, peer, metrics, remoting, dns, mqtt, amqp }: Ports, index: number): Ports {
+export function portsAt(
+  { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp }: Ports,
+  index: number,
+): Ports {
   const step = PORT_STEP * index
   return {
     client: client + step,
@@ -32,29 +35,33 @@ export function portsAt({ client, peer, metrics, remoting, dns, mqtt, amqp }: Po
     remoting: remoting + step,
     dns: dns === undefined ? undefined : dns + step,
     mqtt: mqtt === undefined ? undefined : mqtt + step,
+    mqttPlaintext: mqttPlaintext === undefined ? undefined : mqttPlaintext + step,
     amqp: amqp === undefined ? undefined : amqp + step,
   }
 }
 
 /** Throws `UsageError` unless the ports of a host are valid and differ. `namesrvPort`: if it runs a name server. */
 export function checkPorts(groups: readonly Group[], namesrvPort: number | undefined): void {
-  const uses = groups.flatMap(({ name, ports: { client, peer, metrics, remoting, dns, mqtt, amqp } }, at) => {
-    const ports = {
-      '--port': client,
-      '--peer-port': peer,
-      '--metrics-port': metrics,
-      '--namesrv-port': at === 0 ? namesrvPort : undefined,
-      '--remoting-port': remoting === client ? undefined : remoting,
-      'its VIP port': remoting === client ? undefined : remoting - REMOTING_DEFAULTS.vipPortOffset,
-      'the DNS port': dns,
-      '--mqtt-port': mqtt,
-      '--amqp-port': amqp,
-    }
-    const owner = at === 0 ? '' : ` of ${name} (plus ${PORT_STEP * at})`
-    return Object.entries(ports).flatMap(([flag, port]) =>
-      port === undefined ? [] : { use: flag + owner, port },
-    )
-  })
+  const uses = groups.flatMap(
+    ({ name, ports: { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp } }, at) => {
+      const ports = {
+        '--port': client,
+        '--peer-port': peer,
+        '--metrics-port': metrics,
+        '--namesrv-port': at === 0 ? namesrvPort : undefined,
+        '--remoting-port': remoting === client ? undefined : remoting,
+        'its VIP port': remoting === client ? undefined : remoting - REMOTING_DEFAULTS.vipPortOffset,
+        'the DNS port': dns,
+        '--mqtt-port': mqtt,
+        '--mqtt-plaintext-port': mqttPlaintext,
+        '--amqp-port': amqp,
+      }
+      const owner = at === 0 ? '' : ` of ${name} (plus ${PORT_STEP * at})`
+      return Object.entries(ports).flatMap(([flag, port]) =>
+        port === undefined ? [] : { use: flag + owner, port },
+      )
+    },
+  )
   for (const [at, { use, port }] of uses.entries()) {
     if (port > PORT_MAX) throw new UsageError(`${use} is ${port}, above ${PORT_MAX}: give a lower port`)
     const other = uses.slice(0, at).find((one) => one.port === port)

@@ -130,7 +130,14 @@ function memberConfig(deployment: Deployment, group: Group, host: string): strin
       ...(isOnePort ? { vip: false } : {}),
       ...(failover && { failover: { ...failover, ...dns } }),
     },
-    ...(ports.mqtt !== undefined && { mqtt: { listen: endpointOf(listen ?? host, ports.mqtt) } }),
+    ...(ports.mqtt !== undefined && {
+      mqtt: {
+        listen: endpointOf(listen ?? host, ports.mqtt),
+        ...(ports.mqttPlaintext !== undefined && {
+          plaintextListen: endpointOf(listen ?? host, ports.mqttPlaintext),
+        }),
+      },
+    }),
     ...(ports.amqp !== undefined && { amqp: { listen: endpointOf(listen ?? host, ports.amqp) } }),
     ...(isShared(deployment) && sharingKeys(deployment, group)),
     ...memberSecurity(deployment, group),

@@ -56,6 +56,8 @@ interface InitOptions {
   readonly remotingPort?: number
   readonly mqtt?: true
   readonly mqttPort?: number
+  readonly mqttPlaintextPort?: number
+  readonly rsa?: true
   readonly amqp?: true
   readonly amqpPort?: number
   readonly classicName?: readonly string[]
@@ -134,6 +136,15 @@ export function addInitCommand(program: Command): void {
         .argParser(port)
         .conflicts('secretsOnly'),
     )
+    .addOption(
+      new Option(
+        '--mqtt-plaintext-port <PORT>',
+        'further MQTT port that accepts passwords without TLS; implies --mqtt',
+      )
+        .argParser(port)
+        .implies({ mqtt: true })
+        .conflicts(['secretsOnly', 'insecure']),
+    )
     .addOption(new Option('--amqp', 'serve JMS and AMQP 1.0 on every member').conflicts('secretsOnly'))
     .addOption(
       new Option(
@@ -165,6 +176,11 @@ export function addInitCommand(program: Command): void {
         '--join <DIR>',
         'generate a further group with the cluster name, name servers, CA and super user of this earlier output directory',
       ).conflicts(['cluster', 'caDir', 'insecure', 'secretsOnly', 'namesrvPort']),
+    )
+    .addOption(
+      new Option('--rsa', 'use RSA keys in the CA and its certificates, for devices without ECDSA').conflicts(
+        ['caDir', 'join', 'insecure'],
+      ),
     )
     .option('--offline-ca', 'keep the CA key off the hosts, which then cannot renew their certificates')
     .addOption(
@@ -204,6 +220,7 @@ async function init(given: InitOptions): Promise<void> {
     ? undefined
     : await Secrets.create(deployment, {
         caDirectory: options.caDir,
+        isRsa: options.rsa,
         tlsNames: options.tlsNames ?? [],
         administrator: existing?.administrator,
       })
@@ -262,10 +279,14 @@ function checkApart(deployment: Deployment, existing: ExistingCluster, options: 
     )
     if (taken !== undefined) throw new UsageError(`${taken} belongs to group ${other.name}: give other hosts`)
     const isHostShared = other.addresses.some((address) => hosts.includes(splitEndpoint(address)?.host ?? ''))
-    for (const protocol of ['mqtt', 'amqp'] as const) {
+    for (const [protocol, flag] of [
+      ['mqtt', 'mqtt'],
+      ['mqttPlaintext', 'mqtt-plaintext'],
+      ['amqp', 'amqp'],
+    ] as const) {
       const port = other.streamPorts.find((one) => groups.some(({ ports }) => ports[protocol] === one))
       if (isHostShared && port !== undefined)
-        throw new UsageError(`port ${port} belongs to group ${other.name}: give another --${protocol}-port`)
+        throw new UsageError(`port ${port} belongs to group ${other.name}: give another --${flag}-port`)
     }
     if (groups.some(({ failover }) => failover && failoverHost(failover) === other.failoverHost)) {
       throw new UsageError(
@@ -319,6 +340,7 @@ function deploymentOf(options: InitOptions): Deployment {
     remoting: remotingPortOf(options),
     dns: options.groups === 1 || options.classicName === undefined ? undefined : SHARED_DNS_PORT,
     mqtt: mqttPortOf(options),
+    mqttPlaintext: options.mqttPlaintextPort,
     amqp: amqpPortOf(options),
   }
   const [first = broken('a deployment has a group'), ...others] = groupNames(

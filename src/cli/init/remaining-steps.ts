@@ -48,6 +48,12 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...streamNotes(deployment, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
+    ...deployment.groups
+      .flatMap(({ ports }) => ports.mqttPlaintext ?? [])
+      .map(
+        (port) =>
+          `TCP port ${port} takes MQTT passwords and messages unencrypted. Open it only to the network of the devices.`,
+      ),
     ...streamNotes(deployment, 'amqp', { open: 'TCP', secure: 'TLS' }),
     ...classicFailoverSteps(deployment),
     step('1. Copy and install the files:', [

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { failoverHost } from '../../config/config.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
-import { createAuthority, issueCertificate } from '../../rpc/tls/authority.ts'
+import { AUTHORITY_DAYS, createAuthority, issueCertificate } from '../../rpc/tls/authority.ts'
 import type { CertificatePair } from '../../rpc/tls/certificate-maker.ts'
 import { parseAuthority, parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
 import {
@@ -22,6 +22,8 @@ const SECRET_BYTES = 32
 export interface SecretOptions {
   /** The directory of an existing CA. `undefined`: a new CA. */
   readonly caDirectory: string | undefined
+  /** Whether a new CA has an RSA key. */
+  readonly isRsa?: boolean | undefined
   /** Further names in every server certificate. */
   readonly tlsNames: readonly string[]
   /** The super user of an existing cluster. `undefined`: a new one. */
@@ -56,7 +58,9 @@ export class Secrets {
   static async create(deployment: Deployment, options: SecretOptions): Promise<Secrets> {
     const { caDirectory } = options
     if (caDirectory === undefined) {
-      const authority = await createAuthority(deployment.cluster, Date.now())
+      const authority = await createAuthority(deployment.cluster, Date.now(), AUTHORITY_DAYS, {
+        isRsa: options.isRsa,
+      })
       return new Secrets(deployment, options, authority, authority.cert)
     }
     const ca = await readPemFile('the CA of --ca-dir', join(caDirectory, SECRET_FILES.ca))

@@ -31,16 +31,17 @@ export class StreamListeners<Connection extends StreamReader> {
     const connectionsMax = section.connectionsMax ?? planMemory(config.memory?.limitBytes).streamConnections
     const limit = overload.connections.share(name, connectionsMax)
     const addresses = [
-      [section.listen, undefined],
-      [section.tlsListen, 'TLS'],
-      [section.webSocketListen, 'WebSocket'],
+      [section.listen, {}],
+      [section.tlsListen, { only: 'TLS' }],
+      [section.webSocketListen, { only: 'WebSocket' }],
+      [section.plaintextListen, { allowsPlaintext: true }],
     ] as const
-    this.#ports = addresses.flatMap(([address, only]) =>
+    this.#ports = addresses.flatMap(([address, rules]) =>
       address === undefined
         ? []
         : new StreamPort<Connection>({
             ...addressOf(address),
-            only,
+            ...rules,
             limit,
             proxyProtocol: config.proxyProtocol,
             webSocket,

@@ -5,7 +5,6 @@ import { AccessRefusal } from '../../auth/refusal.ts'
 import type { MqttConfig } from '../../config/config.ts'
 import { type AccessContext, identifyClient } from '../../core/holder/client-access.ts'
 import type { ConnectPacket } from '../codec/packets.ts'
-import type { Peer } from '../../core/holder/ports.ts'
 import type { Authenticate } from '../session/ports.ts'
 import { ClientPermissions, type PermissionsContext } from './client-permissions.ts'
 
@@ -24,13 +23,14 @@ const OTHER_CLIENT_ID = new AccessRefusal(
 export function authenticator(options: AuthenticatorOptions): Authenticate {
   const { access } = options
   const certificateUser = options.config.mqtt?.certificateUser
-  return async (packet, clientId, peer) => {
+  return async (packet, clientId, peer, allowsPlaintext = false) => {
     const client = { clientId, host: peer.host.split('%')[0] ?? '' }
     // The listener has verified the certificate. A password takes precedence, so that services can have both.
     const hasPassword = packet.password !== undefined && packet.password.length > 0
     const deviceUser = hasPassword || peer.certificateName === undefined ? undefined : certificateUser
     const identify = (): Principal | AccessRefusal => {
-      if (deviceUser === undefined) return byPassword(options, packet, peer, client.host)
+      if (deviceUser === undefined)
+        return byPassword(options, packet, peer.isTls || allowsPlaintext, client.host)
       return packet.clientId !== '' && packet.clientId === peer.certificateName
         ? access.principalOf(deviceUser, client.host)
         : OTHER_CLIENT_ID
@@ -54,9 +54,9 @@ export function authenticator(options: AuthenticatorOptions): Authenticate {
 function byPassword(
   { access }: AccessContext,
   packet: ConnectPacket,
-  { isTls }: Peer,
+  acceptsSecret: boolean,
   host: string,
 ): Principal | AccessRefusal {
-  const credentials = mqttCredentials(packet, isTls)
+  const credentials = mqttCredentials(packet, acceptsSecret)
   return credentials instanceof AccessRefusal ? credentials : access.authenticate(credentials, host)
 }

@@ -40,13 +40,17 @@ export class ClientPermissions implements Permissions {
   }
 
   admit(name: string, { payload, properties }: Content): Fault | undefined {
-    const { quotas, broker } = this.#context
+    const { quotas } = this.#context
     const fault = this.#access.checkPublish('mqtt/PUBLISH', name, this.#toPublish)
     if (fault !== undefined || !quotas.isAnySet) return fault
     return this.#access.charge(
-      topicOfName(name, (topic) => broker.machine.topic(topic)),
+      this.#topicOf(name),
       payload.length + properties.length + Buffer.byteLength(name),
     )
+  }
+
+  quotaWaitMs(name: string): number {
+    return this.#context.quotas.isAnySet ? this.#access.quotaWaitMs(this.#topicOf(name)) : 0
   }
 
   willFault(name: string): Fault | undefined {
@@ -66,6 +70,10 @@ export class ClientPermissions implements Permissions {
 
   close(): void {
     this.#access.close()
+  }
+
+  #topicOf(name: string): string {
+    return topicOfName(name, (topic) => this.#context.broker.machine.topic(topic))
   }
 
   readonly #toPublish = (name: string): Permission[] => [onMqtt(name, this.#clientId, 'Pub')]

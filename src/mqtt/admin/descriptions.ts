@@ -66,7 +66,7 @@ export function memberOf({ holders }: MqttView, { fields }: Session): string {
 }
 
 export function versionOf({ fields }: Session): string {
-  return fields.version === 5 ? '5.0' : '3.1.1'
+  return fields.version === 5 ? '5.0' : fields.version === 3 ? '3.1' : '3.1.1'
 }
 
 export function describeSubscriptions(

@@ -55,7 +55,7 @@ function sessionOperations(
 
     async ListSessions(request) {
       checkChoice('state', request.state, ['connected', 'offline', 'suspended'])
-      checkChoice('version', request.version, ['3.1.1', '5.0'])
+      checkChoice('version', request.version, ['3.1', '3.1.1', '5.0'])
       checkMember(request.member, brokerGroup)
       const placeOf = (session: Session): Place | undefined =>
         isSelected(mqtt, session, request) &&
@@ -124,7 +124,7 @@ function retainedOperations({
     },
 
     async GetRetained({ name }) {
-      refuse(nameFault(name))
+      refuse(nameFault(name, true))
       const retained = mqtt.retained.get(name)
       if (retained === undefined) return {}
       const { position, size, tagHash } = retained.fields

@@ -1,4 +1,4 @@
-/** Decodes the packets of clients, for MQTT 3.1.1 and 5.0. Pure. */
+/** Decodes the packets of clients, for MQTT 3.1, 3.1.1 and 5.0. Pure. */
 import { BytesError, Reader } from '../../base/bytes.ts'
 import { MQTT_PACKET_FILTERS_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
@@ -42,6 +42,7 @@ const OF_CONNECT: readonly PropertyName[] = [
   'authenticationMethod',
   'authenticationData',
 ]
+const BRIDGE_BIT = 0x80
 const RETAIN_HANDLING = ['always', 'ifNew', 'never'] as const
 /** The packet types whose reserved flags are 0010. All other types except PUBLISH have 0000. */
 const FLAGGED: readonly number[] = [PACKET.pubrel, PACKET.subscribe, PACKET.unsubscribe]
@@ -58,6 +59,11 @@ export function decodePacket(first: number, body: Uint8Array, version: Version):
       ? new ProtocolFault('malformed', `malformed packet: ${error.message}`)
       : error
   }
+}
+
+/** Clears the DUP flag, which MQTT 3.1 also sets on a repeated PUBREL, SUBSCRIBE or UNSUBSCRIBE. */
+export function fromLegacy(first: number): number {
+  return FLAGGED.includes(first >> 4) ? first & ~0x08 : first
 }
 
 /** The version in which a CONNECT is answered, even if it is malformed. */
@@ -107,9 +113,13 @@ function readPacket(first: number, from: Reader, version: Version): Packet {
 
 function readConnect(from: Reader): ConnectPacket {
   const protocol = readText(from)
-  const version = from.uint8()
-  if (protocol !== 'MQTT' || (version !== 4 && version !== 5))
-    throw new ProtocolFault('unsupportedVersion', 'only MQTT 3.1.1 and 5.0 are supported')
+  const stated = from.uint8()
+  const isBridge = stated === (BRIDGE_BIT | 3) || stated === (BRIDGE_BIT | 4)
+  const level = isBridge ? stated - BRIDGE_BIT : stated
+  const isLegacy = level === 3
+  const version = isLegacy ? 4 : level
+  if (protocol !== (isLegacy ? 'MQIsdp' : 'MQTT') || (version !== 4 && version !== 5))
+    throw new ProtocolFault('unsupportedVersion', 'only MQTT 3.1, 3.1.1 and 5.0 are supported')
   const flags = from.uint8()
   const has = (bit: number): boolean => (flags & bit) !== 0
   wellFormed(!has(0x01), 'the reserved flag of CONNECT is set')
@@ -131,6 +141,8 @@ function readConnect(from: Reader): ConnectPacket {
   return {
     type: 'connect',
     version,
+    isLegacy,
+    isBridge,
     clientId,
     cleanStart,
     keepAliveSeconds,

@@ -2,7 +2,7 @@
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
 import type { UserProperty } from '../../broker/message/mqtt-message.ts'
 
-/** The protocol level: 4 is MQTT 3.1.1. */
+/** The packet format: 4 is that of MQTT 3.1.1 and 3.1. */
 export type Version = 4 | 5
 
 export const PACKET = {
@@ -42,7 +42,6 @@ export const REASON = {
   invalidFilter: 0x8f,
   invalidName: 0x90,
   packetIdNotFound: 0x92,
-  receiveMaximumExceeded: 0x93,
   invalidAlias: 0x94,
   packetTooLarge: 0x95,
   quotaExceeded: 0x97,
@@ -86,6 +85,10 @@ export interface Content {
 export interface ConnectPacket {
   readonly type: 'connect'
   readonly version: Version
+  /** The client speaks MQTT 3.1. */
+  readonly isLegacy: boolean
+  /** The client is a broker that has set the top bit of the protocol level, as Mosquitto does. */
+  readonly isBridge: boolean
   readonly clientId: string
   readonly cleanStart: boolean
   readonly keepAliveSeconds: number

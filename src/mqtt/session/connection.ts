@@ -6,7 +6,7 @@ import type { Eviction } from '../../broker/machine/mqtt/mqtt-rows.ts'
 import type { Close } from '../../broker/machine/mqtt/operations.ts'
 import type { StoredSession } from '../../broker/mqtt/mqtt-store.ts'
 import type { HeldConnection } from '../../core/holder/holder.ts'
-import { decodePacket, versionOfConnect } from '../codec/decode.ts'
+import { decodePacket, fromLegacy, versionOfConnect } from '../codec/decode.ts'
 import {
   type Dialect,
   encodeConnack,
@@ -21,6 +21,7 @@ import {
   type Fault,
   PACKET,
   ProtocolFault,
+  type PublishPacket,
 } from '../codec/packets.ts'
 import { ConnectionMemory } from '../../core/holder/connection-memory.ts'
 import { type Established, handshake } from './handshake.ts'
@@ -38,6 +39,8 @@ export const CONNECT_MS_MAX = 10_000
 const ABANDONED_MS = 1_000
 /** A will with at least this delay is left for the leader to check (`revoked-wills.ts`), as a missing permission may return. */
 const LATE_WILL_MS = 5_000
+const QUOTA_WAIT_MS_MIN = 10
+const QUOTA_WAIT_MS_MAX = 1_000
 const KEEP_ALIVE_FACTOR = 1.5
 
 const OPERATOR: Fault = { reason: 'administrativeAction', text: 'an operator has closed the connection' }
@@ -74,6 +77,8 @@ export class Connection implements HeldConnection<Fault> {
   #cause: Cause | undefined
   #clientId = ''
   #isPaused = false
+  /** The size of the PUBLISH that waits for a rate quota; 0 if none does. */
+  #delayedBytes = 0
   /** The client has closed its side of the transport. The input that arrived earlier is still handled. */
   #isInputEnded = false
   #silenceMsMax = CONNECT_MS_MAX
@@ -165,6 +170,7 @@ export class Connection implements HeldConnection<Fault> {
 
   get #mayRead(): boolean {
     if (this.#state !== 'open') return this.#state === 'new'
+    if (this.#delayedBytes > 0) return false
     if (this.#requests.isFull || this.#established?.permissions.isSuspended === true) return false
     return !this.#output.isCongested || this.#isInputEnded
   }
@@ -180,7 +186,7 @@ export class Connection implements HeldConnection<Fault> {
     if (next === 'close') this.#abort(NO_MEMORY)
     if (this.#isOver) return
     const isPaused = next === 'pause'
-    if (isPaused) this.#memory.parkInput(this.#frames.heldBytes)
+    if (isPaused) this.#memory.parkInput(this.#frames.heldBytes + this.#delayedBytes)
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
     if (isPaused) return this.#transport.pause()
@@ -204,12 +210,42 @@ export class Connection implements HeldConnection<Fault> {
       packetBytesMax: Number.POSITIVE_INFINITY,
       wantsProblemText: true,
     }
-    const packet = decodePacket(first, body, this.#dialect.version)
+    const packet = decodePacket(
+      this.#established?.isLegacy ? fromLegacy(first) : first,
+      body,
+      this.#dialect.version,
+    )
     if (packet.type === 'connect') {
       if (this.#state !== 'new') throw new ProtocolFault('protocolError', 'a connection has one CONNECT')
       this.#connect(packet).catch((error: unknown) => this.end(faultOfError(error)))
     } else if (packet.type === 'disconnect') this.#disconnect(packet)
+    else if (packet.type === 'publish') this.#publish(packet, body.length, QUOTA_WAIT_MS_MIN)
     else this.#session?.handle(packet)
+  }
+
+  /**
+   * A rate quota pauses the reading instead of refusing the PUBLISH, because Paho for Python takes a refusal for success. The
+   * waits double, so that many connections on one quota do not poll it in a tight loop.
+   */
+  #publish(packet: PublishPacket, bytes: number, waitMsMin: number): void {
+    const quotaMs = this.#session?.inbox.waitMs(packet) ?? 0
+    const mustWait =
+      quotaMs > 0 || (this.#delayedBytes > 0 && this.#established?.permissions.isSuspended === true)
+    this.#delayedBytes = mustWait ? bytes : 0
+    if (mustWait) this.#publishLater(packet, Math.min(Math.max(quotaMs, waitMsMin), QUOTA_WAIT_MS_MAX))
+    else this.#session?.handle(packet)
+  }
+
+  #publishLater(packet: PublishPacket, waitMs: number): void {
+    this.#shared.clock.timer(Math.ceil(waitMs), () => {
+      if (this.#isOver) return
+      try {
+        this.#publish(packet, this.#delayedBytes, 2 * waitMs)
+      } catch (error) {
+        this.end(faultOfError(error))
+      }
+      this.#shared.work.add(this.#read)
+    })
   }
 
   async #connect(packet: ConnectPacket): Promise<void> {

@@ -23,7 +23,7 @@ export const TAKEOVER_MS_MAX = 1_000
 const TAKEOVER_POLL_MS = 25
 
 /** A connection that exists in the log. */
-export interface Established extends Accepted {
+export interface Established extends Accepted, Pick<ConnectPacket, 'isLegacy' | 'isBridge'> {
   readonly connection: number
   readonly clientId: string
   /** The connection owns these permissions and must close them. */
@@ -67,14 +67,14 @@ async function takeSession(
   permissions: Permissions,
   { shared: { clock }, peer, requests, established }: HandshakeHost,
 ): Promise<void> {
-  const { will } = packet
+  const { will, isLegacy, isBridge } = packet
   const expirySeconds = Math.min(packet.sessionExpirySeconds, MQTT_SESSION_EXPIRY_SECONDS_MAX)
   const operation: Omit<Connect<Publication>, 'force'> = {
     type: 'connect',
     clientId,
     user: permissions.user,
     address: `${peer.host}:${peer.port}`,
-    version: packet.version,
+    version: isLegacy ? 3 : packet.version,
     cleanStart: packet.cleanStart,
     sessionExpiryMs: 1000 * expirySeconds,
     will: will && publicationOf(will.name, will, { clientId, host: peer.host }),
@@ -83,9 +83,11 @@ async function takeSession(
   const granted = {
     clientId,
     permissions,
+    isLegacy,
+    isBridge,
     isPersistent: expirySeconds > 0,
     // Paho for Java 1.2.5 uses any aliases that it is offered, and repeats them after a reconnect, without their names.
-    aliasesMax: expirySeconds > 0 ? 0 : MQTT_TOPIC_ALIASES_MAX,
+    aliasesMax: expirySeconds > 0 || !packet.cleanStart ? 0 : MQTT_TOPIC_ALIASES_MAX,
     will: will?.name,
     willDueMs: Math.min(operation.willDelayMs, operation.sessionExpiryMs),
     assignedClientId: packet.clientId === '' ? clientId : undefined,
@@ -96,11 +98,14 @@ async function takeSession(
     const result = await new Promise<Result>((resolve) =>
       requests.submit({ ...operation, force: clock.mono() >= forceMono }, (one) => {
         resolve(one)
+        // The CONNACK of MQTT 3.1 has no Session Present flag.
         if (one.type === 'connected')
-          established({ ...granted, connection: one.connection, isResumed: one.isResumed })
+          established({ ...granted, connection: one.connection, isResumed: one.isResumed && !isLegacy })
       }),
     )
     if (result.type !== 'refused') return
+    const premature = result.refusal === 'malformed' && will ? nameFault(will.name) : undefined
+    if (premature !== undefined) throw new ProtocolFault('invalidName', premature)
     const { reason, text } = FAULTS[result.refusal]
     if (result.refusal !== 'inUse') throw new ProtocolFault(reason, text)
     // The wait starts at the first refusal, because an election before it also kept the other connection from closing.
@@ -117,7 +122,7 @@ function checkConnect({ version, clientId, cleanStart, authenticationMethod, wil
   if (utf8(clientId).length > MQTT_CLIENT_ID_BYTES_MAX)
     throw new ProtocolFault('invalidClientId', `a client id has at most ${MQTT_CLIENT_ID_BYTES_MAX} bytes`)
   if (will === undefined) return
-  const invalid = nameFault(will.name)
+  const invalid = nameFault(will.name, true)
   if (invalid !== undefined) throw new ProtocolFault('invalidName', invalid)
   if (will.payload.length + will.properties.length > MQTT_WILL_BYTES_MAX)
     throw new ProtocolFault('packetTooLarge', `a will has at most ${MQTT_WILL_BYTES_MAX} bytes`)

@@ -24,7 +24,7 @@ const MQTT: HolderProtocol<MqttRequest, Result, Fault> = {
   describe: ({ reason, text }) => ({ cause: reason, reason: text }),
 }
 
-export interface MqttHolderOptions extends HolderOptions<MqttRequest, Result> {
+export interface MqttHolderOptions extends HolderOptions<MqttRequest, Result>, Pick<Shared, 'totals'> {
   readonly store: MqttStore
   readonly authenticate: Authenticate
 }
@@ -45,6 +45,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
       ...options,
       ...this.parts,
       counters: this.counters,
+      startedMono: clock.mono(),
       feeds: new FeedEnds(),
       cache: new MessageCache({
         read: (feed, offset, countMax) =>

@@ -1,7 +1,6 @@
 /** Stores the messages that one client publishes. A reason code in an acknowledgement means that nothing was stored. */
 import { assert } from '../../base/assert.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
-import { MQTT_IN_FLIGHT_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../base/mqtt/names.ts'
 import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
@@ -20,8 +19,8 @@ const EXPIRY_MS_MIN = 499
 
 /** A packet id of QoS 2, from the arrival of its PUBLISH to that of its PUBREL. */
 interface Receipt {
-  /** The PUBLISH came on this connection, so it counts against the server's Receive Maximum. */
-  readonly isCounted: boolean
+  /** The PUBLISH came on this connection. */
+  readonly isOfConnection: boolean
   /** A hash of the message, which tells a repeat from a new message with the same packet id. See `StoredReceipt`. */
   readonly fingerprint: number | undefined
   /** Set when the PUBLISH is refused. */
@@ -31,17 +30,21 @@ interface Receipt {
 export class Inbox {
   readonly #host: SessionHost
   readonly #receipts = new Map<number, Receipt>()
-  #countedReceipts = 0
   readonly #aliases: string[] = []
-  #reportsRepeats = false
+  #level = 0
 
   constructor(host: SessionHost) {
     this.#host = host
   }
 
   resume({ receipts, level }: StoredSession): void {
-    this.#reportsRepeats = level >= RESOURCES_LEVEL
+    this.#level = level
     for (const { packetId, fingerprint } of receipts) this.#addReceipt(packetId, false, fingerprint)
+  }
+
+  /** How long the rate quotas delay a PUBLISH. */
+  waitMs({ name, alias = 0 }: PublishPacket): number {
+    return this.#host.permissions.quotaWaitMs(name || (this.#aliases[alias] ?? ''))
   }
 
   /** Throws `ProtocolFault`. */
@@ -59,7 +62,7 @@ export class Inbox {
       this.#release(packetId, known, () => undefined)
     }
     const receipt = qos === 2 ? this.#addReceipt(packetId, true, fingerprint) : undefined
-    const invalid = nameFault(name)
+    const invalid = nameFault(name, this.#level >= RESOURCES_LEVEL)
     const fault: Fault | undefined =
       invalid === undefined ? permissions.admit(name, packet) : { reason: 'invalidName', text: invalid }
     if (fault === undefined) {
@@ -98,7 +101,7 @@ export class Inbox {
   #repeated(packetId: number, original: Receipt, fingerprint: number): void {
     const { requests, connection } = this.#host
     const answer = (): void => this.#answer(2, packetId, original.fault)
-    if (this.#reportsRepeats)
+    if (this.#level >= RESOURCES_LEVEL)
       requests.submit({ type: 'repeat', connection, receipt: packetId, fingerprint }, answer)
     else requests.after(answer)
   }
@@ -129,16 +132,11 @@ export class Inbox {
   }
 
   /**
-   * Only QoS 2 is held to the Receive Maximum. Too many publishes of QoS 1 pause the reading instead, because MQTT.js
-   * 5.17 never reads the server's limit, so each of its bursts would end the connection.
+   * The Receive Maximum is not enforced, because MQTT.js 5.17 never reads it, so each of its bursts would end the connection.
+   * The packet ids and the memory for clients bound the receipts.
    */
-  #addReceipt(packetId: number, isCounted: boolean, fingerprint: number | undefined): Receipt {
-    if (isCounted && ++this.#countedReceipts > MQTT_IN_FLIGHT_MAX && this.#host.dialect.version === 5)
-      throw new ProtocolFault(
-        'receiveMaximumExceeded',
-        `at most ${MQTT_IN_FLIGHT_MAX} publishes can be unacknowledged`,
-      )
-    const receipt = { isCounted, fingerprint, fault: undefined }
+  #addReceipt(packetId: number, isOfConnection: boolean, fingerprint: number | undefined): Receipt {
+    const receipt = { isOfConnection, fingerprint, fault: undefined }
     assert(!this.#receipts.has(packetId), 'a receipt is released before its packet id is used again')
     this.#receipts.set(packetId, receipt)
     this.#host.memory.keep(RECEIPT_BYTES)
@@ -148,8 +146,6 @@ export class Inbox {
   #removeReceipt(packetId: number, receipt: Receipt): void {
     if (this.#receipts.get(packetId) !== receipt) return
     this.#receipts.delete(packetId)
-    if (receipt.isCounted) this.#countedReceipts--
-    assert(this.#countedReceipts >= 0, 'each receipt is removed once')
     this.#host.memory.keep(-RECEIPT_BYTES)
   }
 
@@ -177,7 +173,7 @@ export class Inbox {
  * client that remembers the PUBLISH sets DUP (MQTT 5.0, 3.3.1.1), and no client restarts within a connection.
  */
 function isRepeat(receipt: Receipt, { isDuplicate }: PublishPacket, fingerprint: number): boolean {
-  return (isDuplicate || receipt.isCounted) && (receipt.fingerprint ?? fingerprint) === fingerprint
+  return (isDuplicate || receipt.isOfConnection) && (receipt.fingerprint ?? fingerprint) === fingerprint
 }
 
 export function publicationOf(

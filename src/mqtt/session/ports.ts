@@ -2,11 +2,12 @@
 import type { Peer } from '../../core/holder/ports.ts'
 import type { Content, ConnectPacket, Fault } from '../codec/packets.ts'
 
-/** Authenticates a client. `clientId` is the assigned one if the client gave none. */
+/** Authenticates a client. `clientId` is the assigned one if the client gave none. `allowsPlaintext`: a secret key needs no TLS. */
 export type Authenticate = (
   packet: ConnectPacket,
   clientId: string,
   peer: Peer,
+  allowsPlaintext?: boolean,
 ) => Promise<Permissions | Fault>
 
 /** What one client may do under the current users and quotas. Each check returns a fault, or `undefined` if it passes. */
@@ -22,6 +23,8 @@ export interface Permissions {
   pace(bytes: number): void
   /** Checks the permission for one PUBLISH, and charges the quotas. */
   admit(name: string, content: Content): Fault | undefined
+  /** The least time until the rate quotas admit a PUBLISH. */
+  quotaWaitMs(name: string): number
   willFault(name: string): Fault | undefined
   /** `text` may start with `$share/`. */
   subscribeFault(text: string): Fault | undefined

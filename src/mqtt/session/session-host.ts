@@ -17,6 +17,8 @@ export interface SessionHost {
   readonly receiveMaximum: number
   /** The session outlives the connection. */
   readonly isPersistent: boolean
+  /** Every subscription of a bridge has No Local and Retain As Published. */
+  readonly isBridge: boolean
   readonly aliasesMax: number
   /** The topic name of the will. */
   readonly will: string | undefined

@@ -19,11 +19,13 @@ import { Inbox } from './inbox.ts'
 import { Outbox } from './outbox.ts'
 import { faultOf } from './refusals.ts'
 import type { SessionHost } from './session-host.ts'
+import { StatisticsFeed } from './statistics.ts'
 
 export class Session {
   readonly outbox: Outbox
-  readonly #inbox: Inbox
+  readonly inbox: Inbox
   readonly #host: SessionHost
+  #statistics: StatisticsFeed | undefined
   /** How often the user's permissions have changed during the connection. */
   #permissionChanges = 0
   /**
@@ -37,7 +39,7 @@ export class Session {
 
   constructor(host: SessionHost) {
     this.#host = host
-    this.#inbox = new Inbox(host)
+    this.inbox = new Inbox(host)
     // While the end of one feed is unknown, a message of another could overtake its messages.
     this.outbox = new Outbox(host, () => this.#refreshes === 0 && this.#isPermitted())
   }
@@ -45,10 +47,13 @@ export class Session {
   /** Continues the stored session. */
   resume(stored: StoredSession): void {
     const { subscriptions, deliveries } = stored
-    for (const subscription of subscriptions) this.outbox.subscribed(subscription)
+    for (const subscription of subscriptions) {
+      this.outbox.subscribed(subscription)
+      this.#statisticsFor(subscription.text)?.subscribed(subscription, 'never')
+    }
     this.outbox.resume(deliveries, stored.level)
     this.outbox.authorize()
-    this.#inbox.resume(stored)
+    this.inbox.resume(stored)
     if (subscriptions.length > 0) this.refresh()
   }
 
@@ -56,9 +61,9 @@ export class Session {
   handle(packet: Exclude<Packet, { readonly type: 'connect' | 'disconnect' }>): void {
     switch (packet.type) {
       case 'publish':
-        return this.#inbox.publish(packet)
+        return this.inbox.publish(packet)
       case 'pubrel':
-        return this.#inbox.release(packet.packetId)
+        return this.inbox.release(packet.packetId)
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
@@ -76,7 +81,15 @@ export class Session {
 
   /** Checks the permissions again and retries deferred work. Call it each second. */
   review(): void {
-    if (this.#isPermitted()) this.outbox.review()
+    if (!this.#isPermitted()) return
+    this.outbox.review()
+    if (this.#subscribing === 0) this.#statistics?.send()
+  }
+
+  #statisticsFor(filter: string): StatisticsFeed | undefined {
+    if (!filter.startsWith('$SYS/')) return undefined
+    this.#statistics ??= new StatisticsFeed(this.#host)
+    return this.#statistics
   }
 
   /** Catches up with what the log says about the connection: whether it must close, and the ends of its feeds. */
@@ -128,7 +141,7 @@ export class Session {
   }
 
   #subscribe({ packetId, identifier, filters }: SubscribePacket): void {
-    const { requests, permissions, output, dialect, connection, shared } = this.#host
+    const { requests, permissions, output, dialect, connection, shared, isBridge } = this.#host
     if (filters.some(({ text, noLocal }) => noLocal && splitShare(text).share !== ''))
       throw new ProtocolFault('protocolError', 'a shared subscription cannot have No Local')
     const { window } = this.outbox
@@ -143,12 +156,18 @@ export class Session {
       const granted = splitShare(text).share !== '' && qos === 2 ? 1 : qos
       outcomes[at] = invalidFilter(text) ?? permissions.subscribeFault(text) ?? granted
       if (outcomes[at] !== granted) return
-      const options = { qos: granted, noLocal, retainAsPublished, identifier } as const
+      const options = {
+        qos: granted,
+        noLocal: noLocal || (isBridge && splitShare(text).share === ''),
+        retainAsPublished: retainAsPublished || isBridge,
+        identifier,
+      } as const
       requests.submit({ type: 'subscribe', connection, text, options, sendsRetained, window }, (result) => {
         outcomes[at] = faultOf(result) ?? granted
         if (result.type !== 'subscribed') return
         const { feed, cursor } = result
         if (started++ === 0) this.#refreshes++
+        this.#statisticsFor(text)?.subscribed({ text, options }, sendsRetained)
         this.outbox.subscribed({ text, options, feed, feedEnd: 0, cursor })
         this.outbox.reached(text, feed, this.#refreshedEnds.get(feed) ?? 0)
       })
@@ -162,6 +181,7 @@ export class Session {
       output.answer(encodeFilterAck(dialect, 'suback', packetId, outcomes))
       if (changes !== this.#permissionChanges) this.#authorize()
       this.outbox.wake()
+      if (!requests.isCancelled && !permissions.isSuspended) this.#statistics?.send()
     })
   }
 
@@ -176,6 +196,7 @@ export class Session {
       requests.submit({ type: 'unsubscribe', connection, text }, (result) => {
         // An earlier SUBSCRIBE may have got its result meanwhile.
         this.outbox.unsubscribed(text)
+        this.#statistics?.unsubscribed(text)
         outcomes[at] = faultOf(result) ?? 0
       })
     }

@@ -27,6 +27,9 @@ export interface Shared extends HolderParts<MqttRequest, Result, Fault> {
   readonly random: () => number
   readonly counters: Counters
   readonly clock: Clock
+  readonly startedMono: number
+  /** The replicated totals, which only a member of the home group knows. */
+  readonly totals?: () => Readonly<Record<'sessions' | 'subscriptions' | 'retained', number>> | undefined
 }
 
 /** Why a connection ends: the server's fault, or the client's DISCONNECT, or its close without one. */

@@ -34,6 +34,8 @@ export interface StreamPortOptions<Reader extends StreamReader>
   /** Restricts the port to streams on TLS, or on WebSocket. */
   readonly only?: 'TLS' | 'WebSocket' | undefined
   readonly isOnePacket?: PacketTest | undefined
+  /** Exempts the port from the TLS mode. */
+  readonly allowsPlaintext?: boolean
   /** Also gets the streams that the port refuses, so that the protocol can tell the client why. */
   readonly accept: (stream: ClientStream, admission: Admission) => Reader
   /** Must end the stream: the client has not authenticated in time, or a new TLS mode does not allow it. */
@@ -42,6 +44,8 @@ export interface StreamPortOptions<Reader extends StreamReader>
 
 /** The port's part in the opening of a connection. */
 export interface Admission {
+  /** The operator has exempted the port from TLS. */
+  readonly allowsPlaintext: boolean
   /** Why the client must be refused, whatever its credentials. */
   refusal(): PortRefusal | undefined
   /** Lifts the budgets of an unauthenticated connection. */
@@ -90,7 +94,7 @@ export class StreamPort<Reader extends StreamReader> {
   }
 
   setTls(tls: ServerTls): void {
-    this.#acceptor.setTls(tls)
+    this.#acceptor.setTls(this.#options.allowsPlaintext ? { ...tls, mode: 'optional' } : tls)
   }
 
   /** Stops accepting. The protocol ends its streams; the sockets that remain after `graceMs` are destroyed. */
@@ -146,9 +150,10 @@ export class StreamPort<Reader extends StreamReader> {
   }
 
   #admissionOf({ isTls }: StreamPeer, { gate, isOverflow, isWebSocket }: Opened): Admission {
-    const { only, limit } = this.#options
+    const { only, limit, allowsPlaintext = false } = this.#options
     const isExcluded = only === 'TLS' ? !isTls : only === 'WebSocket' && !isWebSocket
     return {
+      allowsPlaintext,
       refusal: () => {
         if (isOverflow)
           return { type: 'full', text: `this member is at its limit of ${limit.max} connections` }

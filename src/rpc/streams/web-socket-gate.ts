@@ -19,6 +19,8 @@ const UNSUPPORTED_DATA = 1003
 export interface WebSocketRules {
   /** A client must offer it. */
   readonly subprotocol: string
+  /** Accepted from a client that does not offer `subprotocol`. */
+  readonly legacySubprotocol?: string
   readonly messageBytesMax: number
   /** The origins of trusted web pages, or `*` for all. */
   readonly origins: readonly string[]
@@ -46,7 +48,7 @@ export class WebSocketGate {
   readonly #openings = new WeakMap<Socket, Opening>()
 
   constructor(options: WebSocketGateOptions) {
-    const { subprotocol, messageBytesMax } = options.webSocket
+    const { subprotocol, legacySubprotocol = subprotocol, messageBytesMax } = options.webSocket
     this.#options = options
     this.#upgrader = new WebSocketServer({
       noServer: true,
@@ -56,7 +58,7 @@ export class WebSocketGate {
       maxPayload: messageBytesMax,
       maxFragments: MESSAGE_PIECES_MAX,
       maxBufferedChunks: MESSAGE_PIECES_MAX,
-      handleProtocols: () => subprotocol,
+      handleProtocols: (offered) => (offered.has(subprotocol) ? subprotocol : legacySubprotocol),
     })
     this.#http = createServer({ maxHeaderSize: UPGRADE_HEADER_BYTES_MAX }, ({ socket }) =>
       refuse(socket, 426, `This port serves WebSocket with the subprotocol ${subprotocol}.`),
@@ -75,11 +77,15 @@ export class WebSocketGate {
    */
   #upgrade(request: IncomingMessage, head: Buffer): void {
     const { socket, headers } = request
-    const { subprotocol, origins, originsKey } = this.#options.webSocket
+    const { subprotocol, legacySubprotocol, origins, originsKey } = this.#options.webSocket
     const opening = this.#openings.get(socket)
     this.#openings.delete(socket)
     if (opening === undefined) return void socket.destroy()
-    if (!headers['sec-websocket-protocol']?.split(',').some((name) => name.trim() === subprotocol))
+    if (
+      !headers['sec-websocket-protocol']
+        ?.split(',')
+        .some((name) => [subprotocol, legacySubprotocol].includes(name.trim()))
+    )
       return refuse(socket, 400, `The client must offer the subprotocol ${subprotocol}.`)
     const isTrusted = isTrustedOrigin(request, origins)
     if (!isTrusted && !this.#options.isEnforcing())

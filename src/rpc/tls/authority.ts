@@ -1,4 +1,4 @@
-/** Creates a certificate authority, and issues and renews certificates with it. All new keys are ECDSA P-256. */
+/** Creates a certificate authority, and issues and renews certificates with it. New keys are ECDSA P-256, or RSA 2048 for an RSA CA. */
 import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
@@ -38,9 +38,12 @@ export async function createAuthority(
   name: string,
   nowMs: number,
   days = AUTHORITY_DAYS,
-  sign = signCertificate,
+  {
+    sign = signCertificate,
+    isRsa = false,
+  }: { readonly sign?: typeof signCertificate; readonly isRsa?: boolean | undefined } = {},
 ): Promise<CertificatePair> {
-  const { privateKey: key, publicKey } = newKeyPair()
+  const { privateKey: key, publicKey } = newKeyPair(isRsa)
   const commonName = `dledger CA ${name.slice(0, 40)} ${randomBytes(4).toString('hex')}`
   const content = { type: 'authority', commonName, publicKey } as const
   return { key, cert: await sign({ content, issuer: { key }, ...period(nowMs, days * DAY_MS) }) }
@@ -70,7 +73,8 @@ export async function issueCertificate(
   days = CERTIFICATE_DAYS,
   sign = signCertificate,
 ): Promise<CertificatePair> {
-  const { privateKey: key, publicKey } = newKeyPair()
+  const isRsa = new X509Certificate(authority.cert).publicKey.asymmetricKeyType === 'rsa'
+  const { privateKey: key, publicKey } = newKeyPair(isRsa)
   return { key, cert: await signWith(authority, leafContent(subject, publicKey), nowMs, days * DAY_MS, sign) }
 }
 
@@ -153,10 +157,10 @@ function period(nowMs: number, durationMs: number): { notBeforeMs: number; notAf
   return { notBeforeMs: nowMs - BACKDATE_MS, notAfterMs: nowMs + durationMs }
 }
 
-function newKeyPair(): { privateKey: string; publicKey: string } {
-  return generateKeyPairSync('ec', {
-    namedCurve: 'P-256',
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-  })
+function newKeyPair(isRsa: boolean): { privateKey: string; publicKey: string } {
+  const privateKeyEncoding = { type: 'pkcs8', format: 'pem' } as const
+  const publicKeyEncoding = { type: 'spki', format: 'pem' } as const
+  return isRsa
+    ? generateKeyPairSync('rsa', { modulusLength: 2048, privateKeyEncoding, publicKeyEncoding })
+    : generateKeyPairSync('ec', { namedCurve: 'P-256', privateKeyEncoding, publicKeyEncoding })
 }

@@ -60,6 +60,7 @@ async function sign({ content, issuerCert, signingKey, algorithm, notBeforeMs, n
   const subject = original?.subjectName ?? new x509.Name([{ CN: [{ utf8String: content.commonName }] }])
   const publicKey = original?.publicKey ?? new x509.PublicKey(content.publicKey)
   const keyIdOf = async (cert, key) => (cert?.getExtension(SubjectKeyId) ?? (await SubjectKeyId.create(key))).keyId
+  const keyExchange = publicKey.algorithm.name.startsWith('RSA') ? KeyUsageFlags.keyEncipherment : 0
   const extensions = {
     copy: () => original.extensions.filter((one) => !(one instanceof SubjectKeyId || one instanceof AuthorityKeyId)),
     authority: () => [
@@ -68,7 +69,7 @@ async function sign({ content, issuerCert, signingKey, algorithm, notBeforeMs, n
     ],
     leaf: () => [
       new x509.BasicConstraintsExtension(false, undefined, true),
-      new x509.KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+      new x509.KeyUsagesExtension(KeyUsageFlags.digitalSignature | keyExchange, true),
       new x509.ExtendedKeyUsageExtension(content.usages.map((usage) => x509.ExtendedKeyUsage[usage])),
       ...(content.altNames.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(content.altNames)]),
     ],

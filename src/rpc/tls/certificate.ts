@@ -69,7 +69,7 @@ async function loadOrCreateAuthority(
 ): Promise<CertificatePair> {
   const existing = await pairIn(folder, 'ca')
   if (existing === undefined) {
-    const made = await createAuthority(hostname(), nowMs, AUTHORITY_DAYS, signer.sign)
+    const made = await createAuthority(hostname(), nowMs, AUTHORITY_DAYS, { sign: signer.sign })
     await writeCertificatePair(folder, 'ca', made)
     return made
   }

@@ -466,10 +466,12 @@ describe('quotas', () => {
     const device = await mqtt.connect(as('fleet', '17'))
     const other = await mqtt.connect(as('other', '18'))
     expect(await device.publish(limited, Buffer.alloc(3_000))).toBe(0)
-    expect(await device.publish(limited, 'x')).toBe(REASON.quotaExceeded)
+    device.send(device.publishPacket(limited, 'x'), device.publishPacket(limited, 'y'))
     expect(await other.publish(name === 'MQTT' ? 'cars/18' : 'bikes/18', 'x')).toBe(0)
-    await mqtt.run(3_000, 100)
-    expect(await device.publish(limited, 'x')).toBe(0)
+    await mqtt.run(1_000, 100)
+    expect(device.kinds).toEqual([])
+    for (const messageId of [2, 3])
+      expect(await device.next('puback')).toMatchObject({ messageId, reasonCode: 0 })
   })
 
   test('a connection counts from its first publish until it closes', async () => {

@@ -78,6 +78,8 @@ function meaningOf(packet: Packet, version: 4 | 5): object {
   return {
     type,
     version,
+    isLegacy: false,
+    isBridge: false,
     clientId: packet.clientId,
     cleanStart: packet.clean,
     keepAliveSeconds: packet.keepalive,

@@ -50,7 +50,7 @@ test.each([
 
 test.each([
   ['an unknown level', 4, '100c00044d515454060200000000', 1],
-  ['MQTT 3.1', 4, '100f00064d514973647003020000000163', 1],
+  ['the name of MQTT 3.1 and another level', 4, '100f00064d514973647004020000000163', 1],
   ['a persistent session without a client id', 4, '100c00044d515454040000000000', 2],
   ['the reserved flag', 4, '100c00044d515454040300000000', undefined],
   ['the reserved flag', 5, '100d00044d51545405030000000000', 0x81],

@@ -217,11 +217,13 @@ test('a burst of QoS 1 beyond the Receive Maximum is slowed down and keeps its o
   expect(client.inbox.map(({ messageId }) => messageId)).toEqual(payloads.map((_, at) => at + 1))
 })
 
-test('more unreleased publishes of QoS 2 than the Receive Maximum end the connection', async () => {
-  const client = await (await SimMqtt.start()).connect()
-  client.send(...Array.from({ length: 257 }, () => client.publishPacket('a', '', { qos: 2 })))
-  expect(await client.ended()).toBe(0x93)
-  expect(client.kinds.filter((kind) => kind === 'pubrec')).toHaveLength(256)
+test('a burst of QoS 2 beyond the Receive Maximum arrives once and in order', async () => {
+  const { mqtt, watcher } = await watched()
+  const client = await mqtt.connect()
+  const payloads = Array.from({ length: 600 }, (_, at) => String(at))
+  client.send(...payloads.map((payload) => client.publishPacket('a', payload, { qos: 2 })))
+  expect(await watcher.receive(payloads.length)).toEqual(payloads)
+  expect(client.kinds).toEqual(payloads.map(() => 'pubrec'))
 })
 
 test('an alias stands for its latest name, and an invalid one ends the connection', async () => {

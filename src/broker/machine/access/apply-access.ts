@@ -2,6 +2,7 @@
 import type { PolicyEntry, ResourceSelector, User } from '../../../base/access/access.ts'
 import {
   entryFault,
+  isExtendedMqtt,
   POLICY_ENTRIES_MAX,
   POLICY_ENTRIES_PER_USER_MAX,
   SECRET_GRACE_MS_MAX,
@@ -14,6 +15,7 @@ import { selectorText } from '../../../base/access/access-text.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
+import { RESOURCES_LEVEL } from '../levels.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type {
   AccessCommand,
@@ -31,7 +33,7 @@ type Secrets = Pick<User, 'secret' | 'previousSecret'>
 export function applyAccess(state: MachineState, command: AccessCommand): Reply {
   const kind = REQUEST_KINDS[command.type]
   if (state.requests.find(command.request, kind, state.timeWithLeader) >= 0) return DONE
-  const fault = accessCommandFault(command)
+  const fault = accessCommandFault(command) ?? levelFault(state.level, command)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   const reply = change(state, command)
   if (reply.type === 'done') state.requests.rememberDone(command.request, kind, state.timeWithLeader)
@@ -60,6 +62,15 @@ export function accessCommandFault(command: AccessCommand): string | undefined {
     default:
       return unreachable(command)
   }
+}
+
+function levelFault(level: number, command: AccessCommand): string | undefined {
+  const isExtended =
+    command.type === 'setPolicy'
+      ? command.entries.some(({ resource }) => isExtendedMqtt(resource))
+      : command.type === 'deletePolicy' && command.resources.some(isExtendedMqtt)
+  if (!isExtended || level >= RESOURCES_LEVEL) return undefined
+  return `Mqtt resources with +, blanks or non-ASCII text need format level ${RESOURCES_LEVEL}`
 }
 
 function listFault<Item>(

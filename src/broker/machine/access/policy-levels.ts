@@ -1,7 +1,8 @@
 /** The format level that each action and resource type needs. Below it, a command that names one is malformed. */
 import type { Action, PolicyEntry, ResourceSelector } from '../../../base/access/access.ts'
+import { isExtendedMqtt } from '../../../base/access/access-limits.ts'
 import { BytesError } from '../../../base/bytes.ts'
-import { ACCESS_LEVEL, MQTT_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
+import { ACCESS_LEVEL, MQTT_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 
 /** Throws `BytesError` unless every member of a group at this level can decode the resource and the actions. */
 export function checkTermsAt(level: number, resource: ResourceSelector, actions: readonly Action[]): void {
@@ -16,6 +17,8 @@ export function policyLevelOf(entries: readonly Pick<PolicyEntry, 'resource' | '
   readonly level: number
   readonly feature: string
 } {
+  if (entries.some(({ resource }) => isExtendedMqtt(resource)))
+    return { level: RESOURCES_LEVEL, feature: 'Mqtt resources with +, blanks or non-ASCII text' }
   if (entries.some(({ resource }) => resource.type === 'Mqtt'))
     return { level: MQTT_LEVEL, feature: 'policies with Mqtt resources' }
   if (entries.some(({ actions }) => actions.includes('Backup')))

@@ -64,7 +64,7 @@ export function describe(
   const { name, stored } = publication
   const header = readStoredHeader(stored)
   if (header === undefined || header.headerBytes + header.rawLength !== stored.byteLength) return undefined
-  if (nameFault(name) !== undefined) return undefined
+  if (nameFault(name, state.level >= RESOURCES_LEVEL) !== undefined) return undefined
   const { user, clientId } = chargedOwner(state, publisher)
   return {
     isWill: false,

@@ -94,3 +94,7 @@ test.each<[string, Partial<StoredPublication>]>([
 test('a receipt that is no packet id is refused', () => {
   expect(publish(publication('a', 'x'), 0x1_0000)).toBe('malformed')
 })
+
+test("a bridge's state is malformed below level 15", () => {
+  expect(publish(publication('$SYS/broker/connection/p/state', '1'))).toBe('malformed')
+})
