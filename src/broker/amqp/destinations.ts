@@ -114,7 +114,7 @@ export class Destinations {
     if (failure !== undefined) throw failure
     const others = this.#elsewhere.get(topic.name) ?? []
     if (others.length > 0) {
-      const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; delete the topic, and create it with "dledger-cli amqp queue create" or "amqp topic create"`
+      const text = `topic ${address} also has queues in broker group ${others.join(', ')}, and AMQP consumers read only topics that are entirely in the home group; use a destination from "dledger-cli amqp queue create" or "amqp topic create"`
       throw new BrokerError('FORBIDDEN', text)
     }
     const name = group ?? queueGroupName(topic.name)

@@ -54,17 +54,19 @@ test('a missing topic is created as MIXED with one queue, if the setting and the
   ).toEqual(['done', 'done', like(/^notFound: this user has no Create permission/)])
   expect(broker.machine.topic('a|2Eb')).toMatchObject({ messageType: TOPIC_TYPE_MIXED, queueCount: 1 })
   await world.setAutoCreate(false)
-  expect(await world.outcomes(attachOf(connection))).toEqual([like(/^notFound: .*topic create q/)])
+  expect(await world.outcomes(attachOf(connection))).toEqual([like(/^notFound: .*amqp queue create q/)])
 })
 
 test('the remedy for a missing destination creates a topic that AMQP clients can use', async () => {
   const world = await AmqpWorld.start()
   const connection = await world.open()
   await world.setAutoCreate(false)
-  expect(await world.outcomes(attachOf(connection))).toEqual([like(/create q --type MIXED --queues 1$/)])
+  expect(await world.outcomes(attachOf(connection))).toEqual([like(/amqp queue create q$/)])
   const join = encodeCommand({ type: 'setBrokerGroup', group: knownGroup('a'), isOwn: true })
   await world.sim.finish(world.sim.broker.log.propose(join))
-  expect(await world.outcomes(attachOf(connection))).toEqual([like(/--queues 1 --broker-groups a$/)])
+  expect(await world.outcomes(attachOf(connection, { mode: 'topic' }))).toEqual([
+    like(/amqp topic create q$/),
+  ])
 })
 
 test('a refused request names its cause, and does not affect the others', async () => {
