@@ -123,9 +123,11 @@ export class BrokerAdmin {
 
   /** Adds the stored bytes and rates to a summary that was just read. */
   withTopicUsage(summary: TopicSummary): TopicSummary & { readonly usage?: TopicUsage } {
-    const { machine, usage } = this.#options.broker
+    const { machine, usage, retention } = this.#options.broker
     const topic = machine.topic(summary.name)
-    return topic === undefined ? summary : { ...summary, usage: usage.ofTopic(topic) }
+    return topic === undefined
+      ? summary
+      : { ...summary, usage: { ...usage.ofTopic(topic), ...retention.keptBytes.ofTopic(topic.id) } }
   }
 
   /** Adds the rate and the dead letters to a summary that was just read. */

@@ -374,7 +374,12 @@ export class Broker {
       'leader',
       new LiteCleanup({ ...context, liveness: this.#liveness, space: groupSpace, expiryTime }),
     )
-    jobs.add('leader', new Forwarder({ ...context, space: groupSpace }))
+    this.room = new RetainedBudget(
+      machine,
+      () => (settings.retention.bytes ?? this.diskGuard.totalBytes) / 2,
+      this.retention.keptBytes,
+    )
+    jobs.add('leader', new Forwarder({ ...context, space: groupSpace, room: this.room }))
     jobs.add('leader', new BulkDriver(context))
     this.activation = jobs.add('leader', new Activation({ ...context, levels: options.peerLevels }))
     const { firstUser = () => undefined } = options
@@ -394,7 +399,6 @@ export class Broker {
     const resets = new RecentResets(clock)
     this.offsetReset = new OffsetReset({ ...context, names, resets, arrivals: this.arrivals })
     this.lite = new LiteOperations({ ...context, names, receivers: this.receivers })
-    this.room = new RetainedBudget(machine, () => (settings.retention.bytes ?? this.diskGuard.totalBytes) / 2)
     const delays = new MessageRecall({ ...context, metrics: this.timerMetrics, time: this.time })
     this.operations = new Operations({
       ...context,

@@ -34,6 +34,11 @@ export function brokerFamilies(broker: Broker): Family[] {
       creationTimes.group,
     ),
     gauge('rocketmq_dledger_topic_stored_bytes', 'Log bytes of the messages of a topic.', onLeader(stored)),
+    gauge(
+      'rocketmq_dledger_topic_kept_bytes',
+      'Log bytes that a topic keeps whatever the retention of the log.',
+      onLeader(broker.retention.keptBytes.byTopic),
+    ),
     gauge('rocketmq_half_messages', 'Open transactions.', onLeader(machine.transactionsByTopic)),
     gauge('rocketmq_timing_messages', 'Pending delayed messages.', onLeader(machine.timersByTopic)),
     gauge(

@@ -61,9 +61,9 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   ],
   retainedPercent: [
     'retained_data_percent',
-    'percent of the disk quota for delayed, half and retained messages and ledgers',
+    'percent of the disk quota for kept, delayed, half and retained messages and ledgers',
     100,
-    'delete some of them, or raise retention.bytes',
+    'consume or delete some of them, or raise retention.bytes',
   ],
   forwards: ['forwards', 'forwards', limits.FORWARDS_MAX, 'stop unused forwards'],
   liteTopics: ['lite_topics', 'lite topics', limits.LITE_TOPICS_MAX, 'shorten their retention or expiration'],
@@ -181,7 +181,7 @@ export interface CountLimitsOptions {
   readonly ledgers: { readonly counts: LedgerCounts }
   readonly memory: { readonly homeStateBytesMax: number }
   /** Absent without a disk. */
-  readonly room?: Pick<RetainedBudget, 'demandOf'>
+  readonly room?: Pick<RetainedBudget, 'demandOf' | 'kept'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -226,7 +226,7 @@ export class CountLimits {
   warnings(): string[] {
     return this.#usages().flatMap(({ warning, findHolder }) => {
       if (warning === undefined) return []
-      const holder = findHolder?.(this.#options.view) ?? ''
+      const holder = findHolder?.(this.#options.view, this.#options.room?.kept.byTopic) ?? ''
       return holder === '' ? warning : `${warning}; the largest holder is ${holder}`
     })
   }

@@ -4,7 +4,7 @@ import type { TopicId } from '../../broker/machine/primitives.ts'
 import type { MachineView } from '../../broker/machine/machine-view.ts'
 
 /** Names the largest holder of one limit; empty if no holder has a name. */
-export type FindHolder = (view: MachineView) => string
+export type FindHolder = (view: MachineView, keptBytes?: ReadonlyMap<TopicId, number>) => string
 
 export function mqttHolder(table: keyof MachineView['mqtt']['holdings'] | 'shapes'): FindHolder {
   return ({ mqtt }) => ownerText((table === 'shapes' ? mqtt.shapes : mqtt.holdings[table]).largest)
@@ -28,7 +28,10 @@ export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']
   }
 }
 
-/** The largest holder of the data that retention never deletes: delayed, half and held messages, and ledgers. */
-export function retainedHolder(view: MachineView): string {
-  return largestOf(view.pinnedBytesByOwner(), ([, bytes]) => bytes)?.[0] ?? ''
+/** The largest holder of the data that retention never deletes: kept, delayed, half and held messages, and ledgers. */
+export function retainedHolder(view: MachineView, keptBytes?: ReadonlyMap<TopicId, number>): string {
+  const owners = new Map(view.pinnedBytesByOwner())
+  for (const { id, name } of view.topics())
+    owners.set(`topic "${name}"`, (owners.get(`topic "${name}"`) ?? 0) + (keptBytes?.get(id) ?? 0))
+  return largestOf(owners, ([, bytes]) => bytes)?.[0] ?? ''
 }

@@ -41,12 +41,12 @@ export const TOPIC_RULES = {
     zero: { word: 'log', label: { en: 'Log default', zh: '与日志相同' } },
     examples: 'a time such as 30m, 12h or 3d',
     flag: '--retention <TIME>',
-    help: { update: 'retention time, such as 12h, or "log" for that of the log, which is the maximum' },
+    help: { update: 'retention time, such as 12h, or "log" for that of the log' },
     sentence: (time) => `Messages are retained for ${time}.`,
     label: { en: 'Retention', zh: '保留时长' },
     hint: {
-      en: 'For example 12h. Leave empty for the retention of the log, which is the maximum.',
-      zh: '例如 12h。留空则使用日志的保留时长，即最大值。',
+      en: 'For example 12h. Leave empty for the retention of the log.',
+      zh: '例如 12h。留空则使用日志的保留时长。',
     },
   },
   liteExpirationMs: {

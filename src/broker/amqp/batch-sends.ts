@@ -30,7 +30,7 @@ import { queueIdOfPriority } from '../../base/amqp/priority.ts'
 export interface BatchSendsOptions {
   readonly view: Pick<MachineView, 'level'>
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
-  readonly room: Pick<RetainedBudget, 'require'>
+  readonly room: Pick<RetainedBudget, 'require' | 'tryKeep'>
   readonly delays: Pick<MessageRecall, 'admit'>
   /** Absent without memory limits. */
   readonly memory: MemoryAdmission | undefined
@@ -87,6 +87,8 @@ export class BatchSends {
           )
         const excess = temporary && this.#allowance.charge(connection, temporary, stored.length)
         if (excess !== undefined) return excess
+        const overBudget = topic && this.#options.room.tryKeep(topic, stored.length)
+        if (overBudget !== undefined) return refusedAs('limit', overBudget.message)
         if (topic !== undefined && converted.replyTo !== undefined)
           this.#allowance.noteRequest(topic.name, converted.replyTo)
         if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)

@@ -149,12 +149,12 @@ export class CatalogAdmin {
 
   /**
    * Updates the given fields; a 0 queue count, type or permission, or an absent field, is unchanged. Returns the index of the
-   * entry. Throws BAD_REQUEST for a retention longer than the log's, because messages are deleted with their segments.
+   * entry. Throws BAD_REQUEST for a retention longer than the log's below level 15.
    */
   async updateTopic(update: TopicUpdate): Promise<LogIndex> {
     const { name, queueCount = 0, messageType = 0, permission = 0, retentionMs, liteExpirationMs } = update
-    if (retentionMs !== undefined && retentionMs > this.#retention.hours * HOUR_MS) {
-      const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer`
+    if (this.#view.level < RESOURCES_LEVEL && (retentionMs ?? 0) > this.#retention.hours * HOUR_MS) {
+      const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer below format level ${RESOURCES_LEVEL}: upgrade every member first`
       throw new BrokerError('BAD_REQUEST', text)
     }
     const unknown = this.#view.level < RESOURCES_LEVEL && {

@@ -40,6 +40,7 @@ export async function sendClassic(
   writePermission.requireForClassic(topic)
   requireSuitable(topic, request.messageTypes)
   const queueId = queueIdOf(view, topic, request.queueId)
+  room.keep(topic, request.bytes)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
   const { reply } = await room.admit(topic.id, request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
@@ -54,7 +55,7 @@ export async function sendClassic(
 
 /** See `ClassicBroker.sendStaged`. Other commands enter the log between the parts. */
 export async function sendStaged(
-  { view, log, names, space, writePermission, repeats }: ClassicContext,
+  { view, log, names, space, room, writePermission, repeats }: ClassicContext,
   request: StagedSendRequest,
 ): Promise<StagedSendResult> {
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
@@ -70,6 +71,7 @@ export async function sendStaged(
     writePermission.requireForClassic(topic)
     requireSuitable(topic, part.messageTypes)
     const messages = Buffer.concat(part.messages)
+    room.keep(topic, messages.length)
     firstHeader ??= messages.subarray(0, STORED_HEADER_BYTES)
     const { reply } = await log.propose(encodeCommand({ type: 'stageMessages', messages }))
     pointers.push(stagedPointers(messages, expectReply(reply, 'staged').position, isForMqtt))

@@ -2,9 +2,11 @@
  * Copies messages from the source to the target topic of each forward, on the leader, one batch at a time. Each batch
  * also advances the forward's offsets, so a new leader resumes from the log and no message is copied twice.
  */
+import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { BrokerContext } from '../context.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import type { RetainedBudget } from '../retention/retained-budget.ts'
 import { readForwardBatch } from './forward-reader.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -17,6 +19,7 @@ const RETRY_MS = 1_000
 export interface ForwarderOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
+  readonly room: Pick<RetainedBudget, 'tryKeep'>
 }
 
 export class Forwarder {
@@ -79,19 +82,23 @@ export class Forwarder {
     else if (this.#wokenMeanwhile) this.#wake()
   }
 
-  /** Copies one batch of each forward. False if nothing was left to copy. */
+  /** Copies one batch of each forward. False if nothing was left to copy. A full target delays no other forward. */
   async #turn(): Promise<boolean> {
     let did = false
+    let refusal: BrokerError | undefined
     for (const forward of Array.from(this.#options.view.forwards())) {
       if (!this.#running || !this.#options.log.leading) return false
-      if (await this.#sendSome(forward)) did = true
+      const result = await this.#sendSome(forward)
+      if (result instanceof BrokerError) refusal = result
+      else if (result) did = true
     }
+    if (!did && refusal !== undefined) throw refusal
     return did
   }
 
   /** Skips a forward while one of its topics is closed. Opening it changes the catalog, which wakes the forwarder. */
-  async #sendSome(forward: ForwardView): Promise<boolean> {
-    const { view, log, reader, space, now } = this.#options
+  async #sendSome(forward: ForwardView): Promise<boolean | BrokerError> {
+    const { view, log, reader, space, room, now } = this.#options
     const from = view.topicById(forward.from)
     const to = view.topicById(forward.to)
     if (from === undefined || to === undefined || !isReadable(from) || !isWritable(to)) return false
@@ -99,6 +106,8 @@ export class Forwarder {
     if (parts.length === 0) return false
     space.requireSpace()
     const command = encodeCommand({ type: 'forward', from: from.id, to: to.id, parts, messages })
+    const refusal = room.tryKeep(to, command.size)
+    if (refusal !== undefined) return refusal
     const { reply } = await log.propose(command)
     // The forward was stopped, and possibly restarted.
     if (reply.type === 'changedMeanwhile') return false

@@ -359,6 +359,14 @@ export class MachineView {
     return queued + (timers.topicBytes.get(topicId) ?? 0) + (transactions.topicBytes.get(topicId) ?? 0)
   }
 
+  /** The end of the block of an offset (`queue-bytes.ts`), and the size of the messages after that block. */
+  blockAt(number: QueueNumber, offset: QueueOffset): { readonly end: number; readonly laterBytes: number } {
+    const queue = this.state.topics.queues.get(number)
+    if (queue === undefined) return { end: offset, laterBytes: 0 }
+    const { end, bytes } = queue.bytes.head(offset, queue.nextOffset)
+    return { end, laterBytes: queue.bytes.total - bytes }
+  }
+
   /** A timer whose row has changed since the last drain. */
   timerInMemory(id: number): Timer | undefined {
     return this.state.timers.inMemory(id)

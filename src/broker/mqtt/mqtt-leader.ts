@@ -50,7 +50,7 @@ const SUBSCRIPTIONS_PER_BATCH = 4_096
 export interface MqttLeaderOptions extends HomeLeaderOptions {
   /** False while the disks take no new messages. */
   readonly hasSpace: () => boolean
-  readonly room: Pick<RetainedBudget, 'demandOf'>
+  readonly room: Pick<RetainedBudget, 'demandOf' | 'tryKeep'>
   /** Absent without memory limits. */
   readonly memory: MemoryAdmission | undefined
   readonly storeTime: () => number
@@ -243,6 +243,7 @@ export class MqttLeader {
     const messageId = conversion.idPrefix + hex(at, 6)
     const isWill = operation.type === 'connect'
     const message = storePublication(publication, { topic, messageId, nowMs: storeTime(), isWill })
+    if (!isWill && room.tryKeep(topic, message.stored.length) !== undefined) return 'retentionLimit'
     if (!holdsMessage(operation)) return message
     const growth = message.stored.length - (this.#replacedBy(operation)?.fields.size ?? 0)
     const demand = room.demandOf(growth)

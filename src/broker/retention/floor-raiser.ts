@@ -6,7 +6,7 @@
  * because every step visits all queues and timers. Each command is idempotent (docs/reference/machine-formats.md, "The
  * retention floor"), so this leader or the next one repeats an interrupted step.
  */
-import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
+import { type LogPosition, type Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
@@ -20,6 +20,7 @@ import { type Pin, PIN_NAMES, PINS } from '../machine/retention/pins.ts'
 import type { PinName } from '../machine/view.ts'
 import type { SegmentCost } from './compaction-plan.ts'
 import type { DiskRoom } from './group-disk-space.ts'
+import type { KeptMessages } from './kept-messages.ts'
 import { LiveData, type LiveDataOptions, type Survey } from './live-data.ts'
 import { MessageMover } from './message-mover.ts'
 import type { Budget } from './move-budget.ts'
@@ -33,6 +34,7 @@ const ROOM_MS_MAX = 10_000
 export interface FloorRaiserOptions extends LiveDataOptions {
   readonly retained: RetainedLog
   readonly logger: Logger
+  readonly kept: KeptMessages
   readonly movers: Readonly<Record<PinName, PinMover>>
   readonly room: () => Promise<DiskRoom>
   /** Runs work while nothing else moves messages or the floor. */
@@ -71,7 +73,7 @@ export class FloorRaiser {
   constructor(options: FloorRaiserOptions) {
     this.#options = options
     this.live = new LiveData(options)
-    this.#trimmer = new QueueTrimmer(options.view, options.log, options.reader, options.logger)
+    this.#trimmer = new QueueTrimmer(options.view, options.log, options.reader, options.logger, options.kept)
   }
 
   /** Messages in flight or parked that were lost for lack of move budget under this leader, counted per group. */
@@ -149,8 +151,10 @@ export class FloorRaiser {
   async #planDropping(limit: number, roomBytes: number, expiry: Expiry | undefined): Promise<Step> {
     const { segmentBytes } = this.#options.retained.span
     const { start } = this
-    const needed = await this.live.strandedBytes(limit as LogPosition, expiry?.since ?? millis(0))
-    const stranded = Math.min(needed, expiry?.budget.bytes ?? needed)
+    const { view, kept } = this.#options
+    const needed = await this.live.strandedBytes(limit as LogPosition, [...view.stranded(expiry?.since)])
+    const keptBytes = await this.live.strandedBytes(limit as LogPosition, kept.stranded())
+    const stranded = keptBytes + Math.min(needed, expiry?.budget.bytes ?? needed)
     const bytesMax = Math.min(roomBytes - stranded, segmentBytes)
     let [end, bytes] = [start, 0]
     for (const cost of await this.costs(limit, { omitsStranded: true })) {
@@ -222,10 +226,13 @@ export class FloorRaiser {
   }
 
   async #finishWithinBudget(end: LogPosition, mover: MessageMover, { since, budget }: Expiry): Promise<void> {
-    const { view, log, logger } = this.#options
-    this.#logLeft(since)
+    const { view, log, logger, kept } = this.#options
     await mover.moveUnexpired(this.live.late)
     await mover.moveNeeded(since, budget, this.#trimmer)
+    // Whatever the trims have spared is moved, even if the reason for keeping it has ended since.
+    if (view.level >= RESOURCES_LEVEL) while ((await mover.moveAll(this.live.queued(() => end))) > 0);
+    await mover.moveAll(kept.stranded())
+    this.#logLeft(end, since)
     const missed = view.missedInAll
     const left = await this.#countLeftBelow(end, since)
     await proposeUntilFinished(log, { type: 'floor', rising: end, position: end })
@@ -256,9 +263,12 @@ export class FloorRaiser {
   }
 
   /** Logs abandoned messages. Their groups received them once, so they do not count as missed. */
-  #logLeft(since: Millis): void {
+  #logLeft(end: LogPosition, since: Millis): void {
     const { view, logger } = this.#options
-    const messages = [...view.stranded()].length - [...view.stranded(since)].length
+    const isLeft = ({ queue, offset }: QueuePlace): boolean =>
+      (view.movedPointer(queue, offset)?.position ?? 0) < end
+    const messages =
+      [...view.stranded()].filter(isLeft).length - [...view.stranded(since)].filter(isLeft).length
     if (messages > 0)
       logger.warn({ messages }, 'retention deletes unacknowledged messages that no consumer received again')
   }

@@ -1,5 +1,5 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
-import { type LogPosition, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
@@ -95,11 +95,14 @@ export class LiveData {
     return costs
   }
 
-  /** The copies of the stranded messages that are needed since `since`, if `floor` raises the floor to `end`. */
-  async strandedBytes(end: LogPosition, since: Millis): Promise<number> {
+  /** The copies of these stranded messages, if `floor` raises the floor to `end`. */
+  async strandedBytes(
+    end: LogPosition,
+    places: readonly QueuePlace[] | AsyncIterable<QueuePlace>,
+  ): Promise<number> {
     const { view, reader } = this.#options
     let bytes = 0
-    for (const place of Array.from(view.stranded(since))) {
+    for await (const place of places) {
       const pointer = await reader.readablePointer(place.queue, place.offset)
       if (pointer !== undefined && mustMove(view, place, pointer, end))
         bytes += pointer.size + MOVE_OVERHEAD_BYTES
@@ -122,14 +125,19 @@ export class LiveData {
    */
   async *messages(end: () => LogPosition): AsyncGenerator<QueuePlace> {
     const { view } = this.#options
-    for (const queue of Array.from(view.queues())) {
-      for (const offsets of [this.late.below(queue.queue, end()), this.#sentBelow(queue, end)]) {
-        for await (const offset of offsets) yield { queue: queue.queue, offset }
-      }
-    }
+    yield* this.queued(end)
     for (const place of Array.from(view.stranded())) {
       yield place
       await this.#options.reader.pace(ITEM_UNITS)
+    }
+  }
+
+  /** The messages from each queue's minimum on whose bytes lie below `end`. */
+  async *queued(end: () => LogPosition): AsyncGenerator<QueuePlace> {
+    for (const queue of Array.from(this.#options.view.queues())) {
+      for (const offsets of [this.late.below(queue.queue, end()), this.#sentBelow(queue, end)]) {
+        for await (const offset of offsets) yield { queue: queue.queue, offset }
+      }
     }
   }
 

@@ -14,6 +14,7 @@ import type { ReplicatedLog } from '../replicated-log.ts'
 import { binarySearch } from '../queue/binary-search.ts'
 import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
+import type { KeptMessages } from './kept-messages.ts'
 
 /** Applying a trim visits every group for each queue. */
 export const QUEUES_PER_COMMAND = 32
@@ -47,8 +48,16 @@ export class QueueTrimmer {
   readonly #log: ReplicatedLog
   readonly #reader: MessageReader
   readonly #logger: Logger
+  readonly #kept: KeptMessages
 
-  constructor(view: MachineView, log: ReplicatedLog, reader: MessageReader, logger: Logger) {
+  constructor(
+    view: MachineView,
+    log: ReplicatedLog,
+    reader: MessageReader,
+    logger: Logger,
+    kept: KeptMessages,
+  ) {
+    this.#kept = kept
     this.#view = view
     this.#log = log
     this.#reader = reader
@@ -81,7 +90,22 @@ export class QueueTrimmer {
       }
       if (start > queue.minOffset) queues.push({ queue: queue.queue, minOffset: start })
     }
-    return { queues, kept }
+    return { queues: await this.#sparingKept(queues), kept }
+  }
+
+  /** Lowers the trims so that they remove no kept message. */
+  async #sparingKept(trims: Trim['queues']): Promise<Trim['queues']> {
+    if (trims.length === 0) return trims
+    const all = this.#kept.keepers()
+    const spared: Trim['queues'][number][] = []
+    for (const trim of trims) {
+      const queue = this.#view.queue(trim.queue)
+      if (queue === undefined) continue
+      const keepers = all.get(queue.topicId)
+      const end = keepers === undefined ? trim.minOffset : await this.#kept.keptFrom(keepers, queue)
+      if (end > queue.minOffset) spared.push(end < trim.minOffset ? { ...trim, minOffset: end } : trim)
+    }
+    return spared
   }
 
   /** Each queue, with the end of its messages that entered before the floor. */
@@ -159,11 +183,12 @@ export class QueueTrimmer {
       const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))
       if (minOffset > queue.minOffset) queues.push({ queue: queue.queue, minOffset })
     }
-    return queues
+    return this.#sparingKept(queues)
   }
 
-  /** Raises the minimum offsets of the given queues. */
-  async trimTo(queues: Trim['queues']): Promise<void> {
+  /** Raises the minimum offsets of the given queues, but not past a kept message. */
+  async trimTo(wanted: Trim['queues']): Promise<void> {
+    const queues = await this.#sparingKept(wanted)
     for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
       await this.#propose(queues.slice(at, at + QUEUES_PER_COMMAND))
     }

@@ -1,6 +1,6 @@
 /**
- * Admission of data that retention always keeps: pending delayed messages, open transactions, ledger entries, and the
- * wills and retained messages of MQTT. They can use half of the retention size, less what moved messages use of the
+ * Admission of data that retention always keeps: kept messages, pending delayed messages, open transactions, ledger entries,
+ * and the wills and retained messages of MQTT. They can use half of the retention size, less what moved messages use of the
  * guaranteed move budget. Their rows name no user, so each topic and ledger has a share (`fair-share.ts`).
  */
 import { type Demand, fitsShare } from '../../base/access/fair-share.ts'
@@ -11,6 +11,8 @@ import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.t
 import type { TopicId } from '../machine/primitives.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { requirePendingMemory } from '../memory-budgets.ts'
+import type { TopicView } from '../machine/view.ts'
+import type { KeptBytes } from './kept-bytes.ts'
 
 type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 
@@ -18,6 +20,7 @@ type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 type Growth = Readonly<Record<'timers' | 'halves' | 'bytes', number>>
 
 export class RetainedBudget {
+  readonly kept: KeptBytes
   readonly #view: MachineView
   readonly #bytesMax: () => number
   /** The totals of the sends in progress. They count towards every share. */
@@ -26,7 +29,8 @@ export class RetainedBudget {
   #bytes = 0
 
   /** `bytesMax`: half of the retention size. */
-  constructor(view: MachineView, bytesMax: () => number) {
+  constructor(view: MachineView, bytesMax: () => number, kept: KeptBytes) {
+    this.kept = kept
     this.#view = view
     this.#bytesMax = bytesMax
   }
@@ -41,6 +45,28 @@ export class RetainedBudget {
     return this.#run(growth, send)
   }
 
+  /** Charges a send to a topic that keeps its messages. Beyond the share of the topic, returns LIMIT_REACHED instead. */
+  tryKeep(topic: TopicView, bytes: number): BrokerError | undefined {
+    const { kept } = this
+    if (!kept.isCharged(topic)) return undefined
+    const demand = this.demandOf(bytes)
+    const pendingBytes = this.#view.timerBytesByTopic.get(topic.id) ?? 0
+    const fits = fitsShare(demand, (kept.byTopic.get(topic.id) ?? 0) + pendingBytes)
+    if (demand.total + bytes > demand.capacity / 2) kept.refresh()
+    if (fits) {
+      kept.add(topic.id, bytes)
+      return undefined
+    }
+    const text = `topic ${topic.name} keeps ${this.kept.byTopic.get(topic.id) ?? 0} bytes of messages and dead letters, and has no share left of the ${Math.floor(this.#bytesMax())} bytes for retained data: consume or purge them, or raise retention.bytes`
+    return new BrokerError('LIMIT_REACHED', text)
+  }
+
+  /** As `tryKeep`, but throws the refusal. */
+  keep(topic: TopicView, bytes: number): void {
+    const refusal = this.tryKeep(topic, bytes)
+    if (refusal !== undefined) throw refusal
+  }
+
   /** Runs an append to a ledger that holds `heldBytes`. Throws LIMIT_REACHED beyond the share of the ledger. */
   async admitEntries<T>(heldBytes: number, bytes: number, append: () => Promise<T>): Promise<T> {
     requirePendingMemory(this.#view, { ledgerBytes: heldBytes })
@@ -50,7 +76,8 @@ export class RetainedBudget {
 
   /** A request for this many more bytes of the budget. */
   demandOf(growth: number): Required<Demand> {
-    const { movedBytes, pinnedBytes } = this.#view
+    const pinnedBytes = this.#view.pinnedBytes + this.kept.total
+    const movedBytes = Math.max(0, this.#view.movedBytes - this.kept.total)
     const bytesMax = this.#bytesMax()
     // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
     const reservedBytes = Math.min(movedBytes, bytesMax / 4)

@@ -4,6 +4,7 @@
  *
  * Rule: a message is removed only when the floor's target passes the point at which it entered its queue, or when a
  * retention time expires. Every age is measured against `expiryTime`, so nothing expires during a grace period.
+ * Kept messages (`kept-messages.ts`) are moved instead.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
 import { HOUR_MS } from '../../base/units.ts'
@@ -18,6 +19,8 @@ import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
+import { KeptBytes } from './kept-bytes.ts'
+import { KeptMessages } from './kept-messages.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
@@ -58,6 +61,8 @@ export interface Forecast {
 export class Retention extends LeaderJob {
   readonly purge: TopicPurge
   readonly compaction: Compaction
+  readonly kept: KeptMessages
+  readonly keptBytes: KeptBytes
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
   #ledgers: PinMover | null = null
@@ -80,8 +85,12 @@ export class Retention extends LeaderJob {
     this.#options = options
     const exclusively = <T>(work: () => Promise<T>): Promise<T> => this.#steps.run(work)
     this.purge = new TopicPurge({ ...options, exclusively })
+    const kept = new KeptMessages(options)
+    this.kept = kept
+    this.keptBytes = new KeptBytes({ ...options, kept, failed: (error) => this.health.failed(error) })
     this.#raiser = new FloorRaiser({
       ...options,
+      kept,
       exclusively,
       movers: pinMovers(options, () => this.#ledgers),
     })
@@ -96,6 +105,7 @@ export class Retention extends LeaderJob {
     try {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
+      await this.keptBytes.measure()
       await this.#round()
     } finally {
       this.#logLosses(before)
@@ -112,6 +122,7 @@ export class Retention extends LeaderJob {
   override start(): void {
     this.#searchedLevel = 0
     super.start()
+    this.keptBytes.refresh()
   }
 
   /** On the leader: ledger entries that cannot be moved yet keep the floor from rising. */
@@ -126,6 +137,7 @@ export class Retention extends LeaderJob {
 
   override stop(): void {
     this.#isHeldByLedgers = false
+    this.keptBytes.clear()
     super.stop()
   }
 
@@ -134,11 +146,12 @@ export class Retention extends LeaderJob {
     const { view, log, retained, reader, logger } = this.#options
     const other = new Retention({ ...this.#options, config, expiryTime: () => now })
     other.#ledgers = this.#ledgers
+    await other.keptBytes.measure()
     const floor = view.floors.position
     const position = (await other.#ownTarget(floor)) as LogPosition
     const bytes = position - Math.max(floor, retained.span.start)
     const since = millis(Math.max(0, now - other.#retentionMs))
-    const trimmer = new QueueTrimmer(view, log, reader, logger)
+    const trimmer = new QueueTrimmer(view, log, reader, logger, other.kept)
     let trims: Trim['queues'] = []
     if (bytes > 0) trims = (await trimmer.plan(await this.#markAt(position), since)).queues
     else if (this.#hasCompacted) trims = await trimmer.planCompacted(await this.#markAt(floor), since)
@@ -167,7 +180,7 @@ export class Retention extends LeaderJob {
   async #round(): Promise<void> {
     const { view, log, reader, logger, expiryTime } = this.#options
     const since = millis(Math.max(0, expiryTime() - this.#retentionMs))
-    const trimmer = new QueueTrimmer(view, log, reader, logger)
+    const trimmer = new QueueTrimmer(view, log, reader, logger, this.kept)
     await this.#steps.run(() => new TransactionMover(view, log, reader).expireParked(since, logger))
     try {
       for (let rise = 0; rise < RISES_MAX; rise++) {
@@ -261,7 +274,7 @@ export class Retention extends LeaderJob {
   }
 
   /**
-   * The move budget for expired messages that groups still need: what pinned data leaves of half the retention size,
+   * The move budget for expired messages that groups still need: what pinned and kept data leave of half the retention size,
    * and at least an eighth of that size. Without a size it is half of the log, and never less than is in use.
    */
   get #budgetBytes(): number {
@@ -269,7 +282,7 @@ export class Retention extends LeaderJob {
     const { bytes } = config
     if (bytes === undefined)
       return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
-    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - view.pinnedBytes)
+    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - view.pinnedBytes - this.keptBytes.total)
   }
 
   /**
@@ -317,7 +330,9 @@ export class Retention extends LeaderJob {
    * includes those of a compaction, although the size leaves them out too: the state does not say which of them are live.
    */
   #bytesMax(configured: number, exemptsCopies: boolean): number {
-    const { movedBytes, pinnedBytes } = this.#options.view
+    const { view } = this.#options
+    const pinnedBytes = view.pinnedBytes + this.keptBytes.total
+    const movedBytes = Math.max(0, view.movedBytes - this.keptBytes.total)
     const budgeted = Math.min(movedBytes, this.#budgetBytes)
     return Math.max(configured, 2 * (pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
   }

@@ -50,8 +50,12 @@ export async function previewRetention(
   const { messageCount = 0, retentionMs: currentMs = 0 } = summary ?? {}
   if (messageCount === 0 || (currentMs > 0 && currentMs <= retentionMs)) return undefined
   const time = new Date(Date.now() - retentionMs).toISOString()
+  const when =
+    summary?.keepUnconsumed === true
+      ? 'but unconsumed ones stay while --keep-unconsumed is set'
+      : 'consumed or not'
   return [
-    `Topic ${name} has ${countText(messageCount, 'message')}. Those from before ${time} will be deleted, consumed or not.`,
+    `Topic ${name} has ${countText(messageCount, 'message')}. Those from before ${time} will be deleted, ${when}.`,
   ]
 }
 

@@ -55,7 +55,11 @@ export function topicText(name: string, description: TopicDescription): string {
 function usageLine(usage: TopicUsage | undefined): string {
   if (usage === undefined) return ''
   const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${binaryText(usage.bytesPerSecond)}/s`
-  return `\nStored: ${binaryText(usage.storedBytes)}. Sent in the last minute: ${rates}.`
+  const kept =
+    usage.keptBytes > 0
+      ? `\nKept: ${binaryText(usage.keptBytes)}. While that stays, retention rewrites about ${binaryText(usage.rewrittenBytesPerDay)} a day.`
+      : ''
+  return `\nStored: ${binaryText(usage.storedBytes)}. Sent in the last minute: ${rates}.${kept}`
 }
 
 function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {

@@ -45,7 +45,7 @@ export const FAULTS: Readonly<Record<Refusal, Fault>> = {
   memoryLimit: shared('sessions, subscriptions and retained messages have a part of the memory limit'),
   memoryExhausted: limit('a member of the broker group is near its memory limit, try again later'),
   retentionLimit: shared(
-    'wills, retained messages and other retained data take at most half of the retention size',
+    'wills, retained messages, the messages that topics keep and other retained data take at most half of the retention size',
   ),
   diskFull: limit('the disks of the broker group are full'),
   topicClosed: { reason: 'invalidName', text: 'the topic that stores this name is closed for sending' },

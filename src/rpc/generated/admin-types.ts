@@ -423,6 +423,10 @@ export interface TopicUsage {
   /** Sent or forwarded to it, on average over the last minute. */
   readonly messagesPerSecond: number
   readonly bytesPerSecond: number
+  /** What the retention of the log must not delete, with the dead letters and retries of the groups that it waits for. */
+  readonly keptBytes: number
+  /** An estimate of the copies that each member writes if those messages stay. */
+  readonly rewrittenBytesPerDay: number
 }
 
 export interface ListTopicsResponse {

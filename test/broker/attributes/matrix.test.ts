@@ -83,13 +83,14 @@ const PROBES: Readonly<Record<string, Probe>> = {
   'permission=write': { topic: { permission: 3 }, configuresLate: true, observe: backlog, effect: [] },
   retentionMs: {
     topic: { retentionMs: 1_000 },
-    observe: async (scene) => {
-      await scene.client.subscribe()
-      await scene.client.send(0)
-      await runRetention(scene)
-      return drain(scene.client)
-    },
+    observe: afterRetention,
     effect: [],
+  },
+  keepUnconsumed: {
+    base: { retentionMs: 1_000 },
+    topic: { keepUnconsumed: true },
+    observe: afterRetention,
+    effect: [0],
   },
   liteExpirationMs: {
     base: { ...LITE, retentionMs: 1_000 },
@@ -268,6 +269,13 @@ async function usedQueues(scene: Scene): Promise<number> {
 
 function liteTopicCount({ sim }: Scene): number {
   return sim.admin.describeTopic(TOPIC).liteTopicCount
+}
+
+async function afterRetention(scene: Scene): Promise<number[]> {
+  await scene.client.subscribe()
+  await scene.client.send(0)
+  await runRetention(scene)
+  return drain(scene.client)
 }
 
 async function runRetention({ sim }: Scene): Promise<void> {

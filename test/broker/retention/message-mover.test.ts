@@ -25,7 +25,7 @@ async function start(): Promise<SimBroker> {
 /** Trims queue 1 and 2 to the given minimums and moves with bytes for `room` messages. Returns how many of each moved. */
 async function move(sim: SimBroker, minimums: number[], room: number, count = 100): Promise<number[]> {
   const { machine, log, reader } = sim.broker
-  const trimmer = new QueueTrimmer(machine, log, reader, sim.logger)
+  const trimmer = new QueueTrimmer(machine, log, reader, sim.logger, sim.broker.retention.kept)
   await sim.finish(
     trimmer.trimTo(minimums.map((min, at) => ({ queue: at + 1, minOffset: queueOffset(min) }))),
   )

@@ -95,7 +95,7 @@ test('the move budget does not limit the number of messages that stay in their q
   const { machine, log, reader, logger } = world.sim.broker
   const expired = [{ group: 'g', queue: QUEUE, start: 0, end: BODIES.length }]
   const mover = new MessageMover(machine, log, reader, logPosition(log.retained.span.end), expired)
-  const trimmer = new QueueTrimmer(machine, log, reader, logger)
+  const trimmer = new QueueTrimmer(machine, log, reader, logger, world.sim.broker.retention.kept)
   await world.sim.finish(mover.moveNeeded(millis(0), { bytes: SEGMENT_BYTES, count: 1 }, trimmer))
   expect([machine.movedCount, movedMessages(machine)]).toEqual([0, BODIES.length])
 })

@@ -9,7 +9,7 @@ async function filled(queueCount: number, count: number): Promise<readonly [SimB
   const sends = Array.from({ length: count }, (_, n) => message('t', `m${n}`))
   await sim.finish(Promise.all(sends.map((send) => sim.broker.operations.send(send))))
   const { machine, log, reader } = sim.broker
-  return [sim, new QueueTrimmer(machine, log, reader, sim.logger)]
+  return [sim, new QueueTrimmer(machine, log, reader, sim.logger, sim.broker.retention.kept)]
 }
 
 test('a queue is trimmed to its first message after the floor, in whichever page that is', async () => {

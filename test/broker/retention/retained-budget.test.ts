@@ -4,6 +4,7 @@ import { OWNER_HELD_PER_FREE } from '../../../src/base/access/fair-share.ts'
 import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../../src/base/limits.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
+import { KeptBytes } from '../../../src/broker/retention/kept-bytes.ts'
 import { RetainedBudget } from '../../../src/broker/retention/retained-budget.ts'
 import { delayed, half, SimBroker } from '../../support/sim-broker.ts'
 import { Harness, START_MS } from '../machine/support/harness.ts'
@@ -78,7 +79,7 @@ test.each([
   // The growth is the whole share of a topic that holds nothing.
   const share = Math.floor((free * OWNER_HELD_PER_FREE) / (OWNER_HELD_PER_FREE + 1))
   const growth = { timers: 0, halves: messageType === DELAY ? 0 : 1, bytes: 1, [unit]: share }
-  const budget = new RetainedBudget(machine, () => Number.POSITIVE_INFINITY)
+  const budget = new RetainedBudget(machine, () => Number.POSITIVE_INFINITY, new KeptBytes({ view: machine }))
   expect(() => budget.require(1, growth)).toThrow(`${capacity}`)
   expect(() => budget.require(2, growth)).not.toThrow()
 })

@@ -233,7 +233,13 @@ test('the lists have sizes, rates and consumers, and are sorted by them', async 
   await createTopic('idle')
   await seedBacklog()
   const [busy, idle] = (await run(topicsView, { sort: 'size', isDescending: true })).rows
-  expect(idle?.usage).toEqual({ storedBytes: 0, messagesPerSecond: 0, bytesPerSecond: 0 })
+  expect(idle?.usage).toEqual({
+    storedBytes: 0,
+    messagesPerSecond: 0,
+    bytesPerSecond: 0,
+    keptBytes: 0,
+    rewrittenBytesPerDay: 0,
+  })
   expect(busy?.usage?.storedBytes).toBe(sim.broker.usage.storedBytes(sim.broker.machine.topic('t')?.id ?? 0))
   expect(busy?.usage?.bytesPerSecond).toBeGreaterThan(0)
   const consumer = (clientId: string, kind = 'simple') => ({ clientId, kind, group: 'g' })

@@ -56,7 +56,8 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       const change = {
         queueCount: prng.below(4),
         permission: prng.pick(PERMISSIONS),
-        retentionMs: prng.pick([0, 0, 5000, 60_000]),
+        retentionMs: prng.pick([0, 0, 5000, 60_000, 90_000]),
+        ...(prng.chance(0.4) && { keepUnconsumed: prng.chance(0.7) }),
         ...(prng.chance(0.4) && { writeQueueCount: prng.below(3), readQueueCount: prng.below(3) }),
         ...(prng.chance(0.3) && { messageType: prng.pick(TOPIC_TYPES) }),
       }

@@ -1,7 +1,7 @@
 /** The rows of AMQP, each with the layout of its table. Times named `At` are log time. */
 import type { Owner } from '../../../base/access/fair-share.ts'
 import { Wildcard } from '../../../base/amqp/wildcard.ts'
-import { converted, FLAG, list, NUMBER, struct, TEXT } from '../../../base/encoding/layout.ts'
+import { converted, FLAG, list, NUMBER, struct, TEXT, TRAILING_FLAG } from '../../../base/encoding/layout.ts'
 import { type HolderFields, holderLayout } from '../lease/holders.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { NumberedRow, type NumberedTable } from '../rows/numbered-row.ts'
@@ -80,6 +80,8 @@ export interface SubscriptionFields {
   readonly topicId: number
   readonly groupId: number
   readonly createdAt: number
+  /** Retention keeps what the subscription has not consumed. Set for durable ones that were created from level 15. */
+  readonly keepsUnconsumed: boolean
 }
 
 export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
@@ -91,6 +93,7 @@ export const SUBSCRIPTIONS: NumberedTable<SubscriptionFields> = {
     topicId: NUMBER,
     groupId: NUMBER,
     createdAt: NUMBER,
+    keepsUnconsumed: TRAILING_FLAG,
   }),
 }
 

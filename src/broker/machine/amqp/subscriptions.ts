@@ -121,6 +121,7 @@ function create(
     topicId: topic?.id ?? 0,
     groupId,
     createdAt: state.now,
+    keepsUnconsumed: key.isDurable && state.level >= RESOURCES_LEVEL,
   })
   state.amqp.addSubscription(subscription)
   state.rows.touch(subscription)

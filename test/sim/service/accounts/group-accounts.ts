@@ -8,8 +8,11 @@ import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
 import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Cluster } from '../cluster.ts'
 import { ReceiveFilters } from './receive-filters.ts'
-import { dischargeOf, isHidden, resetTarget } from './rules.ts'
+import { dischargeOf, hasExpired, isHidden, resetTarget } from './rules.ts'
 import type { Copy, Debt, QueueAccount, Step } from './step.ts'
+
+/** A trim or a floor that the leader planned before a topic began to keep, or before a reset, can commit this much later. */
+const PLANNED_MS_MAX = 10_000
 
 interface GroupAccount {
   readonly debts: Map<number, Debt>
@@ -98,6 +101,9 @@ export class GroupAccounts {
     const cursor = group && this.#queues.has(queue.queue) ? cursorOf(group, queue) : undefined
     const heldCount = consumer === undefined ? 0 : consumer.inFlight.size + consumer.parked
     debt.isPulled = consumer === undefined
+    const now = step.machine.timeWithLeader
+    debt.keptSince =
+      isKept(step, group, debt) && (cursor ?? 0) >= debt.cursor ? (debt.keptSince ?? now) : undefined
     if (cursor === debt.cursor && heldCount === debt.heldCount && step.reply.type !== 'acked') return true
     const end = cursor ?? queue.nextOffset
     for (let offset = debt.cursor; offset < end; offset++) held.add(offset)
@@ -113,6 +119,12 @@ export class GroupAccounts {
       if (copy === undefined || copy.position < this.#cluster.lostBelow) continue
       const discharge = dischargeOf(step, debt, copy, this.filters)
       if (discharge === false) lost.push(copy)
+      if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX) {
+        const facts = { group: debt.group, message: describe(copy), by: step.command.type }
+        assert(discharge !== false || hasExpired(step, copy), 'no kept message is lost', facts)
+        if (copy.position < step.machine.floors.position)
+          this.#cluster.tally.add('accounted: kept beyond its segment')
+      }
       this.#cluster.tally.add(`accounted: ${discharge || 'counted as lost'}`)
     }
     return cursor !== undefined
@@ -177,6 +189,15 @@ export class GroupAccounts {
   #isRepeat(request: Uint8Array): boolean {
     return this.#requests.size === this.#requests.add(request.join()).size
   }
+}
+
+function isKept({ machine }: Step, group: Group | undefined, { queue, isPulled }: Debt): boolean {
+  if (group === undefined || (group.isPulled(queue.topicId) && !isPulled)) return false
+  if (machine.topicById(queue.topicId)?.keepUnconsumed === true) return true
+  if (machine.topicById(queue.topicId)?.retentionMs !== 0) return false
+  return (
+    machine.amqp.byGroup.get(group.id)?.fields.keepsUnconsumed === true && !queue.topic.startsWith('%DLQ%')
+  )
 }
 
 function cursorOf({ consumers, pullOffsets }: Group, { queue, minOffset }: QueueAccount): number | undefined {

@@ -119,7 +119,7 @@ function amqpDischargeOf(
   )
 }
 
-function hasExpired({ machine }: Step, { stored }: Copy): boolean {
+export function hasExpired({ machine }: Step, { stored }: Copy): boolean {
   const expiresAtMs = expiresAtOf(stored)
   return expiresAtMs > 0 && expiresAtMs <= machine.now + machine.setBackMs
 }

@@ -53,6 +53,8 @@ export interface Debt {
   cursor: number
   /** The number of claims and parked messages that the machine last had. */
   heldCount?: number
+  /** Since when retention must keep what is owed, on the `timeWithLeader` clock. */
+  keptSince?: number | undefined
   /** The group has only an offset that its clients store. */
   isPulled: boolean
 }

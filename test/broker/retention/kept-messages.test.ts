@@ -1,0 +1,132 @@
+import { expect, test } from 'vitest'
+import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import { HOUR_MS } from '../../../src/base/units.ts'
+import { groupRequest, message, type SimBroker } from '../../support/sim-broker.ts'
+import { AmqpWorld, sendOf, settleOf } from '../support/amqp-world.ts'
+import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
+
+const OPTIONS = {
+  segmentBytes: SEGMENT_BYTES,
+  retention: { hours: 30_000 / HOUR_MS, graceHours: 0, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 },
+}
+const DURABLE = {
+  mode: 'subscription',
+  subscription: { name: 's', isDurable: true, isGlobal: true },
+} as const
+const LARGE = 'x'.repeat(SEGMENT_BYTES / 4)
+let serial = 0
+/** Equal bodies would be dropped as repeats. */
+const large = (): string => ++serial + LARGE
+
+/** Lets retention delete every present segment, and the retention time pass. */
+async function turnOver(sim: SimBroker): Promise<void> {
+  const { end } = sim.broker.log.retained.span
+  await sim.finish(sim.admin.createTopic('fill', 1, 1))
+  for (let count = 0; count < 14; count++) await sim.send('fill', [large()])
+  await sim.run(45_000, 1_000)
+  expect(sim.broker.machine.floors.position).toBeGreaterThan(end)
+  expect(sim.broker.machine.faults()).toEqual([])
+}
+
+async function keeping(change: object = { keepUnconsumed: true }): Promise<RetentionWorld> {
+  const world = await RetentionWorld.start(OPTIONS)
+  await world.sim.finish(world.sim.admin.updateTopic({ name: 't', ...change }))
+  return world
+}
+
+test('a topic keeps messages for its first group and for its slowest one, through a restart, and then deletes them', async () => {
+  const world = await keeping()
+  const bodies = numbered('m', 200)
+  await world.sim.send('t', bodies)
+  await turnOver(world.sim)
+  await world.sim.finish(world.sim.admin.createGroup(groupRequest('slow', 'earliest', 0, 9)))
+  await world.sim.finish(world.sim.receive({ group: 'slow' }))
+  expect(await world.consume()).toEqual(bodies)
+  await world.restart(OPTIONS)
+  for (let turn = 0; turn < 3; turn++) await turnOver(world.sim)
+  expect((await world.consume({ group: 'slow' })).toSorted()).toEqual(bodies.toSorted())
+  await turnOver(world.sim)
+  expect([world.machine.queue(QUEUE)?.minOffset, world.machine.movedBytes]).toEqual([200, 0])
+})
+
+test('a longer retention outlasts the size and the time of the log, reports its cost, and ends', async () => {
+  const world = await keeping({ retentionMs: 120_000 })
+  await world.send(['a', 'b'].map((body) => message('t', body, '', world.sim.broker.now())))
+  await world.consume()
+  await turnOver(world.sim)
+  await world.sim.run(60_000, 1_000)
+  expect(await world.pull('grpc')).toEqual([0, 1])
+  const keptBytes = world.machine.storedBytes(1)
+  expect(world.sim.broker.retention.keptBytes.ofTopic(1)).toEqual({
+    keptBytes,
+    rewrittenBytesPerDay: 2_880 * keptBytes,
+  })
+  await world.sim.run(30_000, 1_000)
+  expect(world.machine.storedBytes(1)).toBe(0)
+})
+
+test.each(['consuming', 'a purge'])(
+  'a full budget refuses only the topic that filled it, until %s',
+  async (remedy) => {
+    const world = await keeping()
+    const { sim } = world
+    for (let count = 0; count < 3; count++) await sim.send('t', [large()])
+    await expect(sim.send('t', [large()])).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
+    await turnOver(sim)
+    await expect(sim.send('t', [large()])).rejects.toThrow(/topic t keeps \d+ bytes/)
+    expect(retainedHolder(world.machine, sim.broker.room.kept.byTopic)).toBe('topic "t"')
+    if (remedy === 'consuming') expect(await world.consume()).toHaveLength(3)
+    else await sim.finish(sim.broker.retention.purge.run('t'))
+    await world.retain()
+    await sim.send('t', [large()])
+  },
+)
+
+test('a size below what is kept deletes nothing, and the copying ends', async () => {
+  const world = await RetentionWorld.start()
+  await world.sim.finish(world.sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  for (let count = 0; count < 12; count++) await world.sim.send('t', [large()])
+  for (let count = 0; count < 24; count++) await world.sim.send('fill', [large()])
+  await world.restart({ retention: { ...OPTIONS.retention, hours: 72 } })
+  await world.sim.run(60_000, 1_000)
+  const { position } = world.machine.floors
+  await world.sim.run(60_000, 1_000)
+  expect([position > 0, world.machine.floors.position]).toEqual([true, position])
+  expect(await world.consume()).toHaveLength(12)
+})
+
+test('a JMS queue keeps a message that no selector takes and a dead letter, but nothing consumed or expired', async () => {
+  const world = await AmqpWorld.start(OPTIONS)
+  const red = await world.attach({ selector: "color = 'red'" })
+  const reds = ['dead', LARGE].map((body) => ({ body, application_properties: { color: 'red' } }))
+  await world.send(red.connection, ['orphan', ...reds])
+  const { receipts } = await world.drain(red)
+  await world.submit(settleOf(red, receipts.slice(0, 1), 'reject'), settleOf(red, receipts.slice(1)))
+  await world.send(red.connection, [{ body: LARGE, ttl: 1_000 }, 'last'])
+  for (let turn = 0; turn < 3; turn++) await turnOver(world.sim)
+  expect(world.sim.broker.machine.movedBytes).toBeLessThan(LARGE.length)
+  expect(world.sim.broker.room.kept.total).toBeLessThan(LARGE.length)
+  const later = world.member('g/2')
+  expect((await later.scan(await later.attach({ mode: 'browser' }))).bodies).toEqual(['orphan', 'last'])
+  expect((await later.drain(await later.attach())).bodies).toEqual(['orphan', 'last'])
+  expect((await later.drain(await later.attach({ address: 'DLQ' }))).bodies).toEqual(['dead'])
+})
+
+test.each([
+  [14, 0, /^done/],
+  [15, 3, /^limit: topic q keeps/],
+])('a durable subscription from level %i keeps %i messages', async (first, count, outcome) => {
+  let level = first
+  const world = await AmqpWorld.start({
+    ...OPTIONS,
+    peerLevels: { peers: () => [nodeId(2)], levelOf: () => level },
+  })
+  await world.send((await world.attach(DURABLE)).connection, [LARGE, LARGE, LARGE])
+  level = 15
+  await turnOver(world.sim)
+  const later = world.member('g/2')
+  const consumer = await later.attach(DURABLE)
+  expect((await later.drain(consumer)).bodies).toHaveLength(count)
+  expect((await later.outcomes(sendOf(consumer.connection, LARGE)))[0]).toMatch(outcome)
+})
