@@ -30,8 +30,8 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('mqtt/session/session.ts', 'directed', [
     [
       'deletes an MQTT subscription and its backlog in a passing condition, a missing permission',
-      '    this.#inbox.resume(stored)',
-      "    this.#inbox.resume(stored)\n    for (const { text } of subscriptions) if (this.#host.permissions.subscribeFault(text)) this.#host.requests.submit({ type: 'unsubscribe', connection: this.#host.connection, text }, () => undefined)",
+      '    this.inbox.resume(stored)',
+      "    this.inbox.resume(stored)\n    for (const { text } of subscriptions) if (this.#host.permissions.subscribeFault(text)) this.#host.requests.submit({ type: 'unsubscribe', connection: this.#host.connection, text }, () => undefined)",
     ],
   ]),
   ...mutantsOf('mqtt/access/revoked-wills.ts', null, [

@@ -458,7 +458,7 @@ test('a group that joins on the same host cannot take the AMQP port of the first
 test('--rsa and --mqtt-plaintext-port suit small devices, and the other ports still need TLS', async () => {
   expect(await init('--hosts', 'a', '--rsa', '--mqtt-plaintext-port', '1883')).toContain('unencrypted')
   for (const name of ['ca.crt', 'member.crt'])
-    expect(new X509Certificate(textOf('a', 'secrets', name)).publicKey.asymmetricKeyType).toBe('rsa')
+    expect(new X509Certificate(textOf('a', name)).publicKey.asymmetricKeyType).toBe('rsa')
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml'))).toMatchObject({
     tls: { mode: 'required' },
     mqtt: { listen: expect.stringMatching(/:8883$/), plaintextListen: expect.stringMatching(/:1883$/) },
