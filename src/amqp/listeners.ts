@@ -22,8 +22,8 @@ export class AmqpListeners extends StreamListeners<Connection> {
    */
   admitting(levelFault: () => Promise<string | undefined>, authenticate: Authenticate): Authenticate {
     return (peer) => {
-      const authentication = authenticate(peer)
       const admission = this.takeAdmission(peer)
+      const authentication = authenticate(peer, admission.allowsPlaintext)
       const noted = (step: SaslStep): SaslStep => {
         if (step.type !== 'passed') return step
         const excess = admission.assign(step.permissions.user)

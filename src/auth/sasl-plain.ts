@@ -4,7 +4,7 @@ import { AccessRefusal } from './refusal.ts'
 
 const IN_PLAINTEXT = new AccessRefusal(
   'unauthenticated',
-  'SASL PLAIN is accepted only over TLS; use SCRAM-SHA-256 or TLS',
+  'SASL PLAIN is accepted only over TLS; use SCRAM-SHA-256, TLS or amqp.plaintextListen',
 )
 const MALFORMED = new AccessRefusal(
   'unauthenticated',
@@ -12,8 +12,8 @@ const MALFORMED = new AccessRefusal(
 )
 
 /** Never throws. */
-export function plainCredentials(response: Uint8Array, isTls: boolean): Credentials | AccessRefusal {
-  if (!isTls) return IN_PLAINTEXT
+export function plainCredentials(response: Uint8Array, acceptsSecret: boolean): Credentials | AccessRefusal {
+  if (!acceptsSecret) return IN_PLAINTEXT
   const parts = Buffer.from(response).toString('latin1').split('\0')
   const [identity, user = '', password = ''] = parts
   if (parts.length !== 3 || user === '' || (identity !== '' && identity !== user)) return MALFORMED

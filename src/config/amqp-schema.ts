@@ -2,7 +2,13 @@
 import type { z } from 'zod'
 import { IDLE_TIMEOUT_MS_DEFAULT } from '../base/amqp/amqp-limits.ts'
 import { STREAM_CONNECTIONS_DEFAULT } from '../base/limits.ts'
-import { AMQP_DEFAULTS as DEFAULTS, type AmqpConfig, joinEndpoint, splitEndpoint } from './config.ts'
+import {
+  AMQP_DEFAULTS as DEFAULTS,
+  AMQP_LISTEN_KEYS,
+  type AmqpConfig,
+  joinEndpoint,
+  splitEndpoint,
+} from './config.ts'
 import { flag, integer, listenAddress, section } from './value-types.ts'
 
 /** The section as it is written. */
@@ -13,11 +19,16 @@ export const amqp = section({
   }),
   listen: listenAddress.optional().meta({
     description: 'The bind address for AMQP over TCP and TLS, as far as `tls.mode` allows.',
-    defaultText: `without \`amqp.tlsListen\`, the host of \`listen.client\` and port ${DEFAULTS.port}`,
+    defaultText: `without another AMQP address, the host of \`listen.client\` and port ${DEFAULTS.port}`,
   }),
   tlsListen: listenAddress
     .optional()
     .describe(`A bind address for AMQP that refuses plaintext, usually on port ${DEFAULTS.tlsPort}.`),
+  plaintextListen: listenAddress
+    .optional()
+    .describe(
+      'A bind address for clients with neither TLS nor SCRAM. Whatever `tls.mode` is, it accepts plaintext, and SASL `PLAIN` in it.',
+    ),
   autoCreateTopics: flag.optional().meta({
     description:
       'Create the topic of a JMS destination at its first use. The value of the leader of the home group applies.',
@@ -45,6 +56,6 @@ export function resolveAmqp(
 ): AmqpConfig | undefined {
   if (written === undefined || written.enabled === false) return undefined
   const { enabled: _enabled, ...keys } = written
-  if ((keys.listen ?? keys.tlsListen) !== undefined) return keys
+  if (AMQP_LISTEN_KEYS.some((key) => keys[key] !== undefined)) return keys
   return { ...keys, listen: joinEndpoint(splitEndpoint(client)?.host ?? '', DEFAULTS.port) }
 }

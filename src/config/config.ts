@@ -173,14 +173,14 @@ export const MQTT_LISTEN_KEYS = ['listen', 'tlsListen', 'webSocketListen', 'plai
 export const MQTT_DEFAULTS = { port: 1883, tlsPort: 8883 } as const
 
 /** The listeners for AMQP 1.0 clients. Rule: at least one has an address. */
-export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen' | 'plaintextListen'> {
+export interface AmqpConfig extends Omit<ListenersConfig, 'webSocketListen'> {
   readonly idleTimeoutMs?: number | undefined
   /** Whether the first use of a destination creates its topic. `undefined`: as `topics.autoCreate`. */
   readonly autoCreateTopics?: boolean | undefined
 }
 
 /** The keys of `AmqpConfig` that hold a bind address. */
-export const AMQP_LISTEN_KEYS = ['listen', 'tlsListen'] as const
+export const AMQP_LISTEN_KEYS = ['listen', 'tlsListen', 'plaintextListen'] as const
 
 /** The registered ports of AMQP. */
 export const AMQP_DEFAULTS = { port: 5672, tlsPort: 5671 } as const

@@ -5,7 +5,6 @@ import { AccessRefusal } from '../../auth/refusal.ts'
 import { plainCredentials } from '../../auth/sasl-plain.ts'
 import { type ScramExchange, ScramServer } from '../../auth/sasl-scram.ts'
 import { type AccessContext, identifyClient } from '../../core/holder/client-access.ts'
-import type { StreamPeer } from '../../rpc/streams/client-stream.ts'
 import type { Authenticate, Authentication, SaslStep } from '../endpoint/ports.ts'
 import { ClientPermissions } from './client-permissions.ts'
 
@@ -24,7 +23,8 @@ const UNPROVEN = failed(unauthenticated('the access key or the secret key is wro
 
 export function authenticator(context: AccessContext): Authenticate {
   const scram = new ScramServer((accessKey) => context.access.candidates(accessKey))
-  return (peer) => new SaslExchange(context, scram, peer)
+  return ({ host, isTls }, allowsPlaintext = false) =>
+    new SaslExchange(context, scram, host, isTls || allowsPlaintext)
 }
 
 type Continuation = (response: Uint8Array | AccessRefusal) => Promise<SaslStep>
@@ -34,17 +34,17 @@ class SaslExchange implements Authentication {
   readonly #context: AccessContext
   readonly #scram: ScramServer
   readonly #host: string
-  readonly #isTls: boolean
+  readonly #acceptsSecret: boolean
   #isStarted = false
   /** Set while a challenge awaits its response. */
   #continuation: Continuation | undefined
 
-  constructor(context: AccessContext, scram: ScramServer, { host, isTls }: StreamPeer) {
-    this.mechanisms = mechanismsOf(context.access.mode, isTls)
+  constructor(context: AccessContext, scram: ScramServer, host: string, acceptsSecret: boolean) {
+    this.mechanisms = mechanismsOf(context.access.mode, acceptsSecret)
     this.#context = context
     this.#scram = scram
     this.#host = host.split('%')[0] ?? ''
-    this.#isTls = isTls
+    this.#acceptsSecret = acceptsSecret
   }
 
   async start(mechanism: string, response: Uint8Array | undefined): Promise<SaslStep> {
@@ -55,7 +55,9 @@ class SaslExchange implements Authentication {
     if (mechanism !== 'PLAIN' && !this.mechanisms.includes(mechanism)) return NOT_OFFERED
     const step = this.#challenge(new Uint8Array(0), (first) => {
       if (mechanism === SCRAM) return this.#startScram(first)
-      return this.#decide(first instanceof AccessRefusal ? first : plainCredentials(first, this.#isTls))
+      return this.#decide(
+        first instanceof AccessRefusal ? first : plainCredentials(first, this.#acceptsSecret),
+      )
     })
     return response === undefined ? step : this.next(response)
   }
@@ -114,9 +116,9 @@ class SaslExchange implements Authentication {
  * A client picks the strongest mechanism on offer, and SCRAM rejects a wrong password in every mode. SCRAM is therefore
  * offered only under `enforce`, and under `log` without TLS.
  */
-function mechanismsOf(mode: AccessControl['mode'], isTls: boolean): string[] {
-  if (mode === 'enforce') return isTls ? [SCRAM, 'PLAIN'] : [SCRAM]
-  return mode === 'log' && !isTls ? [SCRAM, 'PLAIN', 'ANONYMOUS'] : ['PLAIN', 'ANONYMOUS']
+function mechanismsOf(mode: AccessControl['mode'], acceptsSecret: boolean): string[] {
+  if (mode === 'enforce') return acceptsSecret ? [SCRAM, 'PLAIN'] : [SCRAM]
+  return mode === 'log' && !acceptsSecret ? [SCRAM, 'PLAIN', 'ANONYMOUS'] : ['PLAIN', 'ANONYMOUS']
 }
 
 function failed({ reason, message }: AccessRefusal): SaslStep {

@@ -8,8 +8,8 @@ export interface Fault {
   readonly description: string
 }
 
-/** Begins the authentication of one connection. */
-export type Authenticate = (peer: StreamPeer) => Authentication
+/** Begins the authentication of one connection. With `allowsPlaintext`, a password is accepted without TLS. */
+export type Authenticate = (peer: StreamPeer, allowsPlaintext?: boolean) => Authentication
 
 export interface Authentication {
   /** The SASL mechanisms to offer, the strongest first. */

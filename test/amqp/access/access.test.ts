@@ -24,7 +24,7 @@ const KEY = { name: 'audit', isGlobal: false, isDurable: true }
 
 class Scene {
   readonly world: World
-  readonly begin: (isTls: boolean) => Authentication
+  readonly begin: (isTls: boolean, allowsPlaintext?: boolean) => Authentication
 
   constructor(
     mode: AccessSettings['mode'] = 'enforce',
@@ -40,7 +40,8 @@ class Scene {
       logger: new QuietLogger(),
     })
     const authenticate = authenticator({ access: this.world.control, quotas })
-    this.begin = (isTls) => authenticate({ host: '10.0.0.1', port: 1, isTls, certificateName: undefined })
+    this.begin = (isTls, allowsPlaintext) =>
+      authenticate({ host: '10.0.0.1', port: 1, isTls, certificateName: undefined }, allowsPlaintext)
   }
 
   plain(response: string, isTls = true): Promise<SaslStep> {
@@ -142,6 +143,14 @@ describe('SASL', () => {
       refused.map(() => ({ method: 'amqp/sasl', address: '10.0.0.1' })),
     )
     expect(JSON.stringify(scene.world.records)).not.toContain('secret-of')
+  })
+
+  test('a port that allows plaintext offers PLAIN without TLS, and checks the secret', async () => {
+    const { begin } = new Scene()
+    expect(begin(false, true).mechanisms).toEqual([SCRAM, 'PLAIN'])
+    const signIn = async (secret: string) =>
+      (await begin(false, true).start('PLAIN', Buffer.from(`\0app\0${secret}`))).type
+    expect([await signIn('secret-of-app'), await signIn('wrong')]).toEqual(['passed', 'failed'])
   })
 
   test('a missing initial response is asked for, and a connection has one attempt', async () => {
