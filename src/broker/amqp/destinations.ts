@@ -59,7 +59,7 @@ export class Destinations {
   readonly #elsewhere = new Map<string, readonly string[]>()
   /** For each topic name, the error of a failed lookup or creation. */
   readonly #failures = new Map<string, BrokerError>()
-  /** For each missing topic, the kind that its first request states. */
+  /** For each new topic, the kind that its first request states. */
   readonly #kinds = new Map<string, 'queue' | 'topic' | undefined>()
   #catalogRefusal: BrokerError | null | undefined
 
@@ -79,9 +79,9 @@ export class Destinations {
       for (const address of addressesOf(request)) {
         if (isTemporaryAddress(address)) continue
         const name = this.#topicName(address)
-        const isMissing = view.topic(name) === undefined
-        if (isMissing && !this.#kinds.has(name)) this.#kinds.set(name, statedKind(request, address))
-        if (request.type === 'attach' || isMissing)
+        const isNew = this.#isNew(view.topic(name))
+        if (isNew && !this.#kinds.has(name)) this.#kinds.set(name, statedKind(request, address))
+        if (request.type === 'attach' || isNew)
           users.set(name, (users.get(name) ?? new Set<Connection>()).add(connection))
       }
     }
@@ -183,8 +183,13 @@ export class Destinations {
       if (names.peers?.isJoined === true)
         this.#elsewhere.set(name, await names.peers.otherHoldersOf(name, this.#signal))
       const existing = view.topic(name)
-      if (existing !== undefined) return await this.#confine(existing, connections)
-      if (connections.every((connection) => this.#creationRefusal(name, connection) !== undefined)) return
+      if (existing !== undefined && this.#kinds.get(name) === undefined)
+        return await this.#confine(existing, connections)
+      if (
+        existing === undefined &&
+        connections.every((connection) => this.#creationRefusal(name, connection) !== undefined)
+      )
+        return
       const topic = { name: checkNewTopic(name), messageType: TOPIC_TYPE_MIXED, queueCount: 1 }
       const destination = DESTINATION_KINDS[this.#kinds.get(name) ?? 'undecided']
       const recorded = view.level >= RESOURCES_LEVEL &&
@@ -196,6 +201,12 @@ export class Destinations {
       if (!(error instanceof BrokerError)) throw error
       this.#failures.set(name, error)
     }
+  }
+
+  /** Whether a sender can still state the topic's kind: the topic is missing, or undecided and without a message. */
+  #isNew(topic: TopicView | undefined): boolean {
+    if (topic?.destination !== DESTINATION_KINDS.undecided) return topic === undefined
+    return topic.queues.every((queue) => this.#options.view.queue(queue)?.nextOffset === 0)
   }
 
   /** Has the unused copies of a topic in other broker groups deleted, if one of its new consumers may delete them. */
