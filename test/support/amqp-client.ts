@@ -468,6 +468,7 @@ export class ClientLink {
 }
 
 export interface MessageOptions {
+  readonly priority?: number | undefined
   readonly messageId?: string
   readonly to?: string
   readonly expiresAtMs?: number
@@ -478,9 +479,11 @@ export interface MessageOptions {
 
 export function textMessage(
   text: string,
-  { messageId, to, expiresAtMs, groupId, properties = {} }: MessageOptions = {},
+  { messageId, to, expiresAtMs, groupId, priority, properties = {} }: MessageOptions = {},
 ): Uint8Array {
-  const out = new AmqpWriter().composite(DESCRIPTOR.properties).string(messageId).null().string(to)
+  const out = new AmqpWriter()
+  if (priority !== undefined) out.composite(DESCRIPTOR.header).null().ubyte(priority).end()
+  out.composite(DESCRIPTOR.properties).string(messageId).null().string(to)
   out.null().null().null().null().null().timestamp(expiresAtMs).null().string(groupId).end()
   out.descriptor(DESCRIPTOR.applicationProperties).map()
   for (const [key, value] of Object.entries(properties)) out.string(key).string(value)

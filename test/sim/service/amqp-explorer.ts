@@ -151,6 +151,7 @@ export class AmqpExplorer {
       const message = textMessage(`<${key}>`, {
         to,
         groupId: prng.pick([undefined, undefined, 'a', 'b']),
+        priority: prng.pick([undefined, undefined, 0, 9]),
         properties: { half: prng.pick(['even', 'odd']) },
         ...(prng.chance(0.2) && { expiresAtMs: Math.floor(cluster.clock.wall()) + 3_000 }),
       })
