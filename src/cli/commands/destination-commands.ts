@@ -4,6 +4,7 @@ import { destinationTopic } from '../../base/amqp/destination.ts'
 import { addressOfTopic, queueGroupName, topicOfAddress } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
+import { withDisplayNames } from '../../base/text/display-names.ts'
 import type { AmqpCalls } from '../../rpc/generated/amqp-types.ts'
 import { withAdmin } from '../clients/admin-client.ts'
 import { callerOf } from '../clients/service-calls.ts'
@@ -69,7 +70,7 @@ async function describe(address: string, options: CommonOptions): Promise<void> 
     [
       ...(queues.length === 0 ? [] : [queuesText({ queues })]),
       ...(subscriptions.length === 0 ? [] : [subscriptionsText({ subscriptions })]),
-      topicText(address, topic),
+      withDisplayNames(topicText(address, topic)),
     ].join('\n\n'),
   )
 }

@@ -1,6 +1,7 @@
 /** `topic purge` and `log compact`, which free disk space. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { displayName } from '../../base/text/display-names.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
 import type {
@@ -107,7 +108,7 @@ async function purge(name: string, options: ConfirmedOptions): Promise<void> {
   }
   const counts = await call(dryRun)
   if (options.json === true) return say(JSON.stringify({ topic: name, dryRun, ...counts }))
-  say(`${dryRun ? 'Would purge' : 'Purged'} ${countsText(counts)} of topic ${name}.`)
+  say(`${dryRun ? 'Would purge' : 'Purged'} ${countsText(counts)} of topic ${displayName(name)}.`)
   if (counts.openTransactions > 0) say(`Open transactions that stay: ${counts.openTransactions}.`)
   if (!dryRun) note(`To free their disk space now: ${cliCommand()} log compact`)
 }
