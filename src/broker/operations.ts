@@ -73,7 +73,7 @@ export class Operations implements LeaderOperations {
     requireWritable(topic)
     requireTypes(topic, request.messageTypes)
     this.#requireUnfenced(topic, request)
-    this.#options.room.keep(topic, request.bytes)
+    this.#options.room.keep(topic, request)
     if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#options.delays.admit(request)
     if (topic.messageType === MESSAGE_TYPE_LITE) return this.#storeLite(topic, request)
     const { count, messages: stored, bytes, messageTypes } = request

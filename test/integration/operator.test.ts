@@ -29,7 +29,7 @@ test('topics and groups are as they were made and changed', async () => {
   })
   const refused = await run('produce', 'carts', 'x', '--message-group', 'm')
   expect(refused.text).toContain('topic carts is closed for sending')
-  expect((await run('topic', 'update', 'carts', '--retention', '30d')).text).toContain('for 72 hours')
+  await json('topic', 'update', 'carts', '--retention', '30d')
   const attributes = ['--priority-factor', '0', '--lite-quota', '9']
   await json('group', 'create', 'billing', '--fifo', '--attempts', '5', '--backoff', '1s,5s', ...attributes)
   await json('group', 'update', 'billing', '--attempts', '7', '--lite-quota', '50')

@@ -87,11 +87,12 @@ export class BatchSends {
           )
         const excess = temporary && this.#allowance.charge(connection, temporary, stored.length)
         if (excess !== undefined) return excess
-        const overBudget = topic && this.#options.room.tryKeep(topic, stored.length)
+        const isDelayed = converted.messageType === MESSAGE_TYPE_DELAY
+        const overBudget = isDelayed ? undefined : topic && this.#options.room.tryKeep(topic, stored.length)
         if (overBudget !== undefined) return refusedAs('limit', overBudget.message)
         if (topic !== undefined && converted.replyTo !== undefined)
           this.#allowance.noteRequest(topic.name, converted.replyTo)
-        if (converted.messageType === MESSAGE_TYPE_DELAY) delayed.push(stored)
+        if (isDelayed) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
         const full = queueId >= (topic?.queueCount ?? 1) ? this.#destinations.catalogRefusal() : null
         if (full !== null) return refusalOf(full)

@@ -40,7 +40,7 @@ export async function sendClassic(
   writePermission.requireForClassic(topic)
   requireSuitable(topic, request.messageTypes)
   const queueId = queueIdOf(view, topic, request.queueId)
-  room.keep(topic, request.bytes)
+  room.keep(topic, request)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
   const { reply } = await room.admit(topic.id, request, () =>
     log.propose(encodeSendToQueue(topic.id, queueId, request)),
@@ -71,7 +71,7 @@ export async function sendStaged(
     writePermission.requireForClassic(topic)
     requireSuitable(topic, part.messageTypes)
     const messages = Buffer.concat(part.messages)
-    room.keep(topic, messages.length)
+    room.keep(topic, part)
     firstHeader ??= messages.subarray(0, STORED_HEADER_BYTES)
     const { reply } = await log.propose(encodeCommand({ type: 'stageMessages', messages }))
     pointers.push(stagedPointers(messages, expectReply(reply, 'staged').position, isForMqtt))

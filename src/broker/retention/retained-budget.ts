@@ -61,8 +61,9 @@ export class RetainedBudget {
     return new BrokerError('LIMIT_REACHED', text)
   }
 
-  /** As `tryKeep`, but throws the refusal. */
-  keep(topic: TopicView, bytes: number): void {
+  /** As `tryKeep`, but throws the refusal. Delayed and half messages are left to `admit`, so that they count once. */
+  keep(topic: TopicView, { messageTypes, bytes }: LiveSend): void {
+    if (messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)) return
     const refusal = this.tryKeep(topic, bytes)
     if (refusal !== undefined) throw refusal
   }
@@ -101,7 +102,8 @@ export class RetainedBudget {
         refuse(`at most ${count.capacity} transactions with ${size.capacity} bytes can be open`, 'topic')
     }
     requirePendingMemory(view, { topicId })
-    this.#requireBytes('topic', halfBytes + (view.timerBytesByTopic.get(topicId) ?? 0), bytes)
+    const keptBytes = this.kept.byTopic.get(topicId) ?? 0
+    this.#requireBytes('topic', keptBytes + halfBytes + (view.timerBytesByTopic.get(topicId) ?? 0), bytes)
   }
 
   #requireBytes(owner: 'topic' | 'ledger', heldBytes: number, bytes: number): void {
