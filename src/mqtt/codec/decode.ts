@@ -122,8 +122,10 @@ function readConnect(from: Reader): ConnectPacket {
     throw new ProtocolFault('unsupportedVersion', 'only MQTT 3.1, 3.1.1 and 5.0 are supported')
   const flags = from.uint8()
   const has = (bit: number): boolean => (flags & bit) !== 0
+  // MQTT 3.1 (section 3.1) lets a CONNECT end before a flagged user name or password, and disregards unused will flags.
+  const hasCredential = (bit: number): boolean => has(bit) && (!isLegacy || from.left > 0)
   wellFormed(!has(0x01), 'the reserved flag of CONNECT is set')
-  wellFormed(has(0x04) || !has(0x38), 'CONNECT has will flags but no will')
+  wellFormed(isLegacy || has(0x04) || !has(0x38), 'CONNECT has will flags but no will')
   wellFormed(version === 5 || has(0x80) || !has(0x40), 'CONNECT has a password but no user name')
   const keepAliveSeconds = from.uint16()
   const { values } = propertiesOf(from, version, OF_CONNECT)
@@ -154,9 +156,9 @@ function readConnect(from: Reader): ConnectPacket {
     authenticationMethod: values.authenticationMethod,
     will: ofWill && contentOf(readText(from), qosOf((flags >> 3) & 3), has(0x20), ofWill, readBinary(from)),
     willDelaySeconds: ofWill?.values.willDelay ?? 0,
-    userName: has(0x80) ? readText(from) : undefined,
+    userName: hasCredential(0x80) ? readText(from) : undefined,
     // The password is copied, because a view would keep the input buffer alive for as long as the connection.
-    password: has(0x40) ? new Uint8Array(readBinary(from)) : undefined,
+    password: hasCredential(0x40) ? new Uint8Array(readBinary(from)) : undefined,
   }
 }
 

@@ -75,6 +75,8 @@ export class Inbox {
     }
     if (this.#canRefuse(qos)) return requests.after(() => this.#published(qos, packetId, receipt, fault))
     shared.counters.refused++
+    // Firmware publishes to fixed names at each connect, so a close, which carries no reason before 5.0, would repeat for ever.
+    if (qos === 0 && fault.reason === 'notAuthorized' && this.#host.dialect.version === 4) return
     throw new ProtocolFault(fault.reason, fault.text)
   }
 

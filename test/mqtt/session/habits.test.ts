@@ -1,6 +1,8 @@
 /** What programs that were written for Mosquitto rely on. */
 import { generate } from 'mqtt-packet'
 import { expect, test } from 'vitest'
+import { decodePacket } from '../../../src/mqtt/codec/decode.ts'
+import { ProtocolFault } from '../../../src/mqtt/codec/packets.ts'
 import { ALLOW_ALL, persistent, SimMqtt } from '../../support/sim-mqtt.ts'
 
 const LEGACY = { protocolId: 'MQIsdp', protocolVersion: 3 } as const
@@ -65,4 +67,28 @@ test('statistics arrive as retained and then when they change, while subscribed 
   await addClient()
   expect(client.payloads).toEqual(['1', '2'])
   expect(client.messages.map(({ retain }) => retain)).toEqual([true, false])
+})
+
+test.each([
+  ['will QoS and RETAIN without a will', 0x28],
+  ['a user name and a password that are absent', 0xc0],
+])('only a CONNECT of MQTT 3.1 may flag %s', (_, flags) => {
+  const decode = (protocol: object, flagsAt: number) => {
+    const body = generate({ cmd: 'connect', clientId: 'a', ...protocol }).subarray(2)
+    return decodePacket(0x10, body.fill(flags, flagsAt, flagsAt + 1), 4)
+  }
+  expect(decode(LEGACY, 9)).toMatchObject({ will: undefined, userName: undefined, password: undefined })
+  expect(() => decode({}, 7)).toThrow(ProtocolFault)
+})
+
+test('a denied publish of QoS 0 is dropped, and its 3.1.1 device stays connected', async () => {
+  const mqtt = await SimMqtt.start()
+  const admit = (name: string) =>
+    name === 'discovery' ? ({ reason: 'notAuthorized', text: '' } as const) : undefined
+  mqtt.addHolder({ authenticate: async () => ({ ...ALLOW_ALL, admit }) })
+  const plug = await mqtt.connect({ version: 4 })
+  await plug.subscribe('#')
+  plug.send(plug.publishPacket('discovery', 'denied', { qos: 0 }))
+  await plug.publish('state', 'on')
+  expect(await plug.receive(1)).toEqual(['on'])
 })
