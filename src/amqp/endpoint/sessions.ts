@@ -131,7 +131,8 @@ export class Sessions {
         CONDITION.framing,
         `a connection has at most ${SESSIONS_PER_CONNECTION_MAX} sessions`,
       )
-    if (this.#byChannel.has(channel) || begin.remoteChannel !== undefined)
+    // The server begins no sessions, so it ignores `remote-channel`, which AMQP.Net Lite 2.4.8 sets to 0.
+    if (this.#byChannel.has(channel))
       throw new ProtocolFault(CONDITION.illegalState, `unexpected begin on channel ${channel}`)
     this.#host.memory.keep(SESSION_BYTES)
     this.#byChannel.set(channel, new Session(this.#host, channel, begin))

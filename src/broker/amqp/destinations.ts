@@ -17,6 +17,7 @@ import { expectReply, type NameResolver, topicMissing } from '../catalog/name-re
 import { deliveryRefusal, requireWritable } from '../catalog/topic-rules.ts'
 import { confineTopic } from '../catalog/unused-copies.ts'
 import { parseSelector } from '../filter/jms/selector.ts'
+import { prefixesOf } from '../filter/jms/tokens.ts'
 import { isWildcardSource } from '../machine/amqp/addresses.ts'
 import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/amqp-rows.ts'
 import type { Request, Source } from '../machine/amqp/operations.ts'
@@ -105,6 +106,8 @@ export class Destinations {
   checkSource(source: Source, connection: Connection): void {
     const { address, selector, mode, subscription } = source
     parseSelector(selector)
+    if (prefixesOf(selector).length > 0 && this.#options.view.level < RESOURCES_LEVEL)
+      throw new BrokerError('BAD_REQUEST', `a selector prefix needs format level ${RESOURCES_LEVEL}`)
     if (isTemporaryAddress(address)) return
     const group = subscription && subscriptionGroupName(subscription, connection.fields.containerId)
     if (this.#isWildcard(source)) return this.#requireRoomFor(group)

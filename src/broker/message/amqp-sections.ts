@@ -1,4 +1,4 @@
-/** Reads and validates the sections of an AMQP 1.0 message (part 3 of the standard, 3.2). Results are views of the input. */
+/** Reads and validates the sections of an AMQP 1.0 message (part 3 of the standard, 3.2). Results can be views of the input. */
 import { isUtf8 } from 'node:buffer'
 import { APPLICATION_PROPERTIES_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import { DESCRIPTOR } from '../../base/amqp/descriptors.ts'
@@ -59,6 +59,7 @@ export interface Sections extends Envelope {
   readonly footer: Uint8Array
 }
 
+const STRAY_SECTION = 'a section is unknown or repeated'
 const NO_HEADER: Header = { isDurable: false, priority: undefined, ttlMs: undefined }
 
 /** Throws BAD_REQUEST for a malformed message, and LIMIT_REACHED for one that is too large. */
@@ -67,7 +68,11 @@ export function readSections(
   propertiesBytesMax: number = APPLICATION_PROPERTIES_BYTES_MAX,
 ): Sections {
   try {
-    return new SectionReader(bytes).read(propertiesBytesMax)
+    const sections =
+      new SectionReader(bytes).read(propertiesBytesMax) ??
+      new SectionReader(inStandardOrder(bytes)).read(propertiesBytesMax)
+    if (sections === undefined) throw new BytesError(STRAY_SECTION)
+    return sections
   } catch (cause) {
     if (!(cause instanceof BytesError)) throw cause
     throw new BrokerError('BAD_REQUEST', `the message is malformed: ${cause.message}`, { cause })
@@ -81,7 +86,6 @@ export function destinationOf(bytes: Uint8Array): string | undefined {
     while (reader.hasMore) {
       const descriptor = reader.descriptor()
       if (descriptor === DESCRIPTOR.properties) return readProperties(reader.list()).to
-      if (descriptor > DESCRIPTOR.properties) break
       reader.skip()
     }
   } catch (error) {
@@ -104,6 +108,23 @@ export function destinationKindOf(bytes: Uint8Array): 'queue' | 'topic' | undefi
   return undefined
 }
 
+/** A copy with the sections sorted. Some clients use another order: rhea, for one, writes the footer before the body. */
+function inStandardOrder(bytes: Uint8Array): Uint8Array {
+  // A run holds adjacent sections of one kind, so that a body of many sections stays one entry.
+  const runs: { readonly descriptor: number; readonly start: number; end: number }[] = []
+  for (const reader = new AmqpReader(bytes); reader.hasMore; ) {
+    const start = reader.at
+    const descriptor = reader.descriptor()
+    reader.skip()
+    const last = runs.at(-1)
+    if (last?.descriptor === descriptor) last.end = reader.at
+    else if (runs.length > DESCRIPTOR.footer - DESCRIPTOR.header) throw new BytesError(STRAY_SECTION)
+    else runs.push({ descriptor, start, end: reader.at })
+  }
+  runs.sort((one, other) => one.descriptor - other.descriptor)
+  return Buffer.concat(runs.map(({ start, end }) => bytes.subarray(start, end)))
+}
+
 class SectionReader {
   readonly #reader: AmqpReader
   /** The start and the descriptor of the next section, whose value `#reader` is at. */
@@ -116,7 +137,8 @@ class SectionReader {
     this.#advance()
   }
 
-  read(propertiesBytesMax: number): Sections {
+  /** `undefined` if a section is unknown, repeated or out of order. */
+  read(propertiesBytesMax: number): Sections | undefined {
     const { bytes } = this.#reader
     const header = this.#overhead(DESCRIPTOR.header)?.list()
     this.#overhead(DESCRIPTOR.deliveryAnnotations)?.map()
@@ -127,13 +149,10 @@ class SectionReader {
     const applicationProperties = this.#take(DESCRIPTOR.applicationProperties)?.map()
     const headEnd = this.#start
     checkBytes('the application properties', headEnd - propertiesEnd, propertiesBytesMax)
-    // The client rhea writes the footer before the body.
-    const hasEarlyFooter = this.#overhead(DESCRIPTOR.footer)?.map() !== undefined
-    const bodyStart = this.#start
     const bodyBytes = this.#body()
     const bodyEnd = this.#start
-    if (!hasEarlyFooter) this.#overhead(DESCRIPTOR.footer)?.map()
-    if (this.#descriptor !== undefined) throw new BytesError('a section is unknown, repeated or out of order')
+    this.#overhead(DESCRIPTOR.footer)?.map()
+    if (this.#descriptor !== undefined) return undefined
     const schedule = annotations && readSchedule(annotations)
     return {
       header: header === undefined ? NO_HEADER : readHeader(header),
@@ -142,9 +161,9 @@ class SectionReader {
       properties: properties === undefined ? {} : readProperties(properties),
       applicationProperties: readApplicationProperties(applicationProperties),
       head: bytes.subarray(headStart, headEnd),
-      bodyPrefix: bytes.subarray(bodyStart, bodyEnd - bodyBytes),
+      bodyPrefix: bytes.subarray(headEnd, bodyEnd - bodyBytes),
       body: bytes.subarray(bodyEnd - bodyBytes, bodyEnd),
-      footer: hasEarlyFooter ? bytes.subarray(headEnd, bodyStart) : bytes.subarray(bodyEnd),
+      footer: bytes.subarray(bodyEnd),
     }
   }
 

@@ -352,3 +352,11 @@ test.each([
     expect([await session.client.ended(), receiver.detached]).toEqual(['amqp:connection:forced', undefined])
   },
 )
+
+test('a begin with a remote channel starts a session', async () => {
+  const client = await (await SimEndpoint.start()).connect()
+  for (const text of ['a', 'b']) {
+    const sender = await client.begin({ remoteChannel: 0 }).sender('q')
+    expect(verdictOf(await sender.send(text))).toBe('accepted')
+  }
+})

@@ -375,3 +375,12 @@ test('the leader authorizes dead letters again, because a member of another brok
     like(/lacks the permission Pub/),
   ])
 })
+
+test.each([
+  [14, /^invalid: .*format level 15/],
+  [15, /^attached/],
+])('a selector with a prefix needs members that can parse it: level %i', async (level, outcome) => {
+  const world = await AmqpWorld.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  const attach = attachOf(await world.open(), { selector: 'hyphenated_props:a-b = 1' })
+  expect(await world.outcomes(attach)).toEqual([like(outcome)])
+})

@@ -126,6 +126,25 @@ describe('between AMQP clients', () => {
     )
   })
 
+  test('sections in any order arrive in the order of the standard', () => {
+    const parts = [
+      '005370 45',
+      '005372 c10100',
+      '005373 c0 06 03 4040 a10171',
+      '005374 c1 05 02 a10161 41',
+      '005375 a00102 005375 a00101',
+      '005378 c10100',
+    ].map((digits) => hex(digits))
+    fc.assert(
+      fc.property(fc.shuffledSubarray(parts, { minLength: parts.length }), (shuffled) => {
+        const sent = Buffer.concat(shuffled)
+        const { bytes } = outgoingOf(storeTransfer(sent, CONTEXT).stored, 0)
+        expect(Buffer.from(bytes)).toEqual(Buffer.concat([PLAIN_HEADER, ...parts.slice(1)]))
+        expect(destinationOf(sent)).toBe('q')
+      }),
+    )
+  })
+
   test('the header gets the delivery count of the broker, and the delivery annotations are removed', () => {
     const header = { durable: true, priority: 7, ttl: 5_000 }
     const hop = { delivery_count: 9, first_acquirer: true, delivery_annotations: { hop: 1 } }
@@ -279,10 +298,11 @@ describe('refusals', () => {
   test.each([
     ['', 'no sections'],
     ['a10161', 'expected described value'],
-    ['005379 40', 'unknown, repeated or out of order'],
-    ['005373 45 005370 45', 'unknown, repeated or out of order'],
-    ['005377 40 005377 40', 'unknown, repeated or out of order'],
-    ['005375 a000 005376 45', 'unknown, repeated or out of order'],
+    ['005379 40', 'unknown or repeated'],
+    ['005373 45 005370 45 005373 45', 'unknown or repeated'],
+    ['005377 40 005375 a000', 'unknown or repeated'],
+    ['005377 40 005377 40', 'unknown or repeated'],
+    ['005375 a000 005376 45', 'unknown or repeated'],
     ['005375 a10161', 'cannot hold a value of type string'],
     ['005376 a000', 'cannot hold a value of type binary'],
     ['005377 a101ff', 'not valid UTF-8'],

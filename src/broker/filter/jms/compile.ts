@@ -14,8 +14,18 @@ import { SELECTOR_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { SQL_DEPTH_MAX } from '../../../base/limits.ts'
 import { checkText } from '../../../base/text/request-rules.ts'
 import { likeMatcher } from './like.ts'
-import { selectorError, type Token, tokensOf } from './tokens.ts'
-import { and, type Arithmetic, calculate, compare, not, or, truthOf, type Value } from './values.ts'
+import { prefixesOf, selectorError, type Token, tokensOf } from './tokens.ts'
+import {
+  and,
+  type Arithmetic,
+  calculate,
+  compare,
+  compareConverted,
+  not,
+  or,
+  truthOf,
+  type Value,
+} from './values.ts'
 import { searchPasses } from '../find-pattern.ts'
 
 /** The value of a header field or property; `null` if the message has none. */
@@ -43,19 +53,21 @@ export interface SelectorProgram {
 /** `undefined` for a blank selector. Throws BAD_REQUEST with the position. */
 export function compileSelector(text: string): SelectorProgram | undefined {
   const tokens = tokensOf(checkText('a selector', text, SELECTOR_BYTES_MAX))
-  return tokens.length === 0 ? undefined : new Parser(tokens, text.length).selector()
+  return tokens.length === 0 ? undefined : new Parser(tokens, text).selector()
 }
 
 class Parser {
   readonly #tokens: readonly Token[]
   readonly #end: Token
+  readonly #comparison: typeof compare
   #index = 0
   #depth = 0
   #passes = 0
 
-  constructor(tokens: readonly Token[], length: number) {
+  constructor(tokens: readonly Token[], text: string) {
     this.#tokens = tokens
-    this.#end = { type: 'end', text: '', value: null, at: length }
+    this.#end = { type: 'end', text: '', value: null, at: text.length }
+    this.#comparison = prefixesOf(text).convertsStrings ? compareConverted : compare
   }
 
   selector(): SelectorProgram {
@@ -97,7 +109,8 @@ class Parser {
     if (operator !== undefined) {
       const type = operator === '=' || operator === '<>' ? 'any' : 'number'
       const [left, right] = [typed(type, subject), typed(type, this.#sum())]
-      return condition(subject.at, (fields) => compare(operator, left(fields), right(fields)))
+      const holds = this.#comparison
+      return condition(subject.at, (fields) => holds(operator, left(fields), right(fields)))
     }
     if (this.#take('IS')) {
       const isNull = this.#take('NOT') === undefined
@@ -120,11 +133,12 @@ class Parser {
     const low = typed('number', this.#sum())
     this.#expect('AND')
     const high = typed('number', this.#sum())
+    const holds = this.#comparison
     return (fields) => {
       const value = subject(fields)
       return isNegated
-        ? or(compare('<', value, low(fields)), compare('>', value, high(fields)))
-        : and(compare('>=', value, low(fields)), compare('<=', value, high(fields)))
+        ? or(holds('<', value, low(fields)), holds('>', value, high(fields)))
+        : and(holds('>=', value, low(fields)), holds('<=', value, high(fields)))
     }
   }
 

@@ -27,15 +27,20 @@ const TOKEN = new RegExp(
     .join('|'),
   'iuy',
 )
+const PREFIXES =
+  /^(?:(convert_string_expressions:)|no_convert_string_expressions:)?(?:(hyphenated_props:)|no_hyphenated_props:)?/
+const HYPHENATED_TOKEN = new RegExp(TOKEN.source.replace('\\p{Mc}]', '\\p{Mc}-]'), TOKEN.flags)
 const KEYWORD = /^(?:NOT|AND|OR|BETWEEN|LIKE|ESCAPE|IN|IS|NULL)$/i
 const BOOLEAN = /^(?:TRUE|FALSE)$/i
 
 /** Throws BAD_REQUEST. */
 export function tokensOf(selector: string): Token[] {
   const tokens: Token[] = []
-  for (let at = 0; at < selector.length; at = TOKEN.lastIndex) {
-    TOKEN.lastIndex = at
-    const match = TOKEN.exec(selector)
+  const prefixes = prefixesOf(selector)
+  const pattern = prefixes.allowsHyphens ? HYPHENATED_TOKEN : TOKEN
+  for (let at = prefixes.length; at < selector.length; at = pattern.lastIndex) {
+    pattern.lastIndex = at
+    const match = pattern.exec(selector)
     if (match === null) {
       const isQuote = selector[at] === "'" || selector[at] === '"'
       throw selectorError(at, isQuote ? 'the quote is not closed' : 'this character is not allowed')
@@ -43,6 +48,16 @@ export function tokensOf(selector: string): Token[] {
     if (match.groups?.['space'] === undefined) tokens.push(tokenOf(match[0], match.groups ?? {}, at))
   }
   return tokens
+}
+
+/** The options of Artemis at the start of a selector. */
+export function prefixesOf(selector: string): {
+  length: number
+  convertsStrings: boolean
+  allowsHyphens: boolean
+} {
+  const [text = '', convert, hyphens] = PREFIXES.exec(selector) ?? []
+  return { length: text.length, convertsStrings: convert !== undefined, allowsHyphens: hyphens !== undefined }
 }
 
 export function selectorError(at: number, reason: string): BrokerError {

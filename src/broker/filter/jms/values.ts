@@ -42,6 +42,19 @@ export function compare(operator: Comparison, left: Value, right: Value): Truth 
   return operator === '=' ? left === right : operator === '<>' && left !== right
 }
 
+/** As `compare`, but a string that spells a value of the other operand's type counts as that value. */
+export function compareConverted(operator: Comparison, left: Value, right: Value): Truth {
+  return compare(operator, converted(left, right), converted(right, left))
+}
+
+function converted(value: Value, other: Value): Value {
+  if (typeof value !== 'string') return value
+  if (typeof other === 'boolean') return /^true$/i.test(value)
+  if (!isNumeric(other)) return value
+  if (/^[+-]?\d{1,19}$/.test(value)) return BigInt(value)
+  return /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(value) ? Number(value) : value
+}
+
 const COMPARISONS: Record<Comparison, (left: bigint | number, right: bigint | number) => boolean> = {
   '=': (left, right) => left === right,
   '<>': (left, right) => left !== right,

@@ -193,3 +193,20 @@ test('any sequence of tokens is refused with a position, or is evaluated', () =>
     { numRuns: 2_000 },
   )
 })
+
+test('a hyphen belongs to a name only after the prefix hyphenated_props', () => {
+  const stored = storedAmqp({ application_properties: { 'a-b': 9, a: 3, b: 1 } })
+  for (const text of ['hyphenated_props:a-b = 9 AND a - b = 2', 'a-b = 2'])
+    expect(parseSelector(text).matches(stored), text).toBe(true)
+  expect(() => parseSelector('hyphenated_props:a ?')).toThrow('at character 20')
+})
+
+test.each([
+  ['text = 7 AND 6.5 < text AND text BETWEEN 7 AND 8', true],
+  ["double = '2.5' AND yes = 'TRUE' AND big <> '9223372036854775806'", true],
+  ['hyphenated_props:text > 6 AND text-1 IS NULL', true],
+  ["empty = 0 OR quote <> 1 OR text = '07'", false],
+])('after the prefix convert_string_expressions, %s is %s', (text, matches) => {
+  expect(parseSelector(`convert_string_expressions:${text}`).matches(MESSAGE)).toBe(matches)
+  expect(parseSelector(`no_convert_string_expressions:${text}`).matches(MESSAGE)).toBe(false)
+})
