@@ -174,7 +174,7 @@ function startNodeRed(site: Site, { mqttPort, login }: Broker): Program {
   }
   const flows = site.write('flows.json', [
     { id: 'tab', type: 'tab' },
-    { id: 'tls', type: 'tls-config', ca: login?.ca ?? '', verifyservercert: true },
+    { id: 'tls', type: 'tls-config', cert: '', key: '', ca: login?.ca ?? '', verifyservercert: true },
     ...[3, 4].flatMap((level) => [
       { ...server, id: `broker${level}`, protocolVersion: level },
       ...input(`button${level}`, `broker${level}`, 'house/button'),
