@@ -108,7 +108,11 @@ const PROBES: Readonly<Record<string, Probe>> = {
     base: { queueCount: 2 },
     topic: { writeQueueCount: 1, readQueueCount: 1 },
     configuresLate: true,
-    observe: backlog,
+    observe: (scene) => {
+      if (!scene.client.group.startsWith('JMS_')) return backlog(scene)
+      // The queue counts of a JMS destination change only while it has no backlog.
+      return scene.configure().then(() => exchange(scene, [0, 1]))
+    },
     effect: [0],
   },
   order: { topic: { order: true }, observe: exchange },
