@@ -3,6 +3,7 @@ import { MEMORY_LIMIT_BYTES_MIN } from '../../src/base/limits.ts'
 import { planMemory } from '../../src/base/memory/memory-plan.ts'
 import { budgetWarnings } from '../../src/broker/memory-budgets.ts'
 import { groupRequest, half, message } from '../support/sim-broker.ts'
+import { AmqpWorld, attachOf } from './support/amqp-world.ts'
 import { GROUP, RetentionWorld } from './support/retention-world.ts'
 
 const PLAN = planMemory(MEMORY_LIMIT_BYTES_MIN)
@@ -52,4 +53,23 @@ test('one topic cannot use all memory for open transactions', async () => {
   }
   await expect(flood()).rejects.toThrow('memory limit')
   expect(await world.send([half('fill', 'other')])).toHaveLength(1)
+})
+
+test('a full catalog refuses only the JMS consumers that need a new group', async () => {
+  const world = await AmqpWorld.start()
+  const { sim } = world
+  const { connection } = await world.attach()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  sim.broker.machine.memory.plan = { ...PLAN, catalogBytes: 1 }
+  const subscription = { name: 's', isDurable: true, isGlobal: true }
+  const refused = expect.stringMatching(/^limit: .*memory limit/)
+  expect(
+    await world.outcomes(
+      attachOf(connection, { address: 't' }),
+      attachOf(connection, { address: 't', mode: 'subscription', subscription }),
+      attachOf(connection, { address: 'a.*', mode: 'subscription', subscription }),
+      attachOf(connection, { address: 't', mode: 'topic' }),
+      attachOf(connection),
+    ),
+  ).toEqual([refused, refused, refused, 'attached', 'attached'])
 })

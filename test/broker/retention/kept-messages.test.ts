@@ -2,8 +2,11 @@ import { expect, test } from 'vitest'
 import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
+import { storeInParts, storeMessages } from '../../../src/remoting/message/store-message.ts'
+import { batchBody, classicSend } from '../../remoting/message/classic-messages.ts'
 import { groupRequest, message, type SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, sendOf, settleOf } from '../support/amqp-world.ts'
+import { MqttWorld, publishOf } from '../support/mqtt-world.ts'
 import { numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
 const OPTIONS = {
@@ -129,4 +132,30 @@ test.each([
   const consumer = await later.attach(DURABLE)
   expect((await later.drain(consumer)).bodies).toHaveLength(count)
   expect((await later.outcomes(sendOf(consumer.connection, LARGE)))[0]).toMatch(outcome)
+})
+
+test.each(['single', 'staged'])('a full budget refuses a %s classic send', async (kind) => {
+  const { sim, machine } = await keeping()
+  const { classic } = sim.broker
+  for (let count = 0; count < 3; count++) await sim.send('t', [large()])
+  const target = { topic: 't', queueId: 0 }
+  const body = batchBody([{ flag: 0, body: Buffer.from(LARGE), properties: { UNIQ_KEY: 'A' } }])
+  const send = classicSend({}, { ...target, isBatch: true, body })
+  const sending =
+    kind === 'single'
+      ? classic.send(storeMessages(send))
+      : classic.sendStaged({ ...target, parts: storeInParts(send, 1) })
+  await expect(sim.finish<unknown>(sending)).rejects.toThrow('topic t keeps')
+  expect(machine.queue(QUEUE)?.nextOffset).toBe(3)
+})
+
+test('MQTT publishes fill the budget, which then refuses only those to the keeping topic', async () => {
+  const world = await MqttWorld.start(OPTIONS)
+  const { sim } = world
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await world.publish('t/a', [LARGE, LARGE, LARGE])
+  const connection = await world.connect('c')
+  const publishes = ['t/a', 'other'].map((name) => publishOf(connection, name, LARGE))
+  expect(await world.submit(...publishes)).toEqual(['retentionLimit', 'done'])
 })

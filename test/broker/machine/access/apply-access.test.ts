@@ -334,3 +334,13 @@ function applyToModel(model: Map<string, Set<string>>, command: AccessCommand): 
     for (const resource of command.resources) keys.delete(`${decision} ${selectorText(resource)}`)
   }
 }
+
+test.each(['Mqtt:a/+/b', 'Mqtt:living room', 'Mqtt:küche/*'])('%s is refused below level 15', (resource) => {
+  const harness = started()
+  harness.one({ type: 'activate', level: 14 })
+  expect(harness.one(set('ann', entry('Mqtt:a/*')))).toEqual(DONE)
+  const commands = [set('ann', entry(resource)), unset('ann', null, resource)]
+  for (const command of commands) expectRejected(harness, command, 'BAD_REQUEST')
+  harness.one({ type: 'activate', level: 15 })
+  for (const command of commands) expect(harness.one(command)).toEqual(DONE)
+})

@@ -1,9 +1,10 @@
 /** The action `Backup` and the resource type `Mqtt` in a policy command, which older members cannot decode. */
 import { expect, test } from 'vitest'
+import { policyLevelOf } from '../../../../src/broker/machine/access/policy-levels.ts'
 import { decodeCommand } from '../../../../src/broker/machine/codec/command-decode.ts'
 import { COMMAND_KINDS, encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
 import { COMMAND_HEADER_BYTES } from '../../../../src/broker/machine/codec/command-header.ts'
-import { MQTT_LEVEL, OPERATIONS_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MQTT_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { entryOf } from '../../../auth/support/world.ts'
 
 test('Backup is an unknown action below its format level, as it is for older members', () => {
@@ -31,3 +32,9 @@ test.each(['setPolicy', 'deletePolicy'] as const)(
     expect(() => decodeCommand(COMMAND_KINDS[type], 1, bytes, MQTT_LEVEL - 1)).toThrow('unknown value')
   },
 )
+
+test('one Mqtt resource with a + raises the level that a policy needs', () => {
+  const plain = entryOf('Pub Mqtt:a/*')
+  expect(policyLevelOf([plain]).level).toBe(MQTT_LEVEL)
+  expect(policyLevelOf([plain, entryOf('Pub Mqtt:a/+/b')]).level).toBe(RESOURCES_LEVEL)
+})
