@@ -222,9 +222,7 @@ export const UNSETTLED_ROWS_MAX = 32_768
 export const DELETED_TOPICS_PER_GROUP_MAX = 256
 /** Pending delayed messages, at about 6 bytes of memory each. */
 export const TIMERS_MAX = 1 << 23
-/** RocketMQ: timerMaxDelaySec. */
-export const DELAY_MS_DEFAULT = 3 * 24 * 3600_000
-/** The largest configurable maximum delay. */
+/** The longest delay. `messages.delayMsMax` can lower it (RocketMQ: timerMaxDelaySec). */
 export const DELAY_MS_MAX = 40 * 24 * 3600_000
 /** Forwards that can exist at a time. */
 export const FORWARDS_MAX = 256

@@ -5,7 +5,7 @@
 import {
   CATCH_UP_BYTES_PER_SECOND,
   CLIENT_MEMORY_BYTES_DEFAULT,
-  DELAY_MS_DEFAULT,
+  DELAY_MS_MAX,
   DISK_RESERVE_BYTES,
   RETENTION_AWAY_BYTES,
   RETENTION_HOURS_DEFAULT,
@@ -366,7 +366,7 @@ export const CONFIG_DEFAULTS = {
     catchUpBytesPerSecond: CATCH_UP_BYTES_PER_SECOND,
   },
   retention: { hours: RETENTION_HOURS_DEFAULT, bytes: undefined, awayBytes: RETENTION_AWAY_BYTES },
-  messages: { delayMsMax: DELAY_MS_DEFAULT },
+  messages: { delayMsMax: DELAY_MS_MAX },
   transactions: {
     checkAfterMs: TRANSACTION_CHECK_AFTER_MS,
     checkIntervalMs: TRANSACTION_CHECK_INTERVAL_MS,

@@ -39,7 +39,7 @@ describe('a correct file', () => {
       bootstrap: undefined,
       topics: { autoCreate: false },
       groups: { autoCreate: true },
-      messages: { delayMsMax: 259_200_000 },
+      messages: { delayMsMax: 3_456_000_000 },
       retention: { hours: 72, bytes: undefined },
       raft: { tickMs: 25, heartbeatTicks: 3, electionTicksMin: 18, electionTicksMax: 36, priorities: {} },
       logLevel: 'info',

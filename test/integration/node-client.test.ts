@@ -43,7 +43,7 @@ let follower: Member
 let ids: string[]
 
 beforeAll(async () => {
-  const config = { topics: { autoCreate: true }, messages: { delayMsMax: DELAY_MS_MAX } }
+  const config = { topics: { autoCreate: true } }
   group = await Group.start({ config })
   leader = await group.healthy()
   follower = group.others(leader)[0] as Member

@@ -8,7 +8,7 @@ import { rangeEquals, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { hash64 } from '../../base/encoding/hash64.ts'
-import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_DEFAULT } from '../../base/limits.ts'
+import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../base/limits.ts'
 import { checkTopic } from '../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
@@ -42,7 +42,7 @@ export function cutSendRequest(
   request: Uint8Array,
   clientId: string,
   nowMs: number,
-  delayMsMax = DELAY_MS_DEFAULT,
+  delayMsMax = DELAY_MS_MAX,
   checkAfterMs = 0,
   level = NEWEST_LEVEL,
 ): CutRequest {

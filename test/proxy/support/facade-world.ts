@@ -1,6 +1,6 @@
 /** A facade around fakes of its ports: the leader's operations, the machine's view and the way to the leader. */
 import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
-import { DELAY_MS_DEFAULT } from '../../../src/base/limits.ts'
+import { DELAY_MS_MAX } from '../../../src/base/limits.ts'
 import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type {
@@ -290,7 +290,7 @@ export function world(changes: Partial<LeaderContext> = {}): World {
     now: () => clock.wall(),
     storeHost: '10.0.0.1:8081',
     brokerName: 'broker-0',
-    delayMsMax: DELAY_MS_DEFAULT,
+    delayMsMax: DELAY_MS_MAX,
     checkAfterMs: 0,
     advertised: () => ({ scheme: 3, addresses: [{ host: 'mq.example', port: 8081 }] }),
     createTopic: null,
