@@ -7,7 +7,13 @@ import { isLoopback } from '../bind-address.ts'
 import { type ByteBudget, ClientBytes, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
 import { InputWait } from '../limits/input-wait.ts'
 import { destroyAfter } from '../transport/acceptor.ts'
-import { type Carrier, LINGER_MS_MAX, type StreamPeer, type StreamReader } from './client-stream.ts'
+import {
+  type Carrier,
+  LINGER_MS_MAX,
+  type PacketTest,
+  type StreamPeer,
+  type StreamReader,
+} from './client-stream.ts'
 
 const UPGRADE_HEADER_BYTES_MAX = 16 * 1024
 /** Bounds the fragments of a message and the reads that it takes, each of which costs memory beyond its bytes. */
@@ -33,6 +39,7 @@ export interface WebSocketGateOptions {
   readonly isEnforcing: () => boolean
   readonly budget: ByteBudget
   readonly clock: Clock
+  readonly isOnePacket?: PacketTest | undefined
 }
 
 interface Opening {
@@ -134,6 +141,9 @@ class WebSocketStream implements Carrier {
   #isPaused = false
   /** The latest ping that has no pong yet. */
   #ping: Buffer | undefined
+  readonly #isOnePacket: PacketTest | undefined
+  /** Follows in a message of its own once the socket is idle, and so in a TLS record of its own. See `PacketTest`. */
+  #lastByte: Uint8Array | undefined
   #isEnded = false
 
   constructor(webSocket: WebSocket, socket: Socket, peer: StreamPeer, options: WebSocketGateOptions) {
@@ -141,6 +151,7 @@ class WebSocketStream implements Carrier {
     this.#webSocket = webSocket
     this.#socket = socket
     this.#clock = options.clock
+    this.#isOnePacket = peer.isTls ? options.isOnePacket : undefined
     this.#wait = new InputWait(options.clock)
     this.#incomplete = new ClientBytes(options.budget, { evict: () => socket.destroy() })
   }
@@ -169,7 +180,12 @@ class WebSocketStream implements Carrier {
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#webSocket.send(bytes, { binary: true })
+    this.#sendLastByte()
+    if (this.#isOnePacket === undefined || (this.#socket.writableLength === 0 && this.#isOnePacket(bytes)))
+      return this.#send(bytes)
+    this.#send(bytes.subarray(0, -1))
+    this.#lastByte = Buffer.from(bytes.subarray(-1))
+    this.#written()
   }
 
   pause(): void {
@@ -187,16 +203,31 @@ class WebSocketStream implements Carrier {
     if (discardsUnread) this.#socket.destroy()
   }
 
+  #send(bytes: Uint8Array): void {
+    if (bytes.length > 0 && this.#webSocket.readyState === this.#webSocket.OPEN)
+      this.#webSocket.send(bytes, { binary: true }, this.#written)
+  }
+
+  #sendLastByte(): void {
+    if (this.#lastByte !== undefined) this.#send(this.#lastByte)
+    this.#lastByte = undefined
+  }
+
+  readonly #written = (): void => {
+    if (this.#socket.writableLength === 0) this.#sendLastByte()
+  }
+
   /** Pongs must not pile up for a client that does not read. It is enough to answer the latest ping (RFC 6455, 5.5.3). */
   #pong(ping: Buffer | undefined): void {
     if (ping === undefined || this.#webSocket.readyState !== this.#webSocket.OPEN) return
     this.#ping = this.isBlocked ? Buffer.from(ping) : undefined
-    if (this.#ping === undefined) this.#webSocket.pong(ping)
+    if (this.#ping === undefined) this.#webSocket.pong(ping, false, this.#written)
   }
 
   #close(code: number): void {
     if (this.#isEnded) return
     this.#isEnded = true
+    this.#sendLastByte()
     this.#webSocket.close(code)
     this.#webSocket.resume()
     destroyAfter(this.#socket, LINGER_MS_MAX, this.#clock)

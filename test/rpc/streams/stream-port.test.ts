@@ -357,22 +357,24 @@ describe('WebSocket', () => {
   })
 })
 
-test.each([
-  [['one'], 'one'],
-  [['one,two'], 'o'],
-  [['one', 'two', 'six'], 'x'],
-  [['one,two', '!'], '!'],
-  [['one,'.repeat(MIB), 'two'], 'o'],
-])('the last TLS record never has several packets (%#)', async (writes, last) => {
-  const { greet } = await open({ isOnePacket: (bytes) => bytes.length === 3 })
-  const { client, got, reader } = await greet('tls')
-  const records: string[] = []
-  client.on('data', (record: Buffer) => records.push(record.toString()))
-  for (const text of writes) reader.stream.write(Buffer.from(text))
-  await until(() => got.bytes === writes.join('').length)
-  expect([records.join('') === writes.join(''), records.at(-1)]).toEqual([true, last])
-  reader.stream.write(Buffer.from('one,two'))
-  reader.stream.end()
-  await until(() => got.isEnded)
-  expect(records.join('').slice(-7)).toBe('one,two')
+describe.each(['tls', 'wss'])('over %s', (carrier) => {
+  test.each([
+    [['one'], 'one'],
+    [['one,two'], 'o'],
+    [['one', 'two', 'six'], 'x'],
+    [['one,two', '!'], '!'],
+    [['one,'.repeat(MIB), 'two'], 'o'],
+  ])('the last TLS record never has several packets (%#)', async (writes, last) => {
+    const { greet } = await open({ isOnePacket: (bytes) => bytes.length === 3 })
+    const { client, got, reader } = await greet(carrier)
+    const records: string[] = []
+    client.on(carrier === 'tls' ? 'data' : 'message', (record: Buffer) => records.push(record.toString()))
+    for (const text of writes) reader.stream.write(Buffer.from(text))
+    await until(() => got.bytes === writes.join('').length)
+    expect([records.join('') === writes.join(''), records.at(-1)]).toEqual([true, last])
+    reader.stream.write(Buffer.from('one,two'))
+    reader.stream.end()
+    await until(() => got.isEnded)
+    expect(records.join('').slice(-7)).toBe('one,two')
+  })
 })
