@@ -13,6 +13,7 @@ export class Output {
   readonly #transport: Transport
   readonly #work: WorkQueue
   readonly #charged: WaitingBytes
+  readonly #counters: { sentBytes: number } | undefined
   #chunks: Uint8Array[] = []
   #bytes = 0
   /** The bytes and the answers that were written since the transport became blocked. */
@@ -20,10 +21,16 @@ export class Output {
   #unreadAnswers = 0
   #isEnded = false
 
-  constructor(transport: Transport, work: WorkQueue, charged: WaitingBytes) {
+  constructor(
+    transport: Transport,
+    work: WorkQueue,
+    charged: WaitingBytes,
+    counters?: { sentBytes: number },
+  ) {
     this.#transport = transport
     this.#work = work
     this.#charged = charged
+    this.#counters = counters
   }
 
   get isBlocked(): boolean {
@@ -56,6 +63,7 @@ export class Output {
     const bytes = second === undefined ? first : Buffer.concat(this.#chunks, this.#bytes)
     this.#chunks = []
     this.#bytes = 0
+    if (this.#counters !== undefined) this.#counters.sentBytes += bytes.length
     this.#transport.write(bytes)
     if (this.#isEnded) return
     this.#unreadBytes = this.#transport.isBlocked ? this.#unreadBytes + bytes.length + WRITE_BYTES : 0

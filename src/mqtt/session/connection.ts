@@ -88,7 +88,7 @@ export class Connection implements HeldConnection<Fault> {
     this.#transport = transport
     this.#shared = shared
     this.#memory = new ConnectionMemory(shared.memory, shared.clock, () => this.#abort(NO_MEMORY))
-    this.#output = new Output(transport, shared.work, this.#memory.output)
+    this.#output = new Output(transport, shared.work, this.#memory.output, shared.counters)
     this.#requests = new Requests(shared, {
       submitted: (bytes) => this.#established?.permissions.pace(bytes),
       answered: () => this.#answered(),
@@ -101,6 +101,7 @@ export class Connection implements HeldConnection<Fault> {
   received(chunk: Uint8Array): void {
     if (this.#isOver) return
     if (this.#state === 'open') this.#heardMono = this.#shared.clock.mono()
+    this.#shared.counters.receivedBytes += chunk.length
     this.#frames.push(chunk)
     this.#read()
   }
@@ -251,6 +252,7 @@ export class Connection implements HeldConnection<Fault> {
   async #connect(packet: ConnectPacket): Promise<void> {
     const { version, packetBytesMax, wantsProblemText, keepAliveSeconds, receiveMaximum } = packet
     const dialect = { version, packetBytesMax, wantsProblemText }
+    this.#shared.counters.connects++
     this.#state = 'connecting'
     this.#dialect = dialect
     this.#output.packetBytesMax = packetBytesMax

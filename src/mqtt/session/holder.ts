@@ -11,6 +11,7 @@ import { MessageCache } from './message-cache.ts'
 import type { Transport } from '../../core/holder/ports.ts'
 import type { Authenticate } from './ports.ts'
 import type { Counters, Shared } from './shared.ts'
+import { loadsOf } from './statistics.ts'
 
 /** The limit on progress reports per tick. With more connections, each reports less often, and the load on the log stays bounded. */
 const REPORTS_PER_TICK_MAX = 1_024
@@ -30,7 +31,17 @@ export interface MqttHolderOptions extends HolderOptions<MqttRequest, Result>, P
 }
 
 export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
-  readonly counters: Counters = { published: 0, refused: 0, delivered: 0, skipped: 0, ended: new Map() }
+  readonly counters: Counters = {
+    published: 0,
+    refused: 0,
+    delivered: 0,
+    skipped: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    accepted: 0,
+    connects: 0,
+    ended: new Map(),
+  }
   readonly #shared: Shared
   /** The `aborter` of the incarnation whose changes are being followed. */
   #watching: Aborter | undefined
@@ -45,6 +56,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
       ...options,
       ...this.parts,
       counters: this.counters,
+      loads: loadsOf(this.counters, clock.mono()),
       startedMono: clock.mono(),
       feeds: new FeedEnds(),
       cache: new MessageCache({
@@ -69,6 +81,9 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
   }
 
   protected connectionOf(transport: Transport): Connection {
+    // A holder without connections has no ticks, so the averages must first decay over the idle time.
+    this.#sampleLoads()
+    this.counters.accepted++
     return new Connection(transport, this.#shared)
   }
 
@@ -76,6 +91,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
     const { unreported, cache, feeds, stream } = this.#shared
     feeds.forgetUnwatched(stream.index)
     cache.trim()
+    this.#sampleLoads()
     let reports = 0
     for (const report of unreported) {
       if (reports++ === REPORTS_PER_TICK_MAX) break
@@ -89,6 +105,11 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
     this.#shared.cache.clear()
     this.#shared.feeds.forgetUnwatched(Number.POSITIVE_INFINITY)
     this.#watchedIndex = 0
+  }
+
+  #sampleLoads(): void {
+    const now = this.#shared.clock.mono()
+    for (const load of this.#shared.loads) load.sample(now)
   }
 
   /** A read reflects every result and every change that this member has seen. */

@@ -7,6 +7,7 @@ import type { HolderParts } from '../../core/holder/holder.ts'
 import type { Fault } from '../codec/packets.ts'
 import type { MqttRequest } from './batches.ts'
 import type { FeedEnds } from './feed-ends.ts'
+import type { Load } from './load.ts'
 import type { MessageCache } from './message-cache.ts'
 import type { Authenticate } from './ports.ts'
 import type { Task } from '../../core/holder/work-queue.ts'
@@ -26,6 +27,7 @@ export interface Shared extends HolderParts<MqttRequest, Result, Fault> {
   readonly authenticate: Authenticate
   readonly random: () => number
   readonly counters: Counters
+  readonly loads: readonly Load[]
   readonly clock: Clock
   readonly startedMono: number
   /** The replicated totals, which only a member of the home group knows. */
@@ -49,6 +51,12 @@ export interface Counters {
   delivered: number
   /** Messages that exceeded a client's Maximum Packet Size. */
   skipped: number
+  /** The bytes of MQTT packets, without TLS and WebSocket framing. */
+  receivedBytes: number
+  sentBytes: number
+  /** Accepted transports, and their CONNECT packets. */
+  accepted: number
+  connects: number
   /** Closed connections by the name of their reason code, or by `disconnect` or `lost` if the client ended them. */
   readonly ended: Map<string, number>
 }

@@ -4,8 +4,9 @@ import { LevelTree } from '../../broker/machine/mqtt/level-tree.ts'
 import type { StoredSubscription } from '../../broker/mqtt/mqtt-store.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import { encodePublishHead } from '../codec/encode.ts'
+import { Load } from './load.ts'
 import type { SessionHost } from './session-host.ts'
-import type { Shared } from './shared.ts'
+import type { Counters, Shared } from './shared.ts'
 
 const INTERVAL_MS = 10_000
 const NO_PROPERTIES = new Uint8Array()
@@ -15,6 +16,20 @@ interface Statistic {
   readonly read: (shared: Shared) => string | number | undefined
 }
 
+const LOADS = Object.entries<(counters: Counters) => number>({
+  'messages/received': received,
+  'messages/sent': ({ delivered }) => delivered,
+  'publish/received': received,
+  'publish/sent': ({ delivered }) => delivered,
+  'publish/dropped': dropped,
+  'bytes/received': ({ receivedBytes }) => receivedBytes,
+  'bytes/sent': ({ sentBytes }) => sentBytes,
+  sockets: ({ accepted }) => accepted,
+  connections: ({ connects }) => connects,
+}).flatMap(([kind, count]) =>
+  [1, 5, 15].map((minutes) => ({ name: `load/${kind}/${minutes}min`, minutes, count })),
+)
+
 const STATISTICS = treeOf({
   version: () => `dledger version ${PROGRAM_VERSION}`,
   uptime: ({ clock, startedMono }) => `${Math.floor((clock.mono() - startedMono) / 1000)} seconds`,
@@ -23,11 +38,16 @@ const STATISTICS = treeOf({
   'clients/total': ({ totals }) => totals?.()?.sessions,
   'subscriptions/count': ({ totals }) => totals?.()?.subscriptions,
   'retained messages/count': ({ totals }) => totals?.()?.retained,
-  'messages/received': ({ counters }) => counters.published + counters.refused,
+  'messages/received': ({ counters }) => received(counters),
   'messages/sent': ({ counters }) => counters.delivered,
-  'publish/messages/received': ({ counters }) => counters.published + counters.refused,
+  'publish/messages/received': ({ counters }) => received(counters),
   'publish/messages/sent': ({ counters }) => counters.delivered,
-  'publish/messages/dropped': ({ counters }) => counters.refused + counters.skipped,
+  'publish/messages/dropped': ({ counters }) => dropped(counters),
+  'bytes/received': ({ counters }) => counters.receivedBytes,
+  'bytes/sent': ({ counters }) => counters.sentBytes,
+  ...Object.fromEntries(
+    LOADS.map(({ name }, at) => [name, ({ loads }: Shared) => loads[at]?.perMinute.toFixed(2)]),
+  ),
 })
 
 interface Watch extends Pick<StoredSubscription, 'options'> {
@@ -93,6 +113,19 @@ export class StatisticsFeed {
         sent.set(statistic, value)
     }
   }
+}
+
+/** The averages for `Shared.loads`, which the caller samples. */
+export function loadsOf(counters: Counters, nowMono: number): Load[] {
+  return LOADS.map(({ minutes, count }) => new Load(minutes, () => count(counters), nowMono))
+}
+
+function received({ published, refused }: Counters): number {
+  return published + refused
+}
+
+function dropped({ refused, skipped }: Counters): number {
+  return refused + skipped
 }
 
 function treeOf(readers: Readonly<Record<string, Statistic['read']>>): LevelTree<Statistic> {

@@ -69,6 +69,25 @@ test('statistics arrive as retained and then when they change, while subscribed 
   expect(client.messages.map(({ retain }) => retain)).toEqual([true, false])
 })
 
+test('the statistics count bytes, and a load decays over its window even without clients', async () => {
+  const mqtt = await SimMqtt.start()
+  const first = await mqtt.connect()
+  await first.subscribe('a', { qos: 0 })
+  for (const name of ['a', 'b']) await first.publish(name, 'x'.repeat(10_000))
+  await mqtt.run(1_000, 200)
+  first.send({ cmd: 'disconnect' })
+  await mqtt.run(59_000, 500)
+  const client = await mqtt.connect()
+  await client.subscribe('$SYS/#')
+  await mqtt.run(200, 200)
+  const read = (name: string): number =>
+    Number(client.messages.find(({ topic }) => topic === `$SYS/broker/${name}`)?.payload.toString())
+  expect(read('bytes/received')).toBeCloseTo(20_000, -3)
+  expect(read('bytes/sent')).toBeCloseTo(10_000, -3)
+  expect(read('load/publish/received/1min')).toBeCloseTo(2 / Math.E, 1)
+  expect(read('load/bytes/sent/5min')).toBeCloseTo(2_000 * Math.exp(-1 / 5), -2)
+})
+
 test.each([
   ['will QoS and RETAIN without a will', 0x28],
   ['a user name and a password that are absent', 0xc0],
