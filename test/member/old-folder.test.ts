@@ -424,9 +424,74 @@ test('a directory of format level 15 opens with its merged pages, receipts and o
   expect(fullPage && machine.pointerInPage(fullPage, queueOffset(2))?.position).toBe(49_985)
   expect(machine.pointerInMemory(queue, queueOffset(128))?.position).toBe(50_039)
 
-  const written = { index: 241, digest: '700169891768accd' }
+  const written = { index: 292, digest: '61e12fa510631450' }
   expect(machine.digests().applied).toEqual(written)
   await expectReplay(storage, written)
+  await closed(storage)
+})
+
+test('a directory of format level 15 opens with its JMS destinations, reasons and wildcards', async () => {
+  useFolder('folder-16')
+  const storage = await opened([1])
+  const { machine } = storage
+  const { amqp } = machine
+  const queueOf = (topic: string): number => machine.topic(topic)?.queues[0] ?? 0
+  const jmsQueue = { destination: 1, keepUnconsumed: true, jmsPriority: true }
+  expect(
+    ['tasks', 'updated', 'DLQ', 'rates|2Eeur', 'unused'].map((name) => machine.topic(name)),
+  ).toMatchObject([
+    { ...jmsQueue, queueCount: 10 },
+    { ...jmsQueue, queueCount: 1 },
+    { destination: 1, keepUnconsumed: false },
+    { destination: 2 },
+    undefined,
+  ])
+  expect(machine.queue(queueOf('bulk'))?.nextOffset).toBe(4097)
+  expect(amqp.holders.get(1)?.fields.results).toEqual([{ type: 'inspected', exists: true, kind: 'queue' }])
+
+  const dead = queueOf('%DLQ%JMS_QUEUE_tasks')
+  const common = ['DLQ', 'ActiveMQ|2EDLQ'].map((name) => machine.group(`JMS_QUEUE_${name}`)?.id ?? 0)
+  expect(common.map((group) => machine.consumer(group, dead)?.inFlight)).toEqual([1, 0])
+  expect(amqp.reasons.ofDeadLetter(dead, 0)).toBe('reason 0')
+  const claim = { group: machine.group('JMS_QUEUE_tasks')?.id ?? 0, queue: queueOf('tasks'), offset: 1 }
+  expect(amqp.reasons.take(claim)).toBe('reason 1')
+
+  const rates = ['rates|2Eeur', 'rates|2Eusd'].map((name) => machine.topic(name)?.id)
+  const subscriptions = [...amqp.subscriptions.values()].map(({ fields }) => fields)
+  expect(subscriptions).toMatchObject([
+    { topicId: 0, keepsUnconsumed: true, source: { selector: 'hyphenated_props:a-b = 1' } },
+    { topicId: rates[0], source: { subscription: { name: 'rates.eur|audit' }, selector: '' } },
+  ])
+  expect(machine.groupById(subscriptions[0].groupId)?.topics).toEqual(rates)
+  const wildcards = [...amqp.links.values()].filter(({ wildcard }) => wildcard !== undefined)
+  expect(wildcards.map(({ fields }) => fields.source.address)).toEqual(['rates.>', 'rates.*'])
+  await closed(storage)
+})
+
+test('a directory of format level 15 opens with its MQTT bridge, ended session and deferred sends', async () => {
+  useFolder('folder-16')
+  const storage = await opened([1])
+  const { machine } = storage
+  const { mqtt } = machine
+  // A connect and an `expireSession` each deleted 1,024 of the first session's 2,050 subscriptions.
+  const [ended, bridge] = [...mqtt.sessions.values()].filter(({ fields }) => fields.clientId === 'bridge')
+  expect([ended.isEnded, ended.subscriptions.size]).toEqual([true, 2])
+  expect(mqtt.byClientId.get('bridge')).toBe(bridge)
+  const name = '$SYS/broker/connection/edge/state'
+  expect([mqtt.retained.get(name)?.fields.name, mqtt.held.get(bridge.fields.will)?.fields.name]).toEqual([
+    name,
+    name,
+  ])
+  expect(machine.users.user('ann')?.entries).toMatchObject([{ resource: { name: 'café/+/front door' } }])
+
+  // The four timers were fired, recalled, purged and moved. One of two transactions was committed.
+  const topicId = machine.topic('alarms')?.id ?? 0
+  const moved = { id: 9, dueMs: 1_797_632_001_350, topicId, position: 335_536, size: 96, tagHash: 0 }
+  expect(machine.isWaiting({ ...moved, isForMqtt: true })).toBe(true)
+  expect([machine.timersByTopic.get(topicId), mqtt.relayQueue?.nextOffset]).toEqual([1, 2])
+  expect([...machine.transactions()].filter((one) => one.topicId === topicId)).toMatchObject([
+    { isForMqtt: true },
+  ])
   await closed(storage)
 })
 
