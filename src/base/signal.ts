@@ -14,6 +14,14 @@ export interface Signal {
   removeEventListener(type: 'abort', listener: () => void): void
 }
 
+/** Keeps no listeners, so any number of calls can share it. Node 20 warns of a leak at the eleventh listener of an `AbortSignal`. */
+export const NEVER_ABORTED: Signal = {
+  aborted: false,
+  reason: undefined,
+  addEventListener: () => undefined,
+  removeEventListener: () => undefined,
+}
+
 /** The owner aborts through this class; other code sees only the `Signal`. */
 export class Aborter implements Signal {
   #aborted = false

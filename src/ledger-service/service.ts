@@ -13,6 +13,7 @@ import {
   REQUESTS_WAITING_MAX,
 } from '../base/limits.ts'
 import type { Clock } from '../base/ports.ts'
+import { NEVER_ABORTED } from '../base/signal.ts'
 import { Admission } from '../routing/admission.ts'
 import type { Cluster } from '../routing/cluster.ts'
 import { Deadline, dueMonoOf } from '../routing/deadline.ts'
@@ -321,8 +322,6 @@ export class LedgerService {
     }
   }
 }
-
-const NEVER_ABORTED = new AbortController().signal
 
 /** The retention that a request asks for, with the defaults filled in. */
 export function retentionOf(message: RetentionMessage | null): Retention {

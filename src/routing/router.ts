@@ -6,7 +6,7 @@ import { bufferPool } from '../base/memory/buffer-pool.ts'
 import { asBrokerError } from '../base/health/defects.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
-import type { Signal } from '../base/signal.ts'
+import { NEVER_ABORTED, type Signal } from '../base/signal.ts'
 import type { Admission } from './admission.ts'
 import type { CallHead } from './call-head.ts'
 import type { Cluster } from './cluster.ts'
@@ -50,8 +50,6 @@ export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = reado
    */
   readonly onReplyLost?: (reply: Reply | undefined) => void
 }
-
-const NEVER_ABORTED = new AbortController().signal
 
 /** Keeps no state for a call after its promise settles, except the memory that `admission` still counts. */
 export class Router<

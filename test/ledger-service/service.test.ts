@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest'
+import { Readable } from 'node:stream'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import type { CallContext, Flow } from '../../src/rpc/service.ts'
 import { GrpcFailure } from '../../src/rpc/service.ts'
@@ -21,13 +22,15 @@ const ALONE = { List: alone, Add: alone, Replace: alone, Remove: alone, Transfer
 
 const MIB = 1024 * 1024
 
+type Cluster = ConstructorParameters<typeof LedgerService>[0]['cluster']
+
 /** The service of the only member of a group. */
 class Case {
   readonly sim: SimBroker
   readonly service: LedgerService
   readonly budget: ByteBudget
 
-  private constructor(sim: SimBroker) {
+  private constructor(sim: SimBroker, cluster: Partial<Cluster>) {
     this.sim = sim
     const { broker, ledgers, clock } = sim
     const common = { view: ledgers, log: broker.log, clock }
@@ -46,6 +49,7 @@ class Case {
         leaderPlace: () => (broker.log.leading ? 'here' : 'nobody'),
         leaderChange: () => new Promise(() => undefined),
         callLeader: () => Promise.reject(new Error('this member is alone')),
+        ...cluster,
       },
       leadership: () => broker.log.role,
       members: ALONE,
@@ -53,8 +57,8 @@ class Case {
     sim.onLedgers = (ids) => this.service.changed(ids)
   }
 
-  static async start(options: SimBrokerOptions = {}): Promise<Case> {
-    return new Case(await SimBroker.start(options))
+  static async start(options: SimBrokerOptions = {}, cluster: Partial<Cluster> = {}): Promise<Case> {
+    return new Case(await SimBroker.start(options), cluster)
   }
 
   async unary<Name extends keyof LedgerCalls>(
@@ -130,6 +134,28 @@ async function codeOf(promise: Promise<unknown>): Promise<string | undefined> {
   }
   return undefined
 }
+
+test('a follower forwards the appends of many streams at once without a listener warning', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning')
+  onTestFinished(() => warnings.mockRestore())
+  let forwarded = (): void => undefined
+  const callLeader: Cluster['callLeader'] = (_head, _request, signal) =>
+    new Promise((_resolve, reject) => {
+      signal.addEventListener('abort', () => reject(new Error('aborted')))
+      forwarded()
+    })
+  const { service } = await Case.start({}, { leaderPlace: () => 'elsewhere', callLeader })
+  const method = service.methods().find((one) => one.type === 'bidi')
+  const bytes = Buffer.from(calls['Append'].request.encode({ ledger: 'l', entries: [Buffer.from('a')] }))
+  for (let count = 0; count < 11; count++) {
+    const stream = Object.assign(Readable.from([bytes]), { send: () => true, end: () => undefined })
+    await new Promise<void>((resolve, reject) => {
+      forwarded = resolve
+      method.handle(contextOf(new AbortController().signal), stream).catch(reject)
+    })
+  }
+  expect(warnings).not.toHaveBeenCalled()
+})
 
 describe('reading', () => {
   test('an entry of the largest size has a response to itself', async () => {

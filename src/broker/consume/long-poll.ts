@@ -30,6 +30,8 @@ export interface Waiting {
   /** A claim for this call is in progress, and its result decides how the call ends. */
   claiming: boolean
   cancelTimer: () => void
+  /** The listener on the request's signal. */
+  readonly giveUp: () => void
 }
 
 /** The receivers of one group and topic. */

@@ -126,18 +126,18 @@ export class Receivers {
         key: claimKeyOf(this.#options.view, request.requestKey),
         claiming: false,
         cancelTimer: () => undefined,
-      }
-      const giveUp = (): void => {
-        if (!waiting.claiming) this.#end(waitList, waiting, [])
+        giveUp: () => {
+          if (!waiting.claiming) this.#end(waitList, waiting, [])
+        },
       }
       this.#setPollTimer(waitList, waiting)
-      request.signal.addEventListener('abort', giveUp, { once: true })
+      request.signal.addEventListener('abort', waiting.giveUp, { once: true })
       waitList.waiting.add(waiting)
       waitList.lite?.add(waiting)
       this.#parked++
       const held = this.#options.view.claimsOfRequest(waiting.key)
       if (held.length > 0) void this.#repeat(waitList, waiting)
-      else if (request.signal.aborted) giveUp()
+      else if (request.signal.aborted) waiting.giveUp()
       else this.#pump(waitList)
     })
   }
@@ -531,6 +531,7 @@ export class Receivers {
     if (caller === undefined) return undefined
     waiting.caller = undefined
     waiting.cancelTimer()
+    waiting.request.signal.removeEventListener('abort', waiting.giveUp)
     waitList.waiting.delete(waiting)
     waitList.lite?.remove(waiting)
     this.#parked--

@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
@@ -26,6 +27,16 @@ function sendOf(bodies: readonly string[], hash?: bigint): SendRequest {
     bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
   }
 }
+
+test('a receive that has ended leaves no listener on its signal', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', FIFO, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
+  await sim.finish(sim.broker.operations.send(sendOf(['a1'])))
+  const { signal } = new AbortController()
+  for (const count of [1, 0]) expect(await sim.finish(sim.receive({ signal }))).toHaveLength(count)
+  expect(getEventListeners(signal, 'abort')).toEqual([])
+})
 
 test('claims that the state refuses again and again do not fill the log', async () => {
   // The group stays at a level at which the machine refuses what the planner takes for possible.
