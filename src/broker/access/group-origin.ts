@@ -1,6 +1,8 @@
 /** Finds what a consumer group derives from, for the policy decision on the group, its dead letters and its retries. */
 import type { Origin } from '../../base/access/access.ts'
-import { topicOfQueueGroup } from '../../base/amqp/names.ts'
+import { hasWildcard } from '../../base/amqp/address.ts'
+import { addressOfTopic, topicOfQueueGroup } from '../../base/amqp/names.ts'
+import { isOpenToWildcards, Wildcard } from '../../base/amqp/wildcard.ts'
 import { topicsReadBy } from '../consume/group-lags.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -21,7 +23,18 @@ export function groupOrigin(view: MachineView, name: string): Origin | undefined
   if (queue !== undefined) return { isJms: true, topics: topics.length > 0 ? topics : [queue], owner: '' }
   const ended = amqp.deadLetterOrigins.get(deadLetters?.id ?? 0)?.fields
   const owner = (amqp.byGroup.get(group?.id ?? 0)?.fields ?? ended)?.user ?? ''
-  topics.push(...(ended?.topics ?? []))
+  topics.push(...(ended?.topics ?? []).flatMap((topic) => withMatches(view, topic)))
   if (topics.length > 0) return { isJms: true, topics, owner }
   return deadLetters !== undefined && amqp.reserves(name) ? UNKNOWN : undefined
+}
+
+/** A wildcard also stands for the topics that it matches. */
+function withMatches(view: MachineView, name: string): string[] {
+  const address = addressOfTopic(name)
+  if (!hasWildcard(address)) return [name]
+  const wildcard = new Wildcard(address)
+  const matches = [...view.topics()].filter(
+    (topic) => isOpenToWildcards(topic) && wildcard.matches(topic.name),
+  )
+  return [name, ...matches.map((topic) => topic.name)]
 }

@@ -1,6 +1,8 @@
 /** The common dead letter queue, and the reasons of dead letters. */
 import { expect, test } from 'vitest'
+import { subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { groupOrigin } from '../../../src/broker/access/group-origin.ts'
 import { Reasons, REASONS_MAX } from '../../../src/broker/machine/amqp/reasons.ts'
 import { RowTracker } from '../../../src/broker/machine/rows/rows.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
@@ -62,4 +64,18 @@ test('a flood of reasons displaces only the oldest of its own queue', () => {
   for (let id = 0; id <= REASONS_MAX; id++)
     reasons.set(id, { group: 0, queue: Math.sign(id), offset: id, text: 'x' })
   expect([0, 1, 2].map((id) => reasons.ofDeadLetter(Math.sign(id), id))).toEqual(['x', undefined, 'x'])
+})
+
+test('the dead letters of an ended wildcard subscription derive from the matching topics', async () => {
+  const world = await AmqpWorld.start()
+  const subscription = { name: 's', isDurable: true, isGlobal: true }
+  const consumer = await world.attach({ address: 'a.#', mode: 'subscription', subscription, isShared: true })
+  const { connection, link } = consumer
+  for (const address of ['a.b', 'c']) await world.send(connection, ['m'], address)
+  await world.submit(settleOf(consumer, (await world.take(consumer)).receipts, 'reject'))
+  await world.sim.run(100)
+  await world.submit({ type: 'detach', connection, link, unsubscribes: true })
+  const { machine } = world.sim.broker
+  expect(machine.amqp.subscriptions.size).toBe(0)
+  expect(groupOrigin(machine, subscriptionGroupName(subscription, ''))?.topics).toEqual(['a|2E|23', 'a|2Eb'])
 })
