@@ -1,5 +1,8 @@
 /** Finds when an AMQP message is due, by the annotations and properties of Qpid JMS, Artemis, ActiveMQ and Service Bus. */
+import { DESCRIPTOR } from '../../base/amqp/descriptors.ts'
+import { AmqpReader } from '../../base/amqp/reader.ts'
 import type { Value } from '../../base/amqp/types.ts'
+import { AmqpWriter } from '../../base/amqp/writer.ts'
 import { BrokerError } from '../../base/errors.ts'
 
 /** A `time` counts from the epoch and a `delay` from the send, both in milliseconds. */
@@ -29,4 +32,28 @@ export function scheduledMsOf(entries: ReadonlyMap<string, Value> | undefined, n
     dueMs = Math.max(dueMs, meaning === 'delay' ? nowMs + number : number)
   }
   return dueMs
+}
+
+/** Removes the relative delays from `Sections.head`, because a consumer that forwards the message would repeat them. */
+export function withoutDelays(head: Uint8Array): Uint8Array {
+  const into = new AmqpWriter(head.length)
+  let hasDelay = false
+  for (const reader = new AmqpReader(head); reader.hasMore; ) {
+    const descriptor = reader.descriptor()
+    into.descriptor(descriptor)
+    if (descriptor === DESCRIPTOR.properties) {
+      into.encoded(reader.encoded())
+      continue
+    }
+    into.map()
+    for (const entries = reader.map(); entries.hasMore; ) {
+      const isText = entries.peek() === 'string' || entries.peek() === 'symbol'
+      const [key, value] = [entries.encoded(), entries.encoded()]
+      const name = isText && key !== undefined ? new AmqpReader(key).textBytes() : undefined
+      if (name !== undefined && SCHEDULE_KEYS.get(Buffer.from(name).toString()) === 'delay') hasDelay = true
+      else into.encoded(key).encoded(value)
+    }
+    into.end()
+  }
+  return hasDelay ? into.view() : head
 }

@@ -32,7 +32,7 @@ import {
 } from '../machine/queue/stored-message.ts'
 import type { TopicView } from '../machine/view.ts'
 import { AMQP_PART, AMQP_PART_FIELD } from './amqp-part.ts'
-import { scheduledMsOf } from './amqp-schedule.ts'
+import { scheduledMsOf, withoutDelays } from './amqp-schedule.ts'
 import { DEFAULT_PRIORITY, type Envelope, readSections, type Sections } from './amqp-sections.ts'
 import { isCopiedProperty, MESSAGE, SYSTEM, TIMESTAMP_MS_MAX } from './message-fields.ts'
 import { MessageIdentity } from './message-identity.ts'
@@ -40,7 +40,7 @@ import { MessageIdentity } from './message-identity.ts'
 /** What the leader adds to a transfer. */
 export interface TransferContext {
   /** `undefined` for a temporary. */
-  readonly topic: Pick<TopicView, 'name' | 'messageType'> | undefined
+  readonly topic: Pick<TopicView, 'name' | 'messageType' | 'keepUnconsumed'> | undefined
   /** The address of the transfer. */
   readonly address: string
   /** Of the sending connection. */
@@ -73,6 +73,10 @@ export interface ConvertedTransfer {
 
 /** With the user's properties, a longer group id could exceed the properties of a classic record. */
 const COPIED_GROUP_BYTES_MAX = 8 * 1024
+const UNSERVED_PROPERTIES = [
+  { name: '_AMQ_LVQ_NAME', feature: 'a last-value queue' },
+  { name: '_AMQ_DUPL_ID', feature: 'duplicate detection by a property' },
+] as const
 const JMS_MESSAGE_ID = new RegExp(`^ID:[ -~]{1,${MESSAGE_ID_BYTES_MAX - 3}}$`)
 const TAG = new RegExp(`^(?!\\s*$)[^|\\p{Cc}]{1,${NAME_BYTES_MAX}}$`, 'u')
 
@@ -86,9 +90,11 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
   const { topic, containerId, connection = 0, nowMs } = context
   if (bytes.length === 0) throw new BrokerError('BAD_REQUEST', 'the message has no sections')
   const sections = readSections(bytes, context.propertiesBytesMax)
-  const { header, head, bodyPrefix, body, footer, properties } = sections
+  const { header, bodyPrefix, body, footer, properties } = sections
   const { groupId = '', subject = '', messageId, createdAtMs = 0 } = properties
   const dueMs = dueMsOf(sections, context)
+  const head = dueMs === undefined ? sections.head : withoutDelays(sections.head)
+  if (topic?.keepUnconsumed === true) refuseUnserved(sections)
   const messageType = typeOf(dueMs !== undefined, groupId !== '', topic)
   const priority = header.priority ?? DEFAULT_PRIORITY
   const timeToLiveMs = timeToLiveMsOf(sections, nowMs, dueMs ?? nowMs)
@@ -150,6 +156,13 @@ export function storeTransfer(bytes: Uint8Array, context: TransferContext): Conv
     groupHash: hash === undefined ? hash : Number(hash & 0xffff_ffffn),
     sectionsHash: isJmsId ? sectionsHash : undefined,
   }
+}
+
+/** Only keeping queues refuse these properties, because programs may have sent them to other destinations at level 14. */
+function refuseUnserved({ applicationProperties }: Envelope): void {
+  for (const { name, feature } of UNSERVED_PROPERTIES)
+    if (applicationProperties.has(name))
+      throw new BrokerError('BAD_REQUEST', `${name}: ${feature} is not supported`)
 }
 
 /** The message group that other protocols see. The bytes 1 and 2 separate the properties of a classic record. */
