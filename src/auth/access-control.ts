@@ -11,6 +11,7 @@ import type { AuditLog } from './audit-log.ts'
 import { type Catalog, CreationShares } from './creation-shares.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText, lists } from './permission.ts'
+import { grants } from './policy.ts'
 import { Principal, type Realm } from './principal.ts'
 import { AccessRefusal } from './refusal.ts'
 import { isProofOf, secretProof } from './secret-proof.ts'
@@ -187,6 +188,17 @@ export class AccessControl {
         new AccessRefusal('unauthenticated', `user "${name}" is missing or disabled`, name),
       )
     return known?.isOf(user) ? known : new Principal(user, user.secret, host, this.#options)
+  }
+
+  /** Whether a user's entries allow reading a topic from no address. Disabling or deleting the user bars nothing. */
+  isBarred(name: string, topic: string): boolean {
+    const { directory, cluster } = this.#options
+    const user = directory.user(name)
+    if (this.mode !== 'enforce' || user === undefined || user.type === 'Super') return false
+    const entries = user.entries.filter(
+      ({ decision, sourceIps }) => decision === 'Allow' || sourceIps.length === 0,
+    )
+    return !grants(entries, cluster, { actions: ['Sub'], resource: { type: 'Topic', name: topic } })
   }
 
   /** The users whose secrets `authenticate` may try, for credentials that need time to prepare for a secret. */

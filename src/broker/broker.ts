@@ -80,6 +80,7 @@ import { ClassicBroker } from './classic/classic-broker.ts'
 import { GroupProtocols } from './classic/group-protocols.ts'
 import { readRestorePoint } from './classic/restore-point.ts'
 import { exitedHoldersJob, type ExitedHoldersOptions } from './lease/exited-holders.ts'
+import type { IsBarred } from './retention/keepers.ts'
 import { Leases } from './lease/leases.ts'
 import { MqttLeader } from './mqtt/mqtt-leader.ts'
 import { mqttMaintenanceJob } from './mqtt/mqtt-maintenance.ts'
@@ -160,6 +161,8 @@ export class Broker {
   readonly amqp: AmqpStore
   /** Set by the member's wiring once access control exists. It is asked only about clients that have a user. */
   amqpMay: May = () => false
+  /** Set with `amqpMay`. */
+  isBarred: IsBarred = () => false
   /** Set by the member's wiring once the links to its peers exist. */
   exitedMembers: ExitedHoldersOptions['exitedMembers'] = () => []
   readonly leases: Leases
@@ -363,6 +366,7 @@ export class Broker {
         expiryTime,
         passed: () => this.#driver.poke(),
         room: () => groupSpace.room(),
+        isBarred: (user, topic) => this.isBarred(user, topic),
         hasSpace: () => groupSpace.hasSpace,
       }),
     )

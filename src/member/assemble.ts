@@ -226,6 +226,7 @@ export async function assemble(
   })
   broker.amqpMay = ({ user, peerAddress }, action, topic) =>
     memberAccess.mayUseTopic(user, peerAddress, action, topic)
+  broker.isBarred = (user, topic) => memberAccess.control.isBarred(user, topic)
 
   const connections = new ConnectionMonitor(broker.log, clock)
   const groups = new MemberBrokerGroups({

@@ -133,3 +133,21 @@ test('a member is current only while read barriers that began recently succeed',
   expect(clock.timers).toBe(0)
   expect(await answerAfter(CURRENT_FOR_MS)).toBe(false)
 })
+
+test('a user is barred from a topic only if no address helps, even while disabled', () => {
+  const world = new World()
+  const entry = (decision: string, name: string, ...sourceIps: string[]) => ({
+    resource: { type: 'Topic', pattern: 'Literal', name },
+    actions: ['Sub'],
+    decision,
+    sourceIps,
+  })
+  const entries = [
+    entry('Allow', 'a', '::1'),
+    entry('Deny', 'a', '::2'),
+    entry('Allow', 'b'),
+    entry('Deny', 'b'),
+  ]
+  world.put('ann', [], { entries, isEnabled: false })
+  expect(['a', 'b', 'c'].map((topic) => world.control.isBarred('ann', topic))).toEqual([false, true, true])
+})

@@ -20,14 +20,14 @@ import { parseSelector } from '../filter/jms/selector.ts'
 import { prefixesOf } from '../filter/jms/tokens.ts'
 import { isWildcardSource } from '../machine/amqp/addresses.ts'
 import type { Connection, ConnectionFields, Temporary } from '../machine/amqp/amqp-rows.ts'
-import type { Request, Source } from '../machine/amqp/operations.ts'
+import type { Request, Source, Transfer } from '../machine/amqp/operations.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import { fullCatalogRefusal } from '../memory-budgets.ts'
-import { destinationKindOf } from '../message/amqp-sections.ts'
+import { destinationKindOf, isForDevices } from '../message/amqp-sections.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
@@ -260,8 +260,12 @@ function addressesOf(request: Request): readonly string[] {
 function statedKind(request: Request, address: string): 'queue' | 'topic' | undefined {
   if (request.type === 'declare') return request.kind
   if (request.type === 'attach') return ['queue', 'browser'].includes(request.source.mode) ? 'queue' : 'topic'
-  if (request.type === 'send') return destinationKindOf(request.message.bytes)
+  if (request.type === 'send') return kindOf(request.message)
   const message =
     request.type === 'commit' ? request.messages.find((one) => one.address === address) : undefined
-  return message && destinationKindOf(message.bytes)
+  return message && kindOf(message)
+}
+
+function kindOf({ bytes }: Transfer): 'queue' | 'topic' | undefined {
+  return destinationKindOf(bytes) ?? (isForDevices(bytes) ? 'topic' : undefined)
 }

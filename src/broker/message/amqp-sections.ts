@@ -11,6 +11,7 @@ import {
   MESSAGE_OVERHEAD_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../base/limits.ts'
+import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../machine/mqtt/addressed-name.ts'
 import { SCHEDULE_KEYS } from './amqp-schedule.ts'
 
 export const DELIVERY_TIME_ANNOTATION = 'x-opt-delivery-time'
@@ -106,6 +107,17 @@ export function destinationKindOf(bytes: Uint8Array): 'queue' | 'topic' | undefi
     if (!(error instanceof BytesError)) throw error
   }
   return undefined
+}
+
+/** Whether a message names MQTT devices as its receivers; false if it is malformed. */
+export function isForDevices(bytes: Uint8Array): boolean {
+  try {
+    const { applicationProperties } = readSections(bytes)
+    return applicationProperties.has(NAME_PROPERTY) || applicationProperties.has(DISPATCH_PROPERTY)
+  } catch (error) {
+    if (error instanceof BrokerError) return false
+    throw error
+  }
 }
 
 /** A copy with the sections sorted. Some clients use another order: rhea, for one, writes the footer before the body. */

@@ -1,10 +1,17 @@
 /** Finds the topics whose messages outlast the retention of the log, and the consumer groups that they wait for. Pure. */
+import { largestOf } from '../../base/access/fair-share.ts'
+import { queueGroupName } from '../../base/amqp/names.ts'
+import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
+import { WILDCARD_FEED } from '../machine/amqp/amqp-rows.ts'
 import { isDeadLetterTopic } from '../machine/catalog/topics.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+
+/** Whether the policy lets a user read a topic from no address at all. */
+export type IsBarred = (user: string, topic: string) => boolean
 
 /** Why a topic keeps messages. */
 export interface Keepers {
@@ -18,7 +25,11 @@ export interface Keepers {
 }
 
 /** Only the topics that keep messages. Visits every topic and subscription, and every group if a topic waits for one. */
-export function keepersByTopic(view: MachineView, logRetentionMs: number): ReadonlyMap<TopicId, Keepers> {
+export function keepersByTopic(
+  view: MachineView,
+  logRetentionMs: number,
+  isBarred: IsBarred,
+): ReadonlyMap<TopicId, Keepers> {
   const found = new Map<TopicId, Keepers>()
   if (view.level < RESOURCES_LEVEL) return found
   const topics = [...view.topics()]
@@ -28,6 +39,7 @@ export function keepersByTopic(view: MachineView, logRetentionMs: number): Reado
   const payers = new Map<string | undefined, TopicId>()
   for (const group of mayWait ? view.groups() : []) {
     for (const id of topicsReadBy(view, group)) {
+      if (isBarredWildcard(view, group, id, isBarred)) continue
       if (readers.get(id)?.push(group) === undefined) readers.set(id, [group])
       const isKept = isDurable(group) || view.topicById(id)?.keepUnconsumed === true
       if (isKept && !payers.has(group.name)) payers.set(group.name, id)
@@ -40,7 +52,8 @@ export function keepersByTopic(view: MachineView, logRetentionMs: number): Reado
     const implied = source === undefined ? durable : all
     // A retention time that the operator has set ends the keeping that only clients have asked for.
     const unlessTimed = topic.retentionMs === 0 ? implied : undefined
-    const groups = topic.keepUnconsumed ? all : unlessTimed
+    const groups =
+      topic.keepUnconsumed && !hasOnlyOtherReaders(view, topic, all, isBarred) ? all : unlessTimed
     const longerMs = topic.retentionMs > logRetentionMs ? topic.retentionMs : 0
     if (groups !== undefined || longerMs > 0)
       found.set(topic.id, { topic, payer: source ?? topic.id, longerMs, groups })
@@ -61,6 +74,37 @@ export function undeliveredFrom(view: MachineView, { topic, groups }: Keepers, q
     if (offset !== undefined) from = pick(from ?? offset, offset)
   }
   return Math.min(queue.nextOffset, Math.max(queue.minOffset, from ?? 0))
+}
+
+/** The group with the most undelivered messages, if any has one. */
+export function slowestGroup(view: MachineView, keepers: Keepers): GroupView | undefined {
+  const queues = keepers.topic.queues.flatMap((queue) => view.queue(queue) ?? [])
+  return largestOf(keepers.groups ?? [], (group) => {
+    const alone = { ...keepers, groups: [group] }
+    return queues.reduce((sum, queue) => sum + queue.nextOffset - undeliveredFrom(view, alone, queue), 0)
+  })
+}
+
+/** The group of a wildcard joins every matching topic, but never consumes one that its user may not read. */
+function isBarredWildcard(view: MachineView, group: GroupView, id: TopicId, isBarred: IsBarred): boolean {
+  const subscription = view.amqp.byGroup.get(group.id)
+  if (subscription?.wildcard === undefined) return false
+  const name = view.topicById(id)?.name ?? ''
+  return ownerGroupOf(name) === undefined && isBarred(subscription.fields.user, name)
+}
+
+/** Wildcards and other protocols do not decide a destination's kind, but show that no queue consumer need ever come. */
+function hasOnlyOtherReaders(
+  view: MachineView,
+  { name, destination }: TopicView,
+  groups: readonly GroupView[],
+  isBarred: IsBarred,
+): boolean {
+  if (destination !== DESTINATION_KINDS.undecided) return false
+  if (groups.some((group) => group.name !== queueGroupName(name))) return true
+  for (const { wildcard, connection } of view.amqp.byFeed.get(WILDCARD_FEED) ?? [])
+    if (wildcard?.matches(name) === true && !isBarred(connection.fields.user, name)) return true
+  return false
 }
 
 /** A classic group counts from its first stored offset, because a broadcasting one never stores any. */

@@ -2,12 +2,14 @@
  * The leader's account of the kept messages of each topic: the last measurement plus the sends that were admitted since.
  * Consuming therefore needs no accounting, and shows in the next measurement.
  */
+import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { RESOURCES_LEVEL } from '../machine/levels.ts'
 import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { TopicView } from '../machine/view.ts'
+import { type Keepers, slowestGroup } from './keepers.ts'
 import type { KeptMessages, KeptMessagesOptions } from './kept-messages.ts'
 
 const REFRESH_MS_MIN = 1_000
@@ -22,6 +24,7 @@ export interface KeptBytesOptions
 export class KeptBytes {
   readonly #options: KeptBytesOptions
   #byPayer = new Map<TopicId, number>()
+  #keepers: ReadonlyMap<TopicId, Keepers> = new Map()
   #total = 0
   #sentBytesPerSecond = 0
   /** The result of the running measurement. Sends are added too, because it may have passed their topic. */
@@ -52,10 +55,16 @@ export class KeptBytes {
   }
 
   /** Whether sends to a topic need budget. Retries and dead letters need none, or a full budget would stop consumers. */
-  isCharged({ id, name, keepUnconsumed, retentionMs }: TopicView): boolean {
+  isCharged({ id, name, destination, keepUnconsumed, retentionMs }: TopicView): boolean {
     const { view, config } = this.#options
     const isLonger = retentionMs > 0 && retentionMs > config.hours * HOUR_MS && view.level >= RESOURCES_LEVEL
-    return (keepUnconsumed || isLonger || this.#byPayer.has(id)) && ownerGroupOf(name) === undefined
+    const isWaiting = keepUnconsumed && destination !== DESTINATION_KINDS.undecided
+    return (isWaiting || isLonger || this.#byPayer.has(id)) && ownerGroupOf(name) === undefined
+  }
+
+  slowestGroupOf(topicId: TopicId): string | undefined {
+    const keepers = this.#keepers.get(topicId)
+    return keepers && slowestGroup(this.#options.view, keepers)?.name
   }
 
   add(topicId: TopicId, bytes: number): void {
@@ -84,6 +93,7 @@ export class KeptBytes {
   /** Called when the leadership ends. */
   clear(): void {
     this.#byPayer = new Map()
+    this.#keepers = new Map()
     this.#total = 0
     this.#next = undefined
     this.#measuredMono = Number.NEGATIVE_INFINITY
@@ -93,7 +103,8 @@ export class KeptBytes {
     const { kept, view, clock } = this.#options
     const next = new Map<TopicId, number>()
     this.#next = next
-    for (const keepers of kept.keepers().values()) addTo(next, keepers.payer, await kept.bytesOf(keepers))
+    this.#keepers = kept.keepers()
+    for (const keepers of this.#keepers.values()) addTo(next, keepers.payer, await kept.bytesOf(keepers))
     if (this.#next !== next) return
     this.#next = undefined
     this.#byPayer = next

@@ -14,7 +14,7 @@ import { expiryIn } from '../delivery/verdict.ts'
 import type { QueueNumber, QueuePlace, TopicId } from '../machine/commands.ts'
 import type { QueueView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import { type Keepers, keepersByTopic, undeliveredFrom } from './keepers.ts'
+import { type IsBarred, type Keepers, keepersByTopic, undeliveredFrom } from './keepers.ts'
 
 /** The size of the messages that a group holds in a queue is extrapolated from this many. */
 const HELD_SAMPLES_MAX = 32
@@ -22,6 +22,7 @@ const HELD_SAMPLES_MAX = 32
 export interface KeptMessagesOptions extends Pick<BrokerContext, 'view' | 'reader'> {
   readonly config: RetentionConfig
   readonly expiryTime: () => Millis
+  readonly isBarred: IsBarred
 }
 
 /** Offsets `[start, end)`. */
@@ -41,7 +42,8 @@ export class KeptMessages {
   }
 
   keepers(): ReadonlyMap<TopicId, Keepers> {
-    return keepersByTopic(this.#options.view, this.#options.config.hours * HOUR_MS)
+    const { view, config, isBarred } = this.#options
+    return keepersByTopic(view, config.hours * HOUR_MS, isBarred)
   }
 
   /** The offset that no trim may pass. */

@@ -57,7 +57,9 @@ export class RetainedBudget {
       kept.add(topic.id, bytes)
       return undefined
     }
-    const text = `topic ${topic.name} keeps ${this.kept.byTopic.get(topic.id) ?? 0} bytes of messages and dead letters, and has no share left of the ${Math.floor(this.#bytesMax())} bytes for retained data: consume or purge them, or raise retention.bytes`
+    const slowest = kept.slowestGroupOf(topic.id)
+    const cause = slowest === undefined ? '' : `; consumer group ${slowest} is furthest behind`
+    const text = `topic ${topic.name} keeps ${this.kept.byTopic.get(topic.id) ?? 0} bytes of messages and dead letters, and has no share left of the ${Math.floor(this.#bytesMax())} bytes for retained data: consume or purge them, or raise retention.bytes${cause}`
     return new BrokerError('LIMIT_REACHED', text)
   }
 

@@ -19,6 +19,7 @@ import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
+import type { IsBarred } from './keepers.ts'
 import { KeptBytes } from './kept-bytes.ts'
 import { KeptMessages } from './kept-messages.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -49,6 +50,7 @@ export interface RetentionOptions
   readonly room: () => Promise<DiskRoom>
   /** False while sends are refused for lack of disk space. */
   readonly hasSpace: () => boolean
+  readonly isBarred: IsBarred
 }
 
 /** What retention deletes under some configuration, once no member lags. */

@@ -159,3 +159,56 @@ test('MQTT publishes fill the budget, which then refuses only those to the keepi
   const publishes = ['t/a', 'other'].map((name) => publishOf(connection, name, LARGE))
   expect(await world.submit(...publishes)).toEqual(['retentionLimit', 'done'])
 })
+
+test('a durable wildcard keeps only the topics that its user may read', async () => {
+  const world = await AmqpWorld.start(OPTIONS)
+  const { broker } = world.sim
+  broker.isBarred = (user, topic) => user === 'ann' && topic === 'secret'
+  await world.attach({ ...DURABLE, address: '#' }, await world.open({ user: 'ann' }))
+  for (const address of ['open', 'secret'])
+    await world.send((await world.attach({ address, mode: 'topic' })).connection, ['m'], address)
+  await turnOver(world.sim)
+  expect([1, 2].map((id) => broker.machine.storedBytes(id) > 0)).toEqual([true, false])
+})
+
+test.each(['nothing', 'RocketMQ', 'MQTT', 'a wildcard', 'a barred wildcard'])(
+  'a destination without a kind waits for a queue consumer only while it has no other reader: %s',
+  async (reader) => {
+    const world = await AmqpWorld.start(OPTIONS)
+    const { sim } = world
+    sim.broker.isBarred = () => reader === 'a barred wildcard'
+    const application_properties = reader === 'MQTT' ? { originMqttTopic: 't/a' } : {}
+    await world.send(await world.open(), [{ body: 'm', application_properties }], 't')
+    if (reader === 'RocketMQ') {
+      await sim.finish(sim.admin.createGroup(groupRequest('other', 'latest', 0, 9)))
+      await sim.finish(sim.receive({ group: 'other' }))
+    }
+    if (reader.endsWith('wildcard')) await world.attach({ address: '#', mode: 'topic' })
+    await sim.finish(sim.broker.room.kept.measure())
+    expect(sim.broker.room.kept.total > 0).toBe(['nothing', 'a barred wildcard'].includes(reader))
+  },
+)
+
+test('a refusal names the group that is furthest behind', async () => {
+  const world = await AmqpWorld.start(OPTIONS)
+  const { connection } = await world.attach()
+  await world.send(connection, [LARGE, LARGE, LARGE])
+  await world.sim.finish(world.sim.broker.room.kept.measure())
+  expect((await world.outcomes(sendOf(connection, LARGE)))[0]).toContain('group JMS_QUEUE_q')
+})
+
+test('a full disk deletes nothing kept, and accepts sends again after consuming', async () => {
+  const world = await keeping()
+  const { sim } = world
+  for (let count = 0; count < 3; count++) await sim.send('t', [large()])
+  await sim.finish(sim.admin.createTopic('fill', 1, 1))
+  for (let count = 0; count < 2; count++) await sim.send('fill', [large()])
+  await world.restart({ ...OPTIONS, diskReserveBytes: SEGMENT_BYTES })
+  world.sim.disk.hasSparseFiles = true
+  world.sim.disk.capacityBytes = world.sim.disk.usedBytes + SEGMENT_BYTES / 2
+  await world.sim.run(60_000, 1_000)
+  await expect(world.sim.send('fill', ['m'])).rejects.toMatchObject({ code: 'DISK_FULL' })
+  expect(await world.consume()).toHaveLength(3)
+  await world.sim.run(60_000, 1_000)
+  await world.sim.send('t', ['m'])
+})

@@ -3,6 +3,7 @@
  * command discharges it (`rules.ts`), or the same command has raised the group's loss counters for it.
  */
 import { assert } from '../../../../src/base/assert.ts'
+import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { queueOffset } from '../../../../src/base/brand.ts'
 import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
 import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
@@ -193,7 +194,8 @@ export class GroupAccounts {
 
 function isKept({ machine }: Step, group: Group | undefined, { queue, isPulled }: Debt): boolean {
   if (group === undefined || (group.isPulled(queue.topicId) && !isPulled)) return false
-  if (machine.topicById(queue.topicId)?.keepUnconsumed === true) return true
+  const topic = machine.topicById(queue.topicId)
+  if (topic?.keepUnconsumed === true && topic.destination !== DESTINATION_KINDS.undecided) return true
   if (machine.topicById(queue.topicId)?.retentionMs !== 0) return false
   return (
     machine.amqp.byGroup.get(group.id)?.fields.keepsUnconsumed === true && !queue.topic.startsWith('%DLQ%')
