@@ -45,6 +45,10 @@ const REDRIVE = {
 export function adminService(core: Core): AdminService<AdminCalls> {
   const { admin, broker, process } = core
   const findHomeGroup = (): Promise<string> => core.homeGroup.at(async (group) => group)
+  /** Only an elected home group records a destination, and a cluster has none before its first MQTT or AMQP client. */
+  const electFor = async (destination: number | null | undefined): Promise<void> => {
+    if (destination) await core.homeGroup.find()
+  }
   return {
     name: 'dledger.v1.Admin',
     methods: {
@@ -71,12 +75,15 @@ export function adminService(core: Core): AdminService<AdminCalls> {
       CreateTopic: {
         ...changes('Topic', 'Create'),
         merge: (cluster, request) =>
-          createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
+          electFor(request.destination).then(() =>
+            createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
+          ),
         run: (request) => admin.broker.createTopic(request),
       },
       UpdateTopic: {
         ...changes('Topic', 'Update'),
-        merge: topics.updateTopic,
+        merge: (cluster, request) =>
+          electFor(request.destination).then(() => topics.updateTopic(cluster, request)),
         run: (request) => admin.broker.updateTopic(request),
       },
       DeleteTopic: {

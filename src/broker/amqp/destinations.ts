@@ -2,6 +2,7 @@
 import type { Action } from '../../base/access/access.ts'
 import { NAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import {
+  COMMON_DEAD_LETTER_QUEUES,
   isTemporaryAddress,
   queueGroupName,
   subscriptionGroupName,
@@ -229,6 +230,12 @@ export class Destinations {
       return missing(
         `topic ${name} is in broker group ${others.join(', ')}, and AMQP clients use only the home group`,
       )
+    // ActiveMQ and Artemis always have their dead letter queue, so no application creates it.
+    const isBuiltIn =
+      view.level >= RESOURCES_LEVEL &&
+      COMMON_DEAD_LETTER_QUEUES.includes(name) &&
+      this.#kinds.get(name) === 'queue'
+    if (isBuiltIn && !isDraining(view)) return undefined
     const isEnabled = settings.createsAmqpTopics
     const isConfined = fields.user !== '' && !may(fields, 'Create', name)
     const { own } = view.brokerGroups

@@ -1,7 +1,9 @@
 /** `amqp queue|topic create|describe|purge|delete`. A destination is a topic, so these use the calls for topics. */
 import type { Command } from 'commander'
-import { destinationTopic } from '../../base/amqp/destination.ts'
+import type { Kind } from '../../base/amqp/address.ts'
+import { destinationName, destinationTopic } from '../../base/amqp/destination.ts'
 import { addressOfTopic, queueGroupName, topicOfAddress } from '../../base/amqp/names.ts'
+import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
 import { withDisplayNames } from '../../base/text/display-names.ts'
@@ -15,8 +17,6 @@ import { topicText } from '../output/topic-text.ts'
 import { HOME_CALL_MS, print } from './home-commands.ts'
 import { addPurgeCommand } from './storage-commands.ts'
 
-type Kind = 'queue' | 'topic'
-
 const call = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
 
 export function addDestinationCommands(parent: Command, kind: Kind): void {
@@ -25,12 +25,46 @@ export function addDestinationCommands(parent: Command, kind: Kind): void {
     .action((address: string, options: CommonOptions) => create(kind, address, options))
   withCommonOptions(parent.command('describe <NAME>'))
     .description(`show the settings, consumers and backlog of a JMS ${kind}`)
-    .action(describe)
-  addPurgeCommand(parent, `JMS ${kind}`, topicOfAddress)
+    .action((address: string, options: CommonOptions) => describe(kind, address, options))
+  addPurgeCommand(parent, `JMS ${kind}`, (address, options) => topicOf(kind, address, options))
   withCommonOptions(parent.command('delete <NAME>'))
     .description(`delete a JMS ${kind} with its messages, and close its consumers`)
     .option('--yes', 'skip the confirmation')
-    .action(remove)
+    .action((address: string, options: CommonOptions) => remove(kind, address, options))
+}
+
+function topicOf(kind: Kind, address: string, options: CommonOptions): Promise<string> {
+  return findDestination(address, kind, (name) =>
+    withAdmin(options, async (client) => {
+      try {
+        const { summary } = await client.call('DescribeTopic', { name })
+        return summary?.destination ?? DESTINATION_KINDS.none
+      } catch (error) {
+        if (error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND') return undefined
+        throw error
+      }
+    }),
+  )
+}
+
+/**
+ * The topic of an existing destination. As for clients, a topic whose name is the whole address comes first. `kindOf` returns
+ * the recorded kind of a topic, or `undefined` for a missing topic. Throws TOPIC_NOT_FOUND, or BAD_REQUEST for the other kind.
+ */
+export async function findDestination(
+  address: string,
+  kind: Kind,
+  kindOf: (topic: string) => Promise<number | undefined>,
+): Promise<string> {
+  const topic = topicOfAddress(address)
+  const recorded = await kindOf(topic)
+  const other = kind === 'queue' ? 'topic' : 'queue'
+  if (recorded === DESTINATION_KINDS[other])
+    throw new BrokerError('BAD_REQUEST', `${address} is a JMS ${other}: use "amqp ${other}"`)
+  if (recorded !== undefined) return topic
+  const name = destinationName(address, kind)
+  if (name === address) throw new BrokerError('TOPIC_NOT_FOUND', `JMS ${kind} ${address} does not exist`)
+  return findDestination(name, kind, kindOf)
 }
 
 async function create(kind: Kind, address: string, options: CommonOptions): Promise<void> {
@@ -48,8 +82,8 @@ async function create(kind: Kind, address: string, options: CommonOptions): Prom
   print(options, { address, kind, topic: request.name }, () => `JMS ${kind} ${address} is ready.`)
 }
 
-async function describe(address: string, options: CommonOptions): Promise<void> {
-  const name = topicOfAddress(address)
+async function describe(kind: Kind, address: string, options: CommonOptions): Promise<void> {
+  const name = await topicOf(kind, address, options)
   const topic = await withAdmin(options, (client) => client.call('DescribeTopic', { name, withUsage: true }))
   const search = { contains: addressOfTopic(name), largestBacklogFirst: false, limit: HOME_LIST_MAX }
   const own = async <Row extends { readonly address: string }>(
@@ -75,8 +109,12 @@ async function describe(address: string, options: CommonOptions): Promise<void> 
   )
 }
 
-async function remove(address: string, options: CommonOptions & { readonly yes?: true }): Promise<void> {
-  const name = topicOfAddress(address)
+async function remove(
+  kind: Kind,
+  address: string,
+  options: CommonOptions & { readonly yes?: true },
+): Promise<void> {
+  const name = await topicOf(kind, address, options)
   const { groups } = await withAdmin(options, (client) => client.call('DescribeTopic', { name }))
   const what = `destination ${address} with its messages and subscriptions`
   if (options.yes !== true && !(await confirmDeletion(what))) return

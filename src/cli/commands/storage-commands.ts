@@ -70,13 +70,15 @@ interface CompactOptions extends CommonOptions {
 export function addPurgeCommand(
   topic: Command,
   noun = 'topic',
-  topicOf = (name: string): string => name,
+  topicOf?: (name: string, options: CommonOptions) => Promise<string>,
 ): void {
   withCommonOptions(topic.command('purge <NAME>'))
     .description(`delete all messages of a ${noun}, and keep the ${noun}`)
     .option('--dry-run', 'only count the messages')
     .option('--yes', 'skip the confirmation')
-    .action((name: string, options: ConfirmedOptions) => purge(topicOf(name), options))
+    .action(async (name: string, options: ConfirmedOptions) =>
+      purge((await topicOf?.(name, options)) ?? name, options),
+    )
 }
 
 export function addLogCommand(program: Command): void {

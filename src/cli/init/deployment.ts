@@ -44,6 +44,7 @@ export interface Ports {
   readonly mqttPlaintext?: number | undefined
   /** `undefined`: the members do not serve AMQP. */
   readonly amqp?: number | undefined
+  readonly amqpPlaintext?: number | undefined
 }
 
 /** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */

@@ -54,7 +54,7 @@ function groupOf({ group, members, remoting, mqtt, amqp }: BrokerConfig): Existi
     endpoints: members.map(({ client }) => client),
     addresses: members.flatMap(({ client, peer }) => [client, peer]),
     failoverHost: remoting?.failover && failoverHost(remoting.failover),
-    streamPorts: [mqtt?.listen, mqtt?.plaintextListen, amqp?.listen].flatMap(
+    streamPorts: [mqtt?.listen, mqtt?.plaintextListen, amqp?.listen, amqp?.plaintextListen].flatMap(
       (address) => splitEndpoint(address ?? '')?.port ?? [],
     ),
   }

@@ -24,7 +24,7 @@ export function checkedName(flag: string, name: string): string {
 
 /** The ports of the group at `index`. */
 export function portsAt(
-  { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp }: Ports,
+  { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp, amqpPlaintext }: Ports,
   index: number,
 ): Ports {
   const step = PORT_STEP * index
@@ -37,13 +37,17 @@ export function portsAt(
     mqtt: mqtt === undefined ? undefined : mqtt + step,
     mqttPlaintext: mqttPlaintext === undefined ? undefined : mqttPlaintext + step,
     amqp: amqp === undefined ? undefined : amqp + step,
+    amqpPlaintext: amqpPlaintext === undefined ? undefined : amqpPlaintext + step,
   }
 }
 
 /** Throws `UsageError` unless the ports of a host are valid and differ. `namesrvPort`: if it runs a name server. */
 export function checkPorts(groups: readonly Group[], namesrvPort: number | undefined): void {
   const uses = groups.flatMap(
-    ({ name, ports: { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp } }, at) => {
+    (
+      { name, ports: { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp, amqpPlaintext } },
+      at,
+    ) => {
       const ports = {
         '--port': client,
         '--peer-port': peer,
@@ -55,6 +59,7 @@ export function checkPorts(groups: readonly Group[], namesrvPort: number | undef
         '--mqtt-port': mqtt,
         '--mqtt-plaintext-port': mqttPlaintext,
         '--amqp-port': amqp,
+        '--amqp-plaintext-port': amqpPlaintext,
       }
       const owner = at === 0 ? '' : ` of ${name} (plus ${PORT_STEP * at})`
       return Object.entries(ports).flatMap(([flag, port]) =>

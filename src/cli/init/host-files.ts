@@ -138,7 +138,14 @@ function memberConfig(deployment: Deployment, group: Group, host: string): strin
         }),
       },
     }),
-    ...(ports.amqp !== undefined && { amqp: { listen: endpointOf(listen ?? host, ports.amqp) } }),
+    ...(ports.amqp !== undefined && {
+      amqp: {
+        listen: endpointOf(listen ?? host, ports.amqp),
+        ...(ports.amqpPlaintext !== undefined && {
+          plaintextListen: endpointOf(listen ?? host, ports.amqpPlaintext),
+        }),
+      },
+    }),
     ...(isShared(deployment) && sharingKeys(deployment, group)),
     ...memberSecurity(deployment, group),
   })

@@ -60,6 +60,7 @@ interface InitOptions {
   readonly rsa?: true
   readonly amqp?: true
   readonly amqpPort?: number
+  readonly amqpPlaintextPort?: number
   readonly classicName?: readonly string[]
   readonly classicAddress?: readonly string[]
   readonly tlsNames?: readonly string[]
@@ -153,6 +154,15 @@ export function addInitCommand(program: Command): void {
       )
         .argParser(port)
         .conflicts('secretsOnly'),
+    )
+    .addOption(
+      new Option(
+        '--amqp-plaintext-port <PORT>',
+        'further AMQP port that accepts passwords without TLS; implies --amqp',
+      )
+        .argParser(port)
+        .implies({ amqp: true })
+        .conflicts(['secretsOnly', 'insecure']),
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
     .option('--metrics-port <PORT>', 'port of the console, /metrics, /livez and /readyz', port, METRICS_PORT)
@@ -283,6 +293,7 @@ function checkApart(deployment: Deployment, existing: ExistingCluster, options: 
       ['mqtt', 'mqtt'],
       ['mqttPlaintext', 'mqtt-plaintext'],
       ['amqp', 'amqp'],
+      ['amqpPlaintext', 'amqp-plaintext'],
     ] as const) {
       const port = other.streamPorts.find((one) => groups.some(({ ports }) => ports[protocol] === one))
       if (isHostShared && port !== undefined)
@@ -342,6 +353,7 @@ function deploymentOf(options: InitOptions): Deployment {
     mqtt: mqttPortOf(options),
     mqttPlaintext: options.mqttPlaintextPort,
     amqp: amqpPortOf(options),
+    amqpPlaintext: options.amqpPlaintextPort,
   }
   const [first = broken('a deployment has a group'), ...others] = groupNames(
     options.group,

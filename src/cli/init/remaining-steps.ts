@@ -55,6 +55,12 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
           `TCP port ${port} takes MQTT passwords and messages unencrypted. Open it only to the network of the devices.`,
       ),
     ...streamNotes(deployment, 'amqp', { open: 'TCP', secure: 'TLS' }),
+    ...groups
+      .flatMap(({ ports }) => ports.amqpPlaintext ?? [])
+      .map(
+        (port) =>
+          `TCP port ${port} takes AMQP passwords and messages unencrypted. Open it only to a trusted network.`,
+      ),
     ...classicFailoverSteps(deployment),
     step('1. Copy and install the files:', [
       ...hosts.map(copy),

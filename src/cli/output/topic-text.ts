@@ -57,7 +57,7 @@ function usageLine(usage: TopicUsage | undefined): string {
   const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${binaryText(usage.bytesPerSecond)}/s`
   const kept =
     usage.keptBytes > 0
-      ? `\nKept: ${binaryText(usage.keptBytes)}. While that stays, retention rewrites about ${binaryText(usage.rewrittenBytesPerDay)} a day.`
+      ? `\nKept, with dead letters: ${binaryText(usage.keptBytes)}. While that stays, retention rewrites about ${binaryText(usage.rewrittenBytesPerDay)} a day.`
       : ''
   return `\nStored: ${binaryText(usage.storedBytes)}. Sent in the last minute: ${rates}.${kept}`
 }

@@ -10,6 +10,7 @@ import {
 import { countDelayedMessages, listDelayedMessages } from '../../../src/admin/cluster/delayed-messages.ts'
 import { listForwards, startForward } from '../../../src/admin/cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-client.ts'
+import { adminService } from '../../../src/admin/grpc/admin-service.ts'
 import { transferLeadership } from '../../../src/admin/cluster/leadership.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'
@@ -409,3 +410,16 @@ test('a setting that differs between groups is listed for each of them', async (
     coverage: { warnings: ['retention.hours differs between broker groups a, b'] },
   })
 })
+
+test.each(['CreateTopic', 'UpdateTopic'] as const)(
+  '%s of a destination elects a home group before any client has',
+  async (method) => {
+    const { cluster, calls } = world({ ...NO_TOPIC, [method]: {} }, { ...NO_TOPIC, [method]: {} })
+    const callsAtElection: number[] = []
+    const homeGroup = { at: async () => 'a', find: async () => callsAtElection.push(calls.length) }
+    const { merge } = Object(adminService({ homeGroup, config: {} } as never).methods[method])
+    await merge(cluster, asked(method, { name: 'q', destination: 1 }))
+    await merge(cluster, asked(method, { name: 'plain' }))
+    expect(callsAtElection).toEqual([0])
+  },
+)

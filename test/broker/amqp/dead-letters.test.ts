@@ -79,3 +79,12 @@ test('the dead letters of an ended wildcard subscription derive from the matchin
   expect(machine.amqp.subscriptions.size).toBe(0)
   expect(groupOrigin(machine, subscriptionGroupName(subscription, ''))?.topics).toEqual(['a|2E|23', 'a|2Eb'])
 })
+
+test('a consumer of DLQ needs neither automatic creation nor Create', async () => {
+  const world = await AmqpWorld.start()
+  await reject(world, 'q')
+  await world.setAutoCreate(false)
+  world.sim.broker.amqpMay = (_, action) => action === 'Sub'
+  const link = await world.attach({ address: 'DLQ' }, await world.open({ user: 'ann' }))
+  expect((await world.drain(link)).bodies).toEqual(['q'])
+})

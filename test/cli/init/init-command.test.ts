@@ -464,3 +464,11 @@ test('--rsa and --mqtt-plaintext-port suit small devices, and the other ports st
     mqtt: { listen: expect.stringMatching(/:8883$/), plaintextListen: expect.stringMatching(/:1883$/) },
   })
 })
+
+test('--amqp-plaintext-port adds a port beside the one with TLS', async () => {
+  await expect(init('--hosts', 'a', '--amqp-plaintext-port', '5671')).rejects.toThrow('are both 5671')
+  expect(await init('--hosts', 'a', '--amqp-plaintext-port', '5672')).toContain('5672 takes AMQP passwords')
+  expect(loadBrokerConfig(join(out, 'a', 'member.yaml'))).toMatchObject({
+    amqp: { listen: expect.stringMatching(/:5671$/), plaintextListen: expect.stringMatching(/:5672$/) },
+  })
+})
