@@ -107,8 +107,8 @@ export class Retention extends LeaderJob {
     try {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
-      await this.keptBytes.measure()
-      await this.#round()
+      // A failed measurement must not prevent freeing space. The round then uses the previous figures.
+      await this.keptBytes.measure().finally(() => this.#round())
     } finally {
       this.#logLosses(before)
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore

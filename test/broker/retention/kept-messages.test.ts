@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
@@ -211,4 +211,12 @@ test('a full disk deletes nothing kept, and accepts sends again after consuming'
   expect(await world.consume()).toHaveLength(3)
   await world.sim.run(60_000, 1_000)
   await world.sim.send('t', ['m'])
+})
+
+test('a failing measurement of kept messages is reported and does not stop retention', async () => {
+  const { sim } = await keeping()
+  const { retention } = sim.broker
+  vi.spyOn(retention.kept, 'bytesOf').mockRejectedValue(new Error('a read failed'))
+  await turnOver(sim)
+  expect(retention.health.failuresTotal).toBeGreaterThan(0)
 })
