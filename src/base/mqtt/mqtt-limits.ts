@@ -23,6 +23,8 @@ export const MQTT_RETAINED_MAX = 1 << 18
 export const MQTT_RECEIPTS_MAX = 1 << 20
 /** Unacknowledged publishes of a connection, in each direction. */
 export const MQTT_IN_FLIGHT_MAX = 256
+/** The server's Receive Maximum. It is large because MQTT.js 5.17 never reads it, and sends a whole burst at once. */
+export const MQTT_RECEIVE_MAX = 2_048
 /** The unfinished deliveries of a session, including those of suspended subscriptions. */
 export const MQTT_UNFINISHED_MAX = 1_024
 

@@ -3,7 +3,7 @@ import { utf8, Writer } from '../../base/bytes.ts'
 import { varintBytes } from '../../base/encoding/wire-writer.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import {
-  MQTT_IN_FLIGHT_MAX,
+  MQTT_RECEIVE_MAX,
   MQTT_NAME_BYTES_MAX,
   MQTT_PROPERTIES_BYTES_MAX,
 } from '../../base/mqtt/mqtt-limits.ts'
@@ -69,7 +69,7 @@ export function encodeConnack({ version }: Dialect, accepted: Accepted): Uint8Ar
   const body = new Writer(64).uint8(accepted.isResumed ? 1 : 0).uint8(REASON.success)
   if (version === 4) return framed(PACKET.connack << 4, body)
   const properties = new Writer(64)
-  properties.uint8(PROPERTY.receiveMaximum).uint16(MQTT_IN_FLIGHT_MAX)
+  properties.uint8(PROPERTY.receiveMaximum).uint16(MQTT_RECEIVE_MAX)
   properties.uint8(PROPERTY.maximumPacketSize).uint32(PACKET_BYTES_MAX)
   properties.uint8(PROPERTY.topicAliasMaximum).uint16(accepted.aliasesMax)
   if (accepted.assignedClientId !== undefined)

@@ -42,6 +42,7 @@ export const REASON = {
   invalidFilter: 0x8f,
   invalidName: 0x90,
   packetIdNotFound: 0x92,
+  receiveMaximumExceeded: 0x93,
   invalidAlias: 0x94,
   packetTooLarge: 0x95,
   quotaExceeded: 0x97,

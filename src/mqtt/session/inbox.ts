@@ -1,6 +1,7 @@
 /** Stores the messages that one client publishes. A reason code in an acknowledgement means that nothing was stored. */
 import { assert } from '../../base/assert.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { MQTT_RECEIVE_MAX } from '../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../base/mqtt/names.ts'
 import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import type { Qos } from '../../broker/machine/mqtt/operations.ts'
@@ -31,6 +32,7 @@ export class Inbox {
   readonly #host: SessionHost
   readonly #receipts = new Map<number, Receipt>()
   readonly #aliases: string[] = []
+  #connectionReceipts = 0
   #level = 0
 
   constructor(host: SessionHost) {
@@ -133,11 +135,13 @@ export class Inbox {
     return qos > 0 && this.#host.dialect.version === 5
   }
 
-  /**
-   * The Receive Maximum is not enforced, because MQTT.js 5.17 never reads it, so each of its bursts would end the connection.
-   * The packet ids and the memory for clients bound the receipts.
-   */
+  /** Only QoS 2 is held to the Receive Maximum. Too many publishes of QoS 1 pause the reading instead. */
   #addReceipt(packetId: number, isOfConnection: boolean, fingerprint: number | undefined): Receipt {
+    if (isOfConnection && ++this.#connectionReceipts > MQTT_RECEIVE_MAX && this.#host.dialect.version === 5)
+      throw new ProtocolFault(
+        'receiveMaximumExceeded',
+        `at most ${MQTT_RECEIVE_MAX} publishes can be unacknowledged`,
+      )
     const receipt = { isOfConnection, fingerprint, fault: undefined }
     assert(!this.#receipts.has(packetId), 'a receipt is released before its packet id is used again')
     this.#receipts.set(packetId, receipt)
@@ -147,6 +151,7 @@ export class Inbox {
 
   #removeReceipt(packetId: number, receipt: Receipt): void {
     if (this.#receipts.get(packetId) !== receipt) return
+    if (receipt.isOfConnection) this.#connectionReceipts--
     this.#receipts.delete(packetId)
     this.#host.memory.keep(-RECEIPT_BYTES)
   }

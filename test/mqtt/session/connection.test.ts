@@ -31,7 +31,7 @@ test('CONNACK states the limits, an assigned client id and a lowered expiry', as
   const mqtt = await SimMqtt.start()
   const { properties } = await mqtt.open().connect({ properties: { sessionExpiryInterval: 0xffff_ffff } })
   expect(properties).toMatchObject({
-    receiveMaximum: 256,
+    receiveMaximum: 2_048,
     sessionExpiryInterval: 30 * 24 * 3_600,
   })
   expect(properties?.assignedClientIdentifier).toMatch(/^dledger-/)

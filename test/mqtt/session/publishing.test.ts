@@ -208,7 +208,7 @@ test.each([
   },
 )
 
-test('a burst of QoS 1 beyond the Receive Maximum is slowed down and keeps its order', async () => {
+test('a burst of QoS 1 is slowed down and keeps its order', async () => {
   const { mqtt, watcher } = await watched()
   const client = await mqtt.connect()
   const payloads = Array.from({ length: 1_200 }, (_, at) => String(at))
@@ -217,7 +217,7 @@ test('a burst of QoS 1 beyond the Receive Maximum is slowed down and keeps its o
   expect(client.inbox.map(({ messageId }) => messageId)).toEqual(payloads.map((_, at) => at + 1))
 })
 
-test('a burst of QoS 2 beyond the Receive Maximum arrives once and in order', async () => {
+test('a burst of QoS 2 arrives once and in order', async () => {
   const { mqtt, watcher } = await watched()
   const client = await mqtt.connect()
   const payloads = Array.from({ length: 600 }, (_, at) => String(at))
