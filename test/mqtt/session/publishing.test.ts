@@ -226,6 +226,13 @@ test('a burst of QoS 2 arrives once and in order', async () => {
   expect(client.kinds).toEqual(payloads.map(() => 'pubrec'))
 })
 
+test('more unreleased publishes of QoS 2 than the Receive Maximum end the connection', async () => {
+  const client = await (await SimMqtt.start()).connect()
+  client.send(...Array.from({ length: 2_049 }, () => client.publishPacket('a', '', { qos: 2 })))
+  expect(await client.ended()).toBe(0x93)
+  expect(client.kinds.filter((kind) => kind === 'pubrec')).toHaveLength(2_048)
+})
+
 test('an alias stands for its latest name, and an invalid one ends the connection', async () => {
   const { mqtt, watcher } = await watched()
   const client = await mqtt.connect()
