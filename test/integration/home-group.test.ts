@@ -94,8 +94,14 @@ test('destinations and their consumer groups stay in the home group, which canno
   )
 })
 
-test('a topic with queues in both groups refuses a consumer', async () => {
-  await cluster.cli(1, 'topic', 'create', 'spread')
+test('a topic with queues in both groups takes a consumer only if the other group has never used it', async () => {
+  await Promise.all(['unused', 'spread'].map((name) => cluster.cli(1, 'topic', 'create', name)))
+  const client = await connectApplication()
+  const bodies = await client.receive({ address: 'unused' })
+  await cluster.cli(1, 'produce', 'unused', 'x')
+  await expect.poll(() => bodies, WAIT).toHaveLength(1)
+  while ((await cluster.member(1).admin.storedMessages('spread', [groupName(1)])) === 0)
+    await cluster.cli(1, 'produce', 'spread', 'x')
   await expect((await connectApplication()).receive({ address: 'spread' })).rejects.toThrow(
     'topic spread also has queues in broker group broker-b',
   )

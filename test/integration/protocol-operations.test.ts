@@ -129,8 +129,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
     connections: 1,
     subscriptions: 0,
     temporaries: 0,
-    // Nothing reads `prices` now, and rhea did not mark its 2 messages as sent to a JMS topic.
-    backlog: 3 + 2,
+    backlog: 3,
     inFlight: 0,
   })
 })
