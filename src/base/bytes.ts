@@ -2,7 +2,7 @@
  * Bounds-checked reading and writing of binary layouts. All numbers are big-endian, so that keys sort as
  * numbers. 64-bit numbers are two halves, because a bigint costs six times as much.
  */
-import { assert, broken } from './assert.ts'
+import { broken } from './assert.ts'
 import { smallBytes } from './memory/small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
@@ -112,12 +112,12 @@ export class Reader {
   }
 
   get left(): number {
-    return this.bytes.byteLength - this.#at
+    return this.bytes.length - this.#at
   }
 
   #take(length: number): number {
     const at = this.#at
-    if (length < 0 || at + length > this.bytes.byteLength) throw new BytesError('unexpected end of input')
+    if (length < 0 || at + length > this.bytes.length) throw new BytesError('unexpected end of input')
     this.#at = at + length
     return at
   }
@@ -197,13 +197,15 @@ export class Writer {
   #room(length: number): number {
     const at = this.#at
     const end = at + length
-    if (end > this.#bytes.byteLength) {
-      const larger = smallBytes(Math.max(end, this.#bytes.byteLength * 2))
-      larger.set(this.#bytes)
-      this.#bytes = larger
-    }
+    if (end > this.#bytes.length) this.#grow(end)
     this.#at = end
     return at
+  }
+
+  #grow(lengthMin: number): void {
+    const larger = smallBytes(Math.max(lengthMin, this.#bytes.length * 2))
+    larger.set(this.#bytes)
+    this.#bytes = larger
   }
 
   uint8(value: number): this {
@@ -213,7 +215,7 @@ export class Writer {
   }
 
   uint16(value: number): this {
-    assert(value <= 0xffff, 'the value fits 16 bits', { value })
+    if (!(value <= 0xffff)) broken('the value fits 16 bits', { value })
     const at = this.#room(2)
     this.#bytes[at] = value >>> 8
     this.#bytes[at + 1] = value
@@ -234,7 +236,8 @@ export class Writer {
   }
 
   uint64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, 'the value is a non-negative safe integer', { value })
+    if (!Number.isSafeInteger(value) || value < 0)
+      broken('the value is a non-negative safe integer', { value })
     const at = this.#room(8)
     putUint64(this.#bytes, at, value)
     return this
@@ -242,26 +245,31 @@ export class Writer {
 
   /** See `Reader.varint`. */
   varint(value: number): this {
-    if (!(value >= 0)) broken('a varint is not negative', { value })
+    if (!(value >= 0 && value < Infinity)) broken('a varint is finite and not negative', { value })
+    let length = 1
+    for (let limit = 0x80; value >= limit; limit *= 0x80) length++
+    let at = this.#room(length)
+    const bytes = this.#bytes
     let rest = value
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.uint8(rest | 0x80)
-    return this.uint8(rest)
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = rest | 0x80
+    bytes[at] = rest
+    return this
   }
 
   raw(bytes: Uint8Array): this {
     // `#room` must run first: it may replace the buffer.
-    const at = this.#room(bytes.byteLength)
+    const at = this.#room(bytes.length)
     this.#bytes.set(bytes, at)
     return this
   }
 
   text16(text: string): this {
     const bytes = utf8(text)
-    return this.uint16(bytes.byteLength).raw(bytes)
+    return this.uint16(bytes.length).raw(bytes)
   }
 
   bytes32(bytes: Uint8Array): this {
-    return this.uint32(bytes.byteLength).raw(bytes)
+    return this.uint32(bytes.length).raw(bytes)
   }
 
   /** The bytes written so far: a view, valid until the next write. */

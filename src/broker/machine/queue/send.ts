@@ -100,6 +100,8 @@ export function storeMessages(
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   const messages: SentMessage[] = []
   let stored = false
+  let newCount = 0
+  let newBytes = 0
   for (let i = 0, at = first, size = 0; i < count; i++, at += size) {
     const typed = entry.getUint8(at) === TYPED_VERSION
     size = (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + entry.getUint32(at + 20)
@@ -112,7 +114,8 @@ export function storeMessages(
     }
     const dueMs = type === MESSAGE_TYPE_DELAY ? getUint64(entry, at + 48) : 0
     state.observer?.stored(topicId, entry.getUint8(at + 1), size)
-    topic.sent.add(now, 1, size)
+    newCount++
+    newBytes += size
     const mqttName = isAddressedBy(entry.getUint8(at + 3))
       ? nameOfSend(state, topic.name, new Uint8Array(entry.buffer, entry.byteOffset + at, size))
       : undefined
@@ -142,6 +145,7 @@ export function storeMessages(
     remember(state, key, sent, position + at)
     messages.push(sent)
   }
+  if (newCount > 0) topic.sent.add(now, newCount, newBytes)
   if (stored) {
     rows.touch(topic)
     state.arrived.add(topicId)
