@@ -22,7 +22,7 @@ export const FILTER_MUTANTS = [
   ]),
   ...mutantsOf('broker/query/message-index.ts', null, [
     ['deletes runs during a replay', 'if (applied() < this.#rows.reach) return', ''],
-    ['skips a message that is not in memory', 'offset === next ? reader', 'true ? reader'],
+    ['skips a message that is not in memory', 'offset === next &&', ''],
     ['leaves a burst unindexed', 'queueMicrotask(() => this.#indexApplied())', 'void 0'],
     ['finds what retention took away', 'offset >= live.minOffset', 'offset >= 0'],
   ]),

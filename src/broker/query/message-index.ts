@@ -21,11 +21,12 @@ import type { BrokerContext } from '../context.ts'
 import type { Pointer, QueueNumber, TopicId } from '../machine/commands.ts'
 import { isLightQueue } from '../machine/queue/light-queues.ts'
 import type { QueueView } from '../machine/view.ts'
+import { AppliedMessages, NUMBERS_PER_MESSAGE } from './applied-messages.ts'
 import { backfillRound } from './backfill.ts'
 import { placesIn } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import type { MessageLocation } from './message-location.ts'
-import { messageWords, topicHash } from './message-words.ts'
+import { topicHash, WordReader } from './message-words.ts'
 import { WordRun } from './word-run.ts'
 
 /** Applied messages are indexed together once they have this many bytes. It is far less than the log's tail cache. */
@@ -66,8 +67,7 @@ export class MessageIndex {
   /** The offset before which a queue is indexed. */
   readonly #progress: Map<QueueNumber, number>
   /** Applied messages that are not indexed yet, in log order. */
-  #applied: (MessageLocation & { readonly pointer: Pointer })[] = []
-  #appliedBytes = 0
+  #applied = new AppliedMessages()
   /** Queues that need the backfill, in the order of their turns. */
   readonly #lagging = new Set<QueueNumber>()
   /** Lagging queues that could not be read, and when to try again. They do not hold up the others. */
@@ -142,27 +142,35 @@ export class MessageIndex {
 
   /** Runs inside `apply`, so it only takes note. The microtask runs when the committed entries are applied. */
   #appended(queue: QueueNumber, offset: QueueOffset, pointer: Pointer): void {
-    const wasDue = this.#appliedBytes >= APPLIED_BYTES_MAX
-    this.#applied.push({ queue, offset, pointer })
-    this.#appliedBytes += pointer.size
-    if (!wasDue && this.#appliedBytes >= APPLIED_BYTES_MAX) queueMicrotask(() => this.#indexApplied())
+    const wasDue = this.#applied.bytes >= APPLIED_BYTES_MAX
+    this.#applied.add(queue, offset, pointer)
+    if (!wasDue && this.#applied.bytes >= APPLIED_BYTES_MAX) queueMicrotask(() => this.#indexApplied())
   }
 
   /** Indexes the applied messages from memory, and leaves the others to the backfill. */
   #indexApplied(): void {
     const { view, reader } = this.#options
-    const messages = this.#applied
-    this.#applied = []
-    this.#appliedBytes = 0
+    const { spans, numbers } = this.#applied
+    this.#applied = new AppliedMessages()
     const wasDue = this.#isBackfillDue
-    for (const { queue: number, offset, pointer } of messages) {
-      const queue = view.queue(number)
-      if (queue === undefined) continue
-      const next = this.#nextOf(queue)
-      if (offset < next) continue
-      const stored = offset === next ? reader.cachedNoCopy(pointer) : undefined
-      const isAdded = stored && this.#add(number, offset, pointer, messageWords(stored, queue.topicId))
-      if (isAdded !== true) this.#lagging.add(number)
+    let at = 0
+    for (const span of spans) {
+      const bytes = reader.cachedNoCopy(span)
+      const words = bytes && new WordReader(bytes)
+      for (let i = 0, end = 0; i < span.count; i++, at += NUMBERS_PER_MESSAGE) {
+        const queue = view.queue(numbers[at] as QueueNumber)
+        const offset = numbers[at + 1] as QueueOffset
+        const size = numbers[at + 2] as number
+        end += size
+        if (queue === undefined) continue
+        const next = this.#nextOf(queue)
+        if (offset < next) continue
+        const isAdded =
+          offset === next &&
+          words !== undefined &&
+          this.#add(queue.queue, offset, size, words.hashes, words.read(end - size, end, queue.topicId))
+        if (!isAdded) this.#lagging.add(queue.queue)
+      }
     }
     if (!wasDue && this.#isBackfillDue) this.#wake()
   }
@@ -171,15 +179,21 @@ export class MessageIndex {
     return this.#damage === undefined && this.#lagging.size > this.#retryMono.size
   }
 
-  /** Adds the next message of a queue. False if both runs are full. */
-  #add(queue: QueueNumber, offset: QueueOffset, pointer: Pointer, words: readonly number[]): boolean {
-    const isFull = !this.#open.hasRoom(words.length) || this.#openBytes >= RUN_BYTES_MAX
+  /** Adds the next message of a queue, with the first `count` of `words`. False if both runs are full. */
+  #add(
+    queue: QueueNumber,
+    offset: QueueOffset,
+    size: number,
+    words: readonly number[],
+    count: number,
+  ): boolean {
+    const isFull = !this.#open.hasRoom(count) || this.#openBytes >= RUN_BYTES_MAX
     if (isFull) {
       if (!this.#closeRun()) return false
       void this.#storeClosed()
     }
-    this.#open.add(words, queue, offset)
-    this.#openBytes += pointer.size
+    this.#open.add(words, queue, offset, count)
+    this.#openBytes += size
     this.#progress.set(queue, offset + 1)
     return true
   }
@@ -236,7 +250,7 @@ export class MessageIndex {
     for (const { queue, offset, pointer, words } of await backfillRound(queues, { reader, nextOf, failed })) {
       served.add(queue.queue)
       if (words === undefined) continue
-      while (offset === nextOf(queue) && !this.#add(queue.queue, offset, pointer, words)) {
+      while (offset === nextOf(queue) && !this.#add(queue.queue, offset, pointer.size, words, words.length)) {
         if (!(await this.#storeClosed()) || this.#damage !== undefined) return false
       }
     }

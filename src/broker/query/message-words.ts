@@ -1,9 +1,15 @@
 /** Extracts the index words of a stored message: its id and each word of its keys, as RocketMQ does. Pure. */
-import { utf8, utf8Text } from '../../base/bytes.ts'
+import { uint32At, utf8, utf8Text } from '../../base/bytes.ts'
 import { crc32, crc32Between } from '../../base/crc32.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import type { TopicId } from '../machine/commands.ts'
-import { readStoredHeader } from '../machine/queue/stored-message.ts'
+import {
+  checkedHeaderBytes,
+  isClassicBy,
+  readStoredHeader,
+  SYSTEM_LENGTH_AT,
+  SYSTEM_START_AT,
+} from '../machine/queue/stored-message.ts'
 
 // Fields of `SystemProperties`.
 const KEYS = 2
@@ -36,40 +42,78 @@ export function wordsOf(text: string): string[] {
 
 /** The distinct index hashes of a stored message; none if the bytes are not a message. */
 export function messageWords(stored: Uint8Array, topic: TopicId): readonly number[] {
-  const header = readStoredHeader(stored)
-  if (header === undefined) return []
-  const start = header.headerBytes + header.systemStart
-  const reader = new WireReader(stored, start, start + header.systemLength)
-  const hashes: number[] = []
-  let id: number | undefined
-  try {
-    while (reader.next()) {
-      if (reader.wireType !== WIRE_BYTES) continue
-      if (reader.field === MESSAGE_ID) id = crc32Between(stored, reader.valueStart, reader.valueEnd)
-      else if (reader.field === KEYS) addKeys(stored, reader.valueStart, reader.valueEnd, topic, hashes)
-    }
-  } catch (error) {
-    if (!(error instanceof WireError)) throw error
-  }
-  const keysMax = (header.isClassic === true ? CLASSIC_WORDS_MAX : WORDS_MAX) - 1
-  const words = hashes.length > 1 ? [...new Set(hashes)].slice(0, keysMax) : hashes
-  if (id !== undefined && !words.includes(id)) words.push(id)
-  return words
+  const words = new WordReader(stored)
+  const count = words.read(0, stored.length, topic)
+  return words.hashes.slice(0, count).map((hash) => hash >>> 0)
 }
 
-/** Hashes the words of `bytes[start, end)`. Decoding costs more than all else for a message, so ASCII is split in place. */
-function addKeys(bytes: Uint8Array, start: number, end: number, topic: TopicId, into: number[]): void {
-  let wordStart = start
-  for (let at = start; at <= end; at++) {
-    const byte = at < end ? (bytes[at] as number) : SPACE
-    if (byte >= 0x80) {
-      for (const word of wordsOf(utf8Text(bytes.subarray(wordStart, end))))
-        into.push(topicHash(topic, wordHash(word)))
-      return
+/** Reads the words of the stored messages in one buffer, without an allocation for each message. */
+export class WordReader {
+  /** Starts with the hashes of the last message, as signed integers, which V8 stores without allocating. */
+  readonly hashes: number[] = [0, 0]
+  readonly #bytes: Uint8Array
+  readonly #fields: WireReader
+  #count = 0
+  /** The hashes after the first `WORDS_MAX`, for which a linear search would be too slow. */
+  #further: Set<number> | undefined
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes
+    this.#fields = new WireReader(bytes)
+  }
+
+  /** Puts the `messageWords` of the message in `[start, end)` into `hashes`, and returns their number. */
+  read(start: number, end: number, topic: TopicId): number {
+    const bytes = this.#bytes
+    const fields = this.#fields
+    const headerBytes = checkedHeaderBytes(bytes, start, end)
+    if (headerBytes === undefined) return 0
+    const systemStart = start + headerBytes + uint32At(bytes, start + SYSTEM_START_AT)
+    fields.reset(systemStart, systemStart + uint32At(bytes, start + SYSTEM_LENGTH_AT))
+    const wordsMax = isClassicBy(bytes[start + 3] as number) ? CLASSIC_WORDS_MAX : WORDS_MAX
+    this.#count = 0
+    this.#further = undefined
+    let id: number | undefined
+    try {
+      while (fields.next()) {
+        if (fields.wireType !== WIRE_BYTES) continue
+        if (fields.field === MESSAGE_ID) id = crc32Between(bytes, fields.valueStart, fields.valueEnd) | 0
+        else if (fields.field === KEYS) this.#addKeys(fields.valueStart, fields.valueEnd, topic, wordsMax - 1)
+      }
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
     }
-    if (byte !== SPACE && (byte < TAB || byte > CARRIAGE_RETURN)) continue
-    if (at > wordStart) into.push(topicHash(topic, crc32Between(bytes, wordStart, at)))
-    wordStart = at + 1
+    if (id !== undefined) this.#add(id, wordsMax)
+    return this.#count
+  }
+
+  /** Decoding costs more than all else for a message, so ASCII is split in place. */
+  #addKeys(start: number, end: number, topic: TopicId, countMax: number): void {
+    const bytes = this.#bytes
+    let wordStart = start
+    for (let at = start; at <= end; at++) {
+      const byte = at < end ? (bytes[at] as number) : SPACE
+      if (byte >= 0x80) {
+        for (const word of wordsOf(utf8Text(bytes.subarray(wordStart, end))))
+          this.#add(topicHash(topic, wordHash(word)) | 0, countMax)
+        return
+      }
+      if (byte !== SPACE && (byte < TAB || byte > CARRIAGE_RETURN)) continue
+      if (at > wordStart) this.#add(topicHash(topic, crc32Between(bytes, wordStart, at)) | 0, countMax)
+      wordStart = at + 1
+    }
+  }
+
+  #add(hash: number, countMax: number): void {
+    const count = this.#count
+    if (count === countMax) return
+    for (let i = Math.min(count, WORDS_MAX) - 1; i >= 0; i--) if (this.hashes[i] === hash) return
+    if (count >= WORDS_MAX) {
+      this.#further ??= new Set()
+      if (this.#further.has(hash)) return
+      this.#further.add(hash)
+    }
+    this.hashes[this.#count++] = hash
   }
 }
 

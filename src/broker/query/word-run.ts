@@ -35,9 +35,9 @@ export class WordRun {
   }
 
   /** Adds the words of a message. The caller checks `hasRoom` first, and adds a queue's messages in offset order. */
-  add(hashes: readonly number[], queue: QueueNumber, offset: number): void {
-    for (const hash of hashes) {
-      this.#hashes[this.#size] = hash
+  add(hashes: readonly number[], queue: QueueNumber, offset: number, count: number = hashes.length): void {
+    for (let i = 0; i < count; i++) {
+      this.#hashes[this.#size] = hashes[i] as number
       this.#queues[this.#size] = queue
       this.#offsets[this.#size] = offset
       this.#size++

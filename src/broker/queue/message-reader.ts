@@ -109,7 +109,7 @@ export class MessageReader {
   }
 
   /** The stored message, if the log has it in memory. Use it immediately and do not keep it. */
-  cachedNoCopy(pointer: Pointer): Uint8Array | undefined {
+  cachedNoCopy(pointer: Pick<Pointer, 'position' | 'size'>): Uint8Array | undefined {
     return this.#log.bytes.cachedNoCopy(pointer.position, pointer.size)
   }
 

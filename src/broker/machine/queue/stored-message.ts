@@ -27,6 +27,8 @@ import { putUint32, putUint64, uint32At, uint64At, viewOf } from '../../../base/
 import { assert } from '../../../base/assert.ts'
 
 export const STORED_HEADER_BYTES = 48
+export const SYSTEM_START_AT = 24
+export const SYSTEM_LENGTH_AT = 28
 const FLAG_TIME_TO_LIVE = 1
 const FLAG_CLASSIC = 2
 const FLAG_MQTT = 4
@@ -112,17 +114,27 @@ export function writeStoredHeader(into: Uint8Array, header: NewStoredHeader): vo
 }
 
 /**
- * Reads the header at `at`. Returns `undefined` if the bytes are not a stored message: they are too short, have an
- * unknown version, or have ranges outside the raw message.
+ * The length of the header at `at`. `undefined` if the bytes before `end` are not a stored message: they are too short,
+ * have an unknown version, or have ranges outside the raw message.
  */
-export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | undefined {
-  if (bytes.length - at < STORED_HEADER_BYTES) return undefined
+export function checkedHeaderBytes(bytes: Uint8Array, at: number, end: number): number | undefined {
+  if (end - at < STORED_HEADER_BYTES) return undefined
   const headerBytes = storedHeaderBytes(bytes[at] ?? 0)
-  if (headerBytes === undefined || bytes.length - at < headerBytes) return undefined
-  const typed = headerBytes === TYPED_HEADER_BYTES
+  const rawLength = uint32At(bytes, at + 20)
+  if (headerBytes === undefined || at + headerBytes + rawLength > end) return undefined
   if (uint32At(bytes, at + 40) > 0x1f_ffff) return undefined
-  if (typed && uint32At(bytes, at + 48) > 0x1f_ffff) return undefined
-  const header: StoredHeader = {
+  if (headerBytes === TYPED_HEADER_BYTES && uint32At(bytes, at + 48) > 0x1f_ffff) return undefined
+  if (uint32At(bytes, at + SYSTEM_START_AT) + uint32At(bytes, at + SYSTEM_LENGTH_AT) > rawLength)
+    return undefined
+  return uint32At(bytes, at + 32) + uint32At(bytes, at + 36) > rawLength ? undefined : headerBytes
+}
+
+/** Reads the header at `at`; `undefined` if `checkedHeaderBytes` refuses it. */
+export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | undefined {
+  const headerBytes = checkedHeaderBytes(bytes, at, bytes.length)
+  if (headerBytes === undefined) return undefined
+  const typed = headerBytes === TYPED_HEADER_BYTES
+  return {
     messageType: bytes[at + 1] as number,
     identityA: uint32At(bytes, at + 4),
     identityB: uint32At(bytes, at + 8),
@@ -135,7 +147,7 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
     bodyLength: uint32At(bytes, at + 36),
     storedAtMs: uint64At(bytes, at + 40),
     hasTimeToLive: ((bytes[at + 3] as number) & FLAG_TIME_TO_LIVE) !== 0,
-    isClassic: ((bytes[at + 3] as number) & FLAG_CLASSIC) !== 0,
+    isClassic: isClassicBy(bytes[at + 3] as number),
     isMqtt: ((bytes[at + 3] as number) & FLAG_MQTT) !== 0,
     isAmqp: ((bytes[at + 3] as number) & FLAG_AMQP) !== 0,
     isAddressed: isAddressedBy(bytes[at + 3] as number),
@@ -143,10 +155,11 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
     value: typed ? uint64At(bytes, at + 48) : 0,
     hash: typed ? viewOf(bytes).getBigUint64(at + 56) : 0n,
   }
-  if (header.systemStart + header.systemLength > header.rawLength) return undefined
-  if (header.bodyStart + header.bodyLength > header.rawLength) return undefined
-  if (at + headerBytes + header.rawLength > bytes.length) return undefined
-  return header
+}
+
+/** `StoredHeader.isClassic`, from byte 3 of the header. */
+export function isClassicBy(flags: number): boolean {
+  return (flags & FLAG_CLASSIC) !== 0
 }
 
 /** `StoredHeader.isAddressed`, from byte 3 of the header. */
