@@ -60,6 +60,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'scale',
     'a million timers and keys, a backlog of 10 million, minutes (--timers N --keys N --backlog N --folder PATH)',
   ],
+  [
+    'backlog',
+    'one member with 100 million small messages: start, memory, rates (--folder KEPT --messages N --size 64 --seconds 10 --drain N --fill-only)',
+  ],
   ['failover', 'kill -9 of the leader under load: time without an accepted send (--rounds 10)'],
   [
     'holder-exit',
