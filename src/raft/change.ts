@@ -41,7 +41,7 @@ export function leaveJoint(core: Core, leading: Leading): void {
 export function endChange(core: Core, leading: Leading): void {
   const { latest, current } = core.membership
   if (latest.index > core.commitIndex || isJoint(current)) return
-  followMembership(core, leading)
+  if (leading.mayHaveRemovedTargets) followMembership(core, leading)
   if (leading.change !== null) {
     assert(isSame(current, leading.change), 'a change results in the requested configuration')
     core.out.changeEnded({ type: 'changed', configuration: current })

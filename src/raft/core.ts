@@ -59,6 +59,8 @@ export interface Reads {
 export interface Leading {
   /** One entry for each replication target. */
   readonly progress: Map<NodeId, Progress>
+  /** `progress` follows a configuration that was not committed, so it may include removed members. */
+  mayHaveRemovedTargets: boolean
   /** The target of a membership change that was requested on this node. */
   change: Target | null
   transfer: Transfer | null

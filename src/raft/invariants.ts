@@ -17,26 +17,27 @@ export function markOf(core: Core): Mark {
   return { term, votedFor, commitIndex, applyTo }
 }
 
-/** Checks the state after a step for consistency, and against the previous step. */
-export function checkInvariants(core: Core, before: Mark): void {
-  const { log, durability, commitIndex } = core
-  const durableIndex = durability.durableIndex
-  assert(core.term >= before.term, 'the term never decreases', { term: core.term, before: before.term })
+/** Checks the state after a step for consistency, and against the previous step. Returns the mark of this step. */
+export function checkInvariants(core: Core, before: Mark): Mark {
+  const mark = markOf(core)
+  const { term, votedFor, commitIndex, applyTo } = mark
+  const { base, lastIndex, lastTerm } = core.log
+  const { durableIndex } = core.durability
+  assert(term >= before.term, 'the term never decreases', { term, before: before.term })
   assert(commitIndex >= before.commitIndex, 'the commit index never decreases', { commitIndex })
-  assert(core.applyTo >= before.applyTo, 'the index up to which entries may be applied never decreases', {
-    applyTo: core.applyTo,
+  assert(applyTo >= before.applyTo, 'the index up to which entries may be applied never decreases', {
+    applyTo,
   })
-  assert(commitIndex <= log.lastIndex, 'committed entries are in the log', { commitIndex })
-  assert(log.base.index <= commitIndex, 'compacted entries are committed', { base: log.base.index })
-  assert(durableIndex <= log.lastIndex, 'durable entries are in the log', { durableIndex })
-  assert(log.lastTerm <= core.term, 'no entry is of a later term', { lastTerm: log.lastTerm })
-  if (core.term === before.term && before.votedFor !== 0) {
-    assert(core.votedFor === before.votedFor, 'a vote does not change within its term', {
-      votedFor: core.votedFor,
-    })
+  assert(commitIndex <= lastIndex, 'committed entries are in the log', { commitIndex })
+  assert(base.index <= commitIndex, 'compacted entries are committed', { base: base.index })
+  assert(durableIndex <= lastIndex, 'durable entries are in the log', { durableIndex })
+  assert(lastTerm <= term, 'no entry is of a later term', { lastTerm })
+  if (term === before.term && before.votedFor !== 0) {
+    assert(votedFor === before.votedFor, 'a vote does not change within its term', { votedFor })
   }
-  assert(core.membership.latest.index <= log.lastIndex, 'the configuration is in the log')
+  assert(core.membership.latest.index <= lastIndex, 'the configuration is in the log')
   checkRole(core)
+  return mark
 }
 
 function checkRole(core: Core): void {
@@ -59,9 +60,10 @@ function checkRole(core: Core): void {
 }
 
 function checkLeader(core: Core, leading: NonNullable<Core['leading']>): void {
+  const { base, lastIndex, lastTerm } = core.log
   assert(core.leader === core.id && core.votedFor === core.id, 'a leader voted for itself')
   assert(core.hardStateDurable, 'the term of a leader is durable')
-  assert(core.log.lastTerm === core.term, 'a leader has an entry of its term')
+  assert(lastTerm === core.term, 'a leader has an entry of its term')
   for (const voter of votersOf(core.membership.current)) {
     assert(voter === core.id || leading.progress.has(voter), 'every voter gets the log', { voter })
   }
@@ -70,8 +72,8 @@ function checkLeader(core: Core, leading: NonNullable<Core['leading']>): void {
   for (const progress of leading.progress.values()) {
     const { matchIndex, nextIndex, peer } = progress
     assert(matchIndex < nextIndex, 'match is before next', { peer, matchIndex, nextIndex })
-    assert(nextIndex > core.log.base.index, 'compacted entries are not sent', { peer, nextIndex })
-    assert(nextIndex <= core.log.lastIndex + 1, 'next is at most one after the log', { peer, nextIndex })
+    assert(nextIndex > base.index, 'compacted entries are not sent', { peer, nextIndex })
+    assert(nextIndex <= lastIndex + 1, 'next is at most one after the log', { peer, nextIndex })
     assert(progress.state === 'replicate' || progress.inflightCount === 0, 'a probe has no window', { peer })
     assert(progress.heardRound <= leading.rounds.current, 'a reply belongs to a round that has begun', {
       peer,

@@ -104,6 +104,7 @@ function beginAnew(core: Core, leading: Leading, id: NodeId, refusal: AppendRepl
  * entry of this term commits by counting replicas, and earlier entries commit with it (thesis 3.6.2, figure 8).
  */
 export function advanceCommit(core: Core, leading: Leading): void {
+  if (core.commitIndex === core.log.lastIndex) return
   const { durableIndex } = core.durability
   const index = quorumReached(core.membership.current, (voter) =>
     voter === core.id ? durableIndex : (leading.progress.get(voter)?.matchIndex ?? 0),
@@ -120,7 +121,8 @@ export function advanceCommit(core: Core, leading: Leading): void {
 export function followMembership(core: Core, leading: Leading): void {
   const { latest, current, previous } = core.membership
   const targets = new Set([...votersOf(current), ...current.learners])
-  if (previous !== null && latest.index > core.commitIndex) {
+  leading.mayHaveRemovedTargets = latest.index > core.commitIndex
+  if (previous !== null && leading.mayHaveRemovedTargets) {
     for (const id of [...votersOf(previous), ...previous.learners]) targets.add(id)
   }
   targets.delete(core.id)
@@ -162,6 +164,7 @@ function freshLeading(core: Core): Leading {
   const { lastIndex } = core.log
   return {
     progress: new Map(),
+    mayHaveRemovedTargets: false,
     change: null,
     transfer: null,
     preferAtTick: core.ticks + core.options.electionTicksMax,

@@ -47,21 +47,22 @@ export function votersOf({ voters, votersOutgoing }: Configuration): readonly No
 export class Membership {
   // Rule: indexes are strictly increasing. The first configuration is the one in effect at the log's base.
   #known: ConfigurationAt[] = []
+  // Rule: the last element of `#known`.
+  #latest: ConfigurationAt
 
   constructor(known: readonly ConfigurationAt[]) {
-    assert(known.length > 0, 'a log has a configuration')
+    assert(known[0] !== undefined, 'a log has a configuration')
+    this.#latest = known[0]
     for (const at of known) this.append(at)
   }
 
   /** The latest configuration in the log. It is in effect even if uncommitted. */
   get latest(): ConfigurationAt {
-    const latest = this.#known.at(-1)
-    assert(latest !== undefined, 'a log has a configuration')
-    return latest
+    return this.#latest
   }
 
   get current(): Configuration {
-    return this.latest.configuration
+    return this.#latest.configuration
   }
 
   /** The configuration that a truncation of the latest would restore; `null` if it has been compacted. */
@@ -83,13 +84,16 @@ export class Membership {
       index: at.index,
     })
     this.#known.push(at)
+    this.#latest = at
   }
 
   /** Drops the configurations at or after `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.latest.index >= index) {
-      assert(this.#known.length > 1, 'the first configuration is never truncated', { index })
+      const previous = this.#known.at(-2)
+      assert(previous !== undefined, 'the first configuration is never truncated', { index })
       this.#known.pop()
+      this.#latest = previous
     }
   }
 

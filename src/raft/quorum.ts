@@ -19,10 +19,20 @@ export function majorityOf(voterCount: number): number {
  */
 export function majorityReached(reached: number[]): number {
   const needed = majorityOf(reached.length)
-  reached.sort((a, b) => b - a)
+  sortDescending(reached)
   const index = reached[needed - 1]
   assert(index !== undefined, 'a majority is not larger than the group')
   return index
+}
+
+/** An insertion sort, because `Array.prototype.sort` allocates a work array for even three values. */
+function sortDescending(values: number[]): void {
+  for (let next = 1; next < values.length; next++) {
+    const value = values[next] ?? 0
+    let at = next
+    for (; at > 0 && (values[at - 1] ?? 0) < value; at--) values[at] = values[at - 1] ?? 0
+    values[at] = value
+  }
 }
 
 /** The largest value that a majority of each voter set has reached. `reachedBy` is called only for voters. */

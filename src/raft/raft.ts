@@ -60,8 +60,7 @@ export class Raft {
     }
     settleDoubt(core)
     const ready = core.finish()
-    checkInvariants(core, this.#mark)
-    this.#mark = markOf(core)
+    this.#mark = checkInvariants(core, this.#mark)
     return ready
   }
 

@@ -31,6 +31,9 @@ export interface StepEnd {
   readonly configuration: ConfigurationAt
 }
 
+/** Most lists are empty in most steps, so they share one array and are copied when they grow. */
+const NONE: readonly never[] = []
+
 /** The `Ready` under construction, and the messages held across steps. */
 export class ReadyBuilder {
   #hardStateChanged = false
@@ -42,13 +45,13 @@ export class ReadyBuilder {
   #send: Envelope[] = []
   /** Messages held until the latest hard state is durable. Rule: all of them are of the current term. */
   #held: Envelope[] = []
-  #refused: Payload[] = []
+  #refused: readonly Payload[] = NONE
   #roleChange: RoleChange | null = null
-  #changes: ChangeOutcome[] = []
-  #transfers: TransferOutcome[] = []
-  #reads: ReadIndex[] = []
+  #changes: readonly ChangeOutcome[] = NONE
+  #transfers: readonly TransferOutcome[] = NONE
+  #reads: readonly ReadIndex[] = NONE
   #readsRefused: number[] = []
-  #losses: PeerLoss[] = []
+  #losses: readonly PeerLoss[] = NONE
   #reportedConfiguration: ConfigurationAt
 
   /** `configuration` is in effect at startup and is not reported. */
@@ -77,7 +80,7 @@ export class ReadyBuilder {
    */
   truncateFrom(index: LogIndex, writtenLast: LogIndex): void {
     this.#entries = this.#entries.filter((entry) => entry.index < index)
-    for (const entry of this.#proposed) if (entry.index >= index) this.#refused.push(entry.payload)
+    this.refuse(this.#proposed.filter((entry) => entry.index >= index).map((entry) => entry.payload))
     this.#proposed = this.#proposed.filter((entry) => entry.index < index)
     if (index > writtenLast) return
     if (this.#truncateFrom === null || index < this.#truncateFrom) this.#truncateFrom = index
@@ -85,7 +88,7 @@ export class ReadyBuilder {
 
   /** A snapshot supersedes all log changes of this step. */
   restore(mark: SnapshotMark): void {
-    for (const entry of this.#proposed) this.#refused.push(entry.payload)
+    this.refuse(this.#proposed.map((entry) => entry.payload))
     this.#entries = []
     this.#proposed = []
     this.#truncateFrom = null
@@ -115,7 +118,7 @@ export class ReadyBuilder {
   }
 
   refuse(payloads: readonly Payload[]): void {
-    for (const payload of payloads) this.#refused.push(payload)
+    this.#refused = this.#refused.concat(payloads)
   }
 
   changeRole(change: RoleChange): void {
@@ -123,15 +126,15 @@ export class ReadyBuilder {
   }
 
   changeEnded(outcome: ChangeOutcome): void {
-    this.#changes.push(outcome)
+    this.#changes = [...this.#changes, outcome]
   }
 
   transferEnded(outcome: TransferOutcome): void {
-    this.#transfers.push(outcome)
+    this.#transfers = [...this.#transfers, outcome]
   }
 
   allowReads(ids: readonly number[], index: LogIndex): void {
-    for (const id of ids) this.#reads.push({ id, index })
+    this.#reads = this.#reads.concat(ids.map((id) => ({ id, index })))
   }
 
   refuseReads(ids: readonly number[]): void {
@@ -139,13 +142,13 @@ export class ReadyBuilder {
   }
 
   peerLost(loss: PeerLoss): void {
-    this.#losses.push(loss)
+    this.#losses = [...this.#losses, loss]
   }
 
   /** Ends the step: returns the collected output and resets the builder, except for held messages. */
   build(end: StepEnd): Ready {
     const ready: Ready = {
-      write: this.hasWrite ? this.#write(end) : null,
+      write: this.hasWrite ? this.#takeWrite(end) : null,
       send: this.#send,
       applyTo: end.applyTo,
       commitIndex: end.commitIndex,
@@ -155,34 +158,35 @@ export class ReadyBuilder {
       changes: this.#changes,
       transfers: this.#transfers,
       reads: this.#reads,
-      readsRefused: this.#readsRefused,
+      readsRefused: this.#readsRefused.length > 0 ? this.#readsRefused : NONE,
       losses: this.#losses,
     }
-    this.#hardStateChanged = false
-    this.#restore = null
-    this.#truncateFrom = null
-    this.#entries = []
-    this.#proposed = []
     this.#send = []
-    this.#refused = []
+    this.#refused = NONE
     this.#roleChange = null
-    this.#changes = []
-    this.#transfers = []
-    this.#reads = []
-    this.#readsRefused = []
-    this.#losses = []
+    this.#changes = NONE
+    this.#transfers = NONE
+    this.#reads = NONE
+    if (this.#readsRefused.length > 0) this.#readsRefused = []
+    this.#losses = NONE
     this.#reportedConfiguration = end.configuration
     assert(!this.hasWrite, 'a new step begins empty')
     return ready
   }
 
-  #write(end: StepEnd): Write {
-    return {
+  #takeWrite(end: StepEnd): Write {
+    const write: Write = {
       id: end.writeId,
       hardState: this.#hardStateChanged ? end.hardState : null,
       restore: this.#restore,
       truncateFrom: this.#truncateFrom,
       entries: this.#entries,
     }
+    this.#hardStateChanged = false
+    this.#restore = null
+    this.#truncateFrom = null
+    this.#entries = []
+    this.#proposed = []
+    return write
   }
 }
