@@ -26,7 +26,7 @@ export class FailStopBoundary {
     })
   }
 
-  /** As `guard`, for a function whose promise is only ever rejected with `BrokerError`. It creates no promise. */
+  /** As `guard`, for a function that is synchronous or only ever rejects with `BrokerError`. It creates no promise. */
   guardThrows<Args extends readonly unknown[], Result>(
     run: (...args: Args) => Result,
   ): (...args: Args) => Result {
@@ -42,8 +42,8 @@ export class FailStopBoundary {
 
   reads(bytes: LogReads): LogReads {
     return {
-      cached: this.guard((position, size) => bytes.cached(position, size)),
-      cachedNoCopy: this.guard((position, size) => bytes.cachedNoCopy(position, size)),
+      cached: this.guardThrows((position, size) => bytes.cached(position, size)),
+      cachedNoCopy: this.guardThrows((position, size) => bytes.cachedNoCopy(position, size)),
       read: this.guard((position, size) => bytes.read(position, size)),
       readNoCopy: this.guard((position, size) => bytes.readNoCopy(position, size)),
     }

@@ -1,7 +1,6 @@
 /** Counters and latencies (in milliseconds) of the replicated log, updated once per entry or write. */
 import type { LogIndex } from '../base/brand.ts'
 import { Counter, Histogram } from '../base/health/metrics.ts'
-import type { Clock } from '../base/ports.ts'
 import type { RoleChange } from '../raft/types.ts'
 import type { LogChange } from './log/log-store.ts'
 
@@ -93,13 +92,9 @@ export class LogMetrics {
     this.leaderChanges.add()
   }
 
-  /** Runs and records a log write. Resolves with its duration. */
-  async timeWrite(clock: Clock, changes: readonly LogChange[], write: () => Promise<void>): Promise<number> {
-    const began = clock.mono()
-    await write()
-    const ms = clock.mono() - began
+  /** Records a log write that took `ms`. */
+  wrote(changes: readonly LogChange[], ms: number): void {
     this.syncMs.observe(ms)
     for (const { records } of changes) for (const { size } of records) this.bytesWritten.add(size)
-    return ms
   }
 }

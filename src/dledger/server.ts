@@ -7,7 +7,7 @@ import { BrokerError, messageOf, notLeader } from '../base/errors.ts'
 import type { Signal } from '../base/signal.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
-import type { Input, RaftStatus, Ready, RoleChange, Write } from '../raft/types.ts'
+import type { HardState, Input, RaftStatus, Ready, RoleChange, Write } from '../raft/types.ts'
 import { AppliedWaiters } from './replication/applied-waiters.ts'
 import { ApplyLane } from './replication/apply-lane.ts'
 import { CatchUpThrottle } from './replication/catch-up-throttle.ts'
@@ -16,6 +16,7 @@ import { DiskHealth } from './replication/disk-health.ts'
 import { EntryBodies } from './log/entry-bodies.ts'
 import { BatchPacer } from './replication/batch-pacer.ts'
 import { decodeIncoming } from './replication/incoming.ts'
+import { LatencyMonitor } from './replication/latency-monitor.ts'
 import { RetainedLog } from './log/retained-log.ts'
 import { type BatchPayload, LogChanges } from './log/log-changes.ts'
 import { LogMetrics } from './log-metrics.ts'
@@ -58,6 +59,7 @@ export class DLedgerServer<Reply> {
   readonly #sender: PeerSender
   readonly #pace: BatchPacer
   readonly #logWatch: CommitObserver
+  readonly #latency: LatencyMonitor
   readonly #appliedWaiters = new AppliedWaiters()
   readonly #schedule: (run: () => void) => void
   #inbox: Input[] = []
@@ -84,10 +86,11 @@ export class DLedgerServer<Reply> {
     this.#role = { role: status.role, term: status.term, leader: 0, reason: 'started' }
     this.#changes = new LogChanges(options.log, this.#proposals, this.metrics, options.clock)
     this.diskHealth = new DiskHealth(options.clock)
+    this.#latency = new LatencyMonitor(options.clock, options.logger)
     this.#writeLane = new WriteLane(
       {
-        saveHardState: (state) => this.diskHealth.time(SYNCS_PER_SAVE, () => options.meta.save(state)),
-        writeLog: (changes) => this.diskHealth.time(1, () => this.#writeLog(changes)),
+        saveHardState: (state) => this.#saveHardState(state),
+        writeLog: (changes) => this.#writeLog(changes),
       },
       {
         persisted: (write) => this.#input({ type: 'persisted', write }),
@@ -273,6 +276,7 @@ export class DLedgerServer<Reply> {
   #tick(): void {
     this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind, unfit: this.#options.unfit?.() })
     this.retained.tick()
+    this.#latency.tick(() => this.#raft.status())
   }
 
   #input(input: Input): void {
@@ -283,23 +287,27 @@ export class DLedgerServer<Reply> {
   #wake(): void {
     if (this.#turnScheduled || this.#stopped || this.#refusal !== null) return
     this.#turnScheduled = true
-    this.#schedule(() => {
-      this.#turnScheduled = false
-      if (this.#stopped || this.#refusal !== null) return
-      try {
-        this.#turn()
-      } catch (error) {
-        this.#fail(error)
-      }
-    })
+    this.#schedule(this.#runTurn)
+  }
+
+  readonly #runTurn = (): void => {
+    this.#turnScheduled = false
+    if (this.#stopped || this.#refusal !== null) return
+    try {
+      this.#turn()
+    } catch (error) {
+      this.#fail(error)
+    }
   }
 
   /** One turn of the loop: all queued inputs become one step. */
   #turn(): void {
     const inputs = this.#inbox
     this.#inbox = []
-    const payloads = this.#gather()
-    if (payloads.length > 0) inputs.push({ type: 'propose', payloads })
+    if (this.#role.role === 'leader' && this.#isProposalDue) {
+      const payloads = this.#gather()
+      if (payloads.length > 0) inputs.push({ type: 'propose', payloads })
+    }
     if (inputs.length === 0) return
     const ready = this.#raft.step(inputs, this.#isProposalDue)
     if (ready.write !== null && ready.write.restore !== null) {
@@ -313,10 +321,12 @@ export class DLedgerServer<Reply> {
       if (message.type === 'installSnapshot') this.snapshots.offer(to, message)
       else this.#sender.send(to, message)
     }
-    this.#options.link.flush()
+    if (ready.send.length > 0) this.#options.link.flush()
     for (const payload of ready.refused) this.#proposals.refuse((payload as BatchPayload<Reply>).batch)
+    if (this.#role.role === 'leader' && ready.commitIndex > this.#commitIndex) {
+      this.metrics.committedTo(ready.commitIndex, this.#options.clock.mono())
+    }
     this.#commitIndex = ready.commitIndex
-    this.metrics.committedTo(ready.commitIndex, this.#options.clock.mono())
     this.#applyLane.advanceTo(ready.applyTo)
     this.requests.ended(ready)
   }
@@ -339,16 +349,24 @@ export class DLedgerServer<Reply> {
     }
   }
 
+  async #saveHardState(state: HardState): Promise<void> {
+    this.diskHealth.begin()
+    await this.#options.meta.save(state)
+    this.diskHealth.end(SYNCS_PER_SAVE)
+  }
+
   async #writeLog(changes: readonly LogChange[]): Promise<void> {
-    const { clock } = this.#options
-    this.#logWatch.slow.wrote(await this.metrics.timeWrite(clock, changes, () => this.#log.write(changes)))
+    this.diskHealth.begin()
+    await this.#log.write(changes)
+    const ms = this.diskHealth.end(1)
+    this.metrics.wrote(changes, ms)
+    this.#latency.wrote(ms)
   }
 
   /**
    * Turns queued commands into payloads, but only when the disk is idle and the pacer allows it, so that they batch.
    */
   #gather(): BatchPayload<Reply>[] {
-    if (this.#role.role !== 'leader' || !this.#isProposalDue) return []
     if (this.requests.isHandingOver) return []
     const room = this.#writeLane.idle ? this.#pace.room(this.#proposals.waitingBytes) : 0
     if (room > 0) this.#options.events.gathering?.()
@@ -398,7 +416,7 @@ export class DLedgerServer<Reply> {
 
   #sliceDone(): void {
     const applied = this.#options.machine.appliedIndex
-    this.metrics.appliedTo(applied, this.#options.clock.mono())
+    if (this.#role.role === 'leader') this.metrics.appliedTo(applied, this.#options.clock.mono())
     this.#tables.markDirty(this.#options.machine.isDrainDue)
     this.retained.onApplied()
     if (this.#serveFrom !== null && !this.#leading && applied >= this.#serveFrom) this.#setLeading(true)

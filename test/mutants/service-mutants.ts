@@ -115,11 +115,11 @@ export const SERVICE_MUTANTS = [
   ]),
   ...mutantsOf('dledger/replication/write-lane.ts', 'node', [
     ['goes on writing after a failure', 'this.#failed = true', '', 2],
-    ['confirms a write before it is done', 'await this.#execute(group)', 'void this.#execute(group)'],
+    ['confirms a write before it is done', 'await this.#target.writeLog', 'void this.#target.writeLog'],
     [
       'saves the first of several terms',
-      'hardState = write.hardState ?? hardState',
-      'hardState = hardState ?? write.hardState',
+      'write.hardState ?? this.#hardState',
+      'this.#hardState ?? write.hardState',
     ],
   ]),
   ...mutantsOf('dledger/replication/apply-lane.ts', 'node', [
@@ -128,7 +128,11 @@ export const SERVICE_MUTANTS = [
       'if (!this.#waiting && this.#machine.appliedIndex < index)',
       'if (this.#machine.appliedIndex < index)',
     ],
-    ['never gives the loop back', 'if (this.#clock.mono() > end)', 'if (this.#clock.mono() < 0)'],
+    [
+      'never gives the loop back',
+      'if (index < this.#target && this.#clock.mono() > end)',
+      'if (this.#clock.mono() < 0)',
+    ],
   ]),
   ...mutantsOf('dledger/tables/table-store.ts', 'node', [
     [

@@ -19,6 +19,7 @@ export class RetainedLog {
   readonly #log: LogStore
   readonly #options: RetainedLogOptions
   readonly #floor: FloorKeeper
+  #seenFloor: LogPosition | undefined
 
   constructor(options: RetainedLogOptions) {
     this.#log = options.log
@@ -82,8 +83,11 @@ export class RetainedLog {
     return { position: (start.position + RECORD_HEADER_BYTES) as LogPosition, body }
   }
 
-  /** Call it after applying entries: segments may have become deletable, or ready for an index file. */
+  /** Call it after applying entries. Only a new floor starts work at once; all other work waits for `tick`. */
   onApplied(): void {
+    const { floor } = this.#options.machine
+    if (floor === this.#seenFloor) return
+    this.#seenFloor = floor
     this.#floor.onApplied()
     this.#log.indexer.onApplied(this.#options.machine.appliedIndex, this.#options.isDiskScarce?.())
   }
@@ -93,7 +97,7 @@ export class RetainedLog {
     this.#floor.releaseBelow(floor)
   }
 
-  /** Retries postponed work periodically. */
+  /** Indexes the segments that have become complete, and retries postponed deletions. */
   tick(): void {
     this.#floor.tick()
     this.#log.indexer.onApplied(this.#options.machine.appliedIndex, this.#options.isDiskScarce?.())

@@ -87,7 +87,7 @@ export class ApplyLane<Reply> {
           break
         }
         this.#apply(index, entry)
-        if (this.#clock.mono() > end) {
+        if (index < this.#target && this.#clock.mono() > end) {
           this.#later()
           break
         }
@@ -100,7 +100,6 @@ export class ApplyLane<Reply> {
   }
 
   #later(): void {
-    if (this.#machine.appliedIndex >= this.#target) return
     this.#waiting = true
     this.#schedule(() => {
       this.#waiting = false

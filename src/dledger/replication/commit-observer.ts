@@ -3,17 +3,15 @@
  * when a configuration is appended or committed.
  */
 import type { LogIndex } from '../../base/brand.ts'
-import type { Clock, Logger } from '../../base/ports.ts'
+import type { Logger } from '../../base/ports.ts'
 import { describeConfiguration, type Raft } from '../../raft/index.ts'
 import type { Ready } from '../../raft/types.ts'
 import type { LoggedMembers } from '../membership/known-members.ts'
 import type { LogStore } from '../log/log-store.ts'
-import { LatencyMonitor } from './latency-monitor.ts'
 
 export interface CommitObserverOptions {
   readonly raft: Raft
   readonly log: LogStore
-  readonly clock: Clock
   readonly logger: Logger
   readonly events: { membersChanged?(members: LoggedMembers): void }
 }
@@ -21,8 +19,6 @@ export interface CommitObserverOptions {
 export class CommitObserver {
   readonly #options: CommitObserverOptions
   readonly #failed: (error: unknown) => void
-  /** Receives write latencies. */
-  readonly slow: LatencyMonitor
   #isInDoubt: boolean
   /** The newest configuration in the log is not committed. */
   #isChanging: boolean
@@ -31,7 +27,6 @@ export class CommitObserver {
   constructor(options: CommitObserverOptions, failed: (error: unknown) => void) {
     this.#options = options
     this.#failed = failed
-    this.slow = new LatencyMonitor(options.clock, options.logger)
     this.#isInDoubt = options.raft.isInDoubt
     options.log.integrity.knowCommitted(() => options.raft.head().commitIndex)
     const { commitIndex, configuration } = options.raft.head()
@@ -40,7 +35,6 @@ export class CommitObserver {
 
   /** Runs after each step. Clears the log's doubt once the core's has ended (raft/doubt.ts). */
   stepped({ configuration, commitIndex, losses }: Ready): void {
-    this.slow.tick(() => this.#options.raft.status())
     for (const { peer, after } of losses) {
       this.#options.logger.warn({ peer, after }, 'peer lost entries that it had acknowledged as durable')
     }

@@ -1,4 +1,5 @@
 /** Classifies this member's disk by the durable writes of Raft state, for `status` and metrics. */
+import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 
 /** A durable write that takes this long is slow. */
@@ -28,17 +29,21 @@ export class DiskHealth {
     this.#clock = clock
   }
 
-  /** Runs and times a write that consists of `syncs` sequential syncs. One call at a time. */
-  async time<T>(syncs: number, write: () => Promise<T>): Promise<T> {
-    const began = this.#clock.mono()
-    this.#beganMono = began
-    const result = await write()
+  /** Starts to time a write. One write at a time. */
+  begin(): void {
+    this.#beganMono = this.#clock.mono()
+  }
+
+  /** Ends a write that consisted of `syncs` sequential syncs, and returns its duration in milliseconds. */
+  end(syncs: number): number {
+    const began = this.#beganMono
+    assert(began !== null, 'only a write that has begun ends')
     const ended = this.#clock.mono()
     this.#beganMono = null
     this.#syncMs[this.#next] = (ended - began) / syncs
     this.#endedMono[this.#next] = ended
     this.#next = (this.#next + 1) % SAMPLES
-    return result
+    return ended - began
   }
 
   /** The age of the outstanding write; 0 when the disk is idle. */

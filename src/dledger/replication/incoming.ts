@@ -17,10 +17,10 @@ export function decodeIncoming(
   if (decoded.type === 'refused') return decoded.reason
   const { message } = decoded
   if (message.type !== 'append') return message
-  const { records, count, ...head } = message
-  const appends = Math.max(1, (head.commitIndex - head.prevIndex) / count)
+  const { records, count, term, prevIndex, prevTerm, commitIndex, round } = message
+  const appends = Math.max(1, (commitIndex - prevIndex) / count)
   if (count > 0 && !hasRoom(records.byteLength, appends * records.byteLength)) return null
-  const accepted = log.acceptRecords(records, head.prevTerm)
+  const accepted = log.acceptRecords(records, prevTerm)
   if (accepted.type === 'refused') return `an append: ${accepted.reason}`
   if (accepted.records.length !== count) return 'the record count of an append does not match its header'
   const entries = accepted.records.map((record) => ({
@@ -28,5 +28,5 @@ export function decodeIncoming(
     term: record.term,
     payload: record,
   }))
-  return { entries, ...head }
+  return { type: 'append', term, prevIndex, prevTerm, commitIndex, round, entries }
 }

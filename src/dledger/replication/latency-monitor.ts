@@ -28,11 +28,10 @@ export class LatencyMonitor {
 
   /** Records the duration of a log write. */
   wrote(ms: number): void {
-    const now = this.#clock.mono()
     if (ms >= SLOW_WRITE_MS) {
       if (this.#slowWriteAt === null) this.#logger.warn({ ms: Math.round(ms) }, 'disk is slow')
-      this.#slowWriteAt = now
-    } else if (this.#slowWriteAt !== null && now - this.#slowWriteAt >= RECOVERY_MS) {
+      this.#slowWriteAt = this.#clock.mono()
+    } else if (this.#slowWriteAt !== null && this.#clock.mono() - this.#slowWriteAt >= RECOVERY_MS) {
       this.#slowWriteAt = null
       this.#logger.info({}, 'disk is not slow any more')
     }

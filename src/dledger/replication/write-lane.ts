@@ -33,7 +33,11 @@ export interface WriteLaneEvents {
 export class WriteLane {
   readonly #target: LaneTarget
   readonly #events: WriteLaneEvents
-  #waiting: LaneWrite[] = []
+  /** The writes after `#startedId` and up to `#queuedId` wait, merged into one hard state and a list of changes. */
+  #startedId = 0
+  #queuedId = 0
+  #hardState: HardState | null = null
+  #changes: LogChange[] = []
   #busy = false
   #failed = false
   #run: Promise<void> = Promise.resolve()
@@ -45,13 +49,14 @@ export class WriteLane {
 
   /** No write is in progress or queued. */
   get idle(): boolean {
-    return !this.#busy && this.#waiting.length === 0
+    return !this.#busy && this.#startedId === this.#queuedId
   }
 
   enqueue(write: LaneWrite): void {
-    const last = this.#waiting.at(-1)
-    assert(last === undefined || last.id < write.id, 'write ids increase')
-    this.#waiting.push(write)
+    assert(write.id > this.#queuedId, 'write ids increase')
+    this.#queuedId = write.id
+    this.#hardState = write.hardState ?? this.#hardState
+    if (write.change !== null) this.#changes.push(write.change)
     if (!this.#busy && !this.#failed) this.#run = this.#work()
   }
 
@@ -63,11 +68,15 @@ export class WriteLane {
   async #work(): Promise<void> {
     this.#busy = true
     try {
-      while (this.#waiting.length > 0) {
-        const group = this.#waiting
-        this.#waiting = []
-        await this.#execute(group)
-        this.#events.persisted((group.at(-1) as LaneWrite).id)
+      while (this.#startedId < this.#queuedId) {
+        const hardState = this.#hardState
+        const changes = this.#changes
+        this.#startedId = this.#queuedId
+        this.#hardState = null
+        this.#changes = []
+        if (hardState !== null) await this.#target.saveHardState(hardState)
+        if (changes.length > 0) await this.#target.writeLog(changes)
+        this.#events.persisted(this.#startedId)
       }
     } catch (error) {
       this.#failed = true
@@ -75,16 +84,5 @@ export class WriteLane {
     } finally {
       this.#busy = false
     }
-  }
-
-  async #execute(group: readonly LaneWrite[]): Promise<void> {
-    let hardState: HardState | null = null
-    const changes: LogChange[] = []
-    for (const write of group) {
-      hardState = write.hardState ?? hardState
-      if (write.change !== null) changes.push(write.change)
-    }
-    if (hardState !== null) await this.#target.saveHardState(hardState)
-    if (changes.length > 0) await this.#target.writeLog(changes)
   }
 }

@@ -14,33 +14,37 @@ beforeEach(() => {
   health = new DiskHealth(clock)
 })
 
-async function write(durations: readonly number[], syncs = 1): Promise<void> {
-  for (const ms of durations) await health.time(syncs, async () => clock.advance(ms))
+function write(durations: readonly number[], syncs = 1): void {
+  for (const ms of durations) {
+    health.begin()
+    clock.advance(ms)
+    health.end(syncs)
+  }
 }
 
-test('single slow writes are not reported, repeated ones are', async () => {
-  await write([1, 900, 1, 1, 700])
+test('single slow writes are not reported, repeated ones are', () => {
+  write([1, 900, 1, 1, 700])
   expect(diskHealthProblems(health)).toEqual([])
-  await write([230])
+  write([230])
   expect(diskHealthProblems(health)).toEqual([expect.stringContaining('slow: fdatasync takes up to 900 ms')])
 })
 
-test('a write of several syncs counts by the time of one', async () => {
-  await write([300, 300, 300], 2)
+test('a write of several syncs counts by the time of one', () => {
+  write([300, 300, 300], 2)
   expect(health.condition.type).toBe('healthy')
 })
 
-test('the report of a slow disk ends with fast writes, and also when nothing is written', async () => {
-  await write([300, 300, 300, 1, 1, 1, 1, 1, 1])
+test('the report of a slow disk ends with fast writes, and also when nothing is written', () => {
+  write([300, 300, 300, 1, 1, 1, 1, 1, 1])
   expect(health.condition.type).toBe('healthy')
-  await write([300, 300, 300])
+  write([300, 300, 300])
   expect(health.condition.type).toBe('slow')
   clock.advance(30_000)
   expect(health.condition.type).toBe('healthy')
 })
 
-test('a write that does not return is reported while it is outstanding', async () => {
-  const done = health.time(1, () => new Promise<void>((resolve) => clock.timer(60_000, resolve)))
+test('a write that does not return is reported while it is outstanding', () => {
+  health.begin()
   clock.advance(HUNG_WRITE_MS - 1)
   expect(health.condition.type).toBe('healthy')
   clock.advance(1)
@@ -48,6 +52,6 @@ test('a write that does not return is reported while it is outstanding', async (
     expect.stringContaining('hung: a write has been outstanding for 5 s'),
   ])
   clock.advance(60_000)
-  await done
+  expect(health.end(1)).toBe(HUNG_WRITE_MS + 60_000)
   expect([health.pendingMs, health.condition.type]).toEqual([0, 'healthy'])
 })
