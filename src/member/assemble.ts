@@ -163,7 +163,7 @@ export async function assemble(
     },
     applied: () => {
       link.appliedTo(machine.appliedIndex)
-      frontEnds.tell((frontEnd) => frontEnd.applied?.())
+      frontEnds.applied()
     },
     liteTaken: (taken) => takeovers.announce(taken),
     snapshotReceived: () => events.snapshotReceived(),

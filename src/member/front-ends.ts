@@ -8,11 +8,18 @@ import type { OtherProtocol } from '../rpc/transport/server.ts'
 
 export class FrontEnds {
   readonly #all: FrontEnd[] = []
+  /** Kept apart because every applied batch visits them. */
+  readonly #appliedHooks: (() => void)[] = []
   #relay: CheckRelay = { check: async () => false }
 
   add(frontEnd: FrontEnd): void {
     this.#all.push(frontEnd)
+    if (frontEnd.applied !== undefined) this.#appliedHooks.push(frontEnd.applied.bind(frontEnd))
     this.#relay = frontEnd.checkRelay?.(this.#relay) ?? this.#relay
+  }
+
+  applied(): void {
+    for (const hook of this.#appliedHooks) hook()
   }
 
   tell(event: (frontEnd: FrontEnd) => void): void {

@@ -68,13 +68,14 @@ export class DeadlineDriver {
 
   /** Called after entries were applied, which may have added an earlier deadline. */
   onApplied(): void {
-    if (!this.#running) return
     const { clock, view, now } = this.#options
+    if (!this.#running || !view.mayHaveDeadlines) return
+    const time = now()
     // A released last attempt leaves no deadline.
-    if (view.hasExhausted(now())) this.poke()
+    if (view.hasExhausted(time)) this.poke()
     const deadline = view.nextDeadline(view.now)
     if (deadline === undefined) return
-    const due = clock.mono() + Math.min(deadline - now(), ADVANCE_EVERY_MS)
+    const due = clock.mono() + Math.min(deadline - time, ADVANCE_EVERY_MS)
     if (due < this.#wakeAt) this.#sleepUntil(due)
   }
 

@@ -598,6 +598,11 @@ export class MachineView {
     return next && this.#inLog(next)
   }
 
+  /** False if neither `nextDeadline` nor `hasExhausted` would find a claim, at any time. */
+  get mayHaveDeadlines(): boolean {
+    return !this.state.deadlines.isEmpty || this.state.exhausted.size > 0
+  }
+
   /**
    * At most `max` unexpired claims with `autoRenew` whose `visibleAt` is before `time` and can still be extended.
    * `isAlive` filters by client, so that a dead client's claims do not crowd out those of live ones. A claim qualifies

@@ -180,7 +180,8 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
 
   #applyEntry(position: LogPosition, data: Uint8Array): Reply[] {
     const { state } = this
-    const header = readEntryHeader(data, this.#part)
+    const view = viewOf(data)
+    const header = readEntryHeader(data, this.#part, view)
     if (header === undefined) return [refused('BAD_REQUEST', 'the bytes are no entry')]
     if (header.setBackMs > state.setBackMs && state.level >= SET_BACK_LEVEL) setTimeBack(state, header)
     if (header.stampMs > state.now) {
@@ -191,7 +192,6 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
     state.requests.expire(state.timeWithLeader)
     state.ended.expire(state.timeWithLeader)
     this.#part?.begin(state.now, state.expiryTime, state.level)
-    const view = viewOf(data)
     const replies: Reply[] = []
     let at = header.size
     for (let i = 0; i < header.commandCount; i++) {

@@ -46,6 +46,8 @@ import { Timers } from './timer/timers.ts'
 import { Topics } from './catalog/topics.ts'
 import type { Effects, LiteTaken } from './view.ts'
 
+const NO_TOPICS: ReadonlySet<TopicId> = new Set()
+
 /** The state that follows from the log, and the lookup indexes derived from it. */
 export class MachineState {
   /** The index of the last entry applied. */
@@ -212,7 +214,7 @@ export class MachineState {
 
   takeEffects(): Effects {
     const effects: Effects = {
-      arrived: this.#arrived,
+      arrived: this.#arrived.size > 0 ? this.#arrived : NO_TOPICS,
       catalogChanged: this.#catalogChanged,
       timersAdded: this.timers.takeAdded(),
       liteTaken: this.liteTaken,
@@ -222,7 +224,7 @@ export class MachineState {
     }
     this.consumersChanged = []
     this.liteTaken = []
-    this.#arrived = new Set()
+    if (this.#arrived.size > 0) this.#arrived = new Set()
     this.#catalogChanged = false
     return effects
   }

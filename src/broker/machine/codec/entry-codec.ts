@@ -95,12 +95,15 @@ export interface EntryHeader extends EntryTimes {
  * Returns `undefined` if the bytes are not an entry. Throws `UnknownVersionError` for an entry or command that neither
  * this binary's broker machine nor `part` supports.
  */
-export function readEntryHeader(data: Uint8Array, part: MachinePart | null = null): EntryHeader | undefined {
-  const view = viewOf(data)
+export function readEntryHeader(
+  data: Uint8Array,
+  part: MachinePart | null = null,
+  view: DataView = viewOf(data),
+): EntryHeader | undefined {
   checkVersion(headerBytes(view) !== undefined, 'an entry')
   if (data.byteLength < ENTRY_HEADER_BYTES) return undefined
   checkVersion((view.getUint32(0) & 0xff_ffff) === 0, 'an entry')
-  const times = timesOf(data)
+  const times = timesOf(data, view)
   if (times === undefined) return undefined
   const commandCount = view.getUint32(4)
   let at = times.size
@@ -110,12 +113,15 @@ export function readEntryHeader(data: Uint8Array, part: MachinePart | null = nul
     checkVersion(isKnown(view, at, part), 'a command')
     at = end
   }
-  return { commandCount, ...times }
+  const { stampMs, pausedMs, setBackMs, size } = times
+  return { commandCount, stampMs, pausedMs, setBackMs, size }
 }
 
 /** The times of an entry, ignoring its commands; `undefined` if the bytes are not an entry of a supported version. */
-export function timesOf(data: Uint8Array): Omit<EntryHeader, 'commandCount'> | undefined {
-  const view = viewOf(data)
+export function timesOf(
+  data: Uint8Array,
+  view: DataView = viewOf(data),
+): Omit<EntryHeader, 'commandCount'> | undefined {
   const size = data.byteLength === 0 ? undefined : headerBytes(view)
   if (size === undefined || data.byteLength < size) return undefined
   const stampMs = readTime(view, 8)

@@ -15,12 +15,17 @@ export class Deadlines {
   #due = new ClaimHeap<Claim>()
   #askedAfter = 0
 
+  get isEmpty(): boolean {
+    return this.#later.size === 0 && this.#due.size === 0
+  }
+
   push(claim: Claim): void {
     this.#later.push(claim)
   }
 
   /** Removes the claims that are visible at `now`, and adds their topics to `arrived`. */
   pass(now: Millis, arrived: Set<TopicId>): void {
+    if (this.isEmpty) return
     const wake = (claim: Claim): void => void arrived.add(claim.consumer.queue.topicId)
     this.#due.takeUntil(now, wake)
     this.#later.takeUntil(now, wake)
