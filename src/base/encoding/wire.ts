@@ -54,20 +54,39 @@ export class WireReader {
 
   /** Advances to the next field; `false` at the end. Throws `WireError` for malformed bytes. */
   next(): boolean {
-    if (this.#at === this.#end) return false
-    this.fieldStart = this.#at
-    this.#varint()
-    this.field = this.low >>> 3
-    this.wireType = this.low & 7
-    if (this.high !== 0 || this.field === 0) throw new WireError('a field number is out of range')
-    if (this.wireType === WIRE_BYTES) this.#varint()
-    this.valueStart = this.#at
-    if (this.wireType === WIRE_BYTES) this.#skip(this.high === 0 ? this.low : TWO_32)
-    else if (this.wireType === WIRE_VARINT) this.#varint()
-    else if (this.wireType === WIRE_FIXED64) this.#skip(8)
-    else if (this.wireType === WIRE_FIXED32) this.#skip(4)
-    else throw new WireError('a wire type is unknown')
-    this.valueEnd = this.#at
+    const bytes = this.#bytes
+    const end = this.#end
+    let at = this.#at
+    if (at === end) return false
+    this.fieldStart = at
+    // Most tags, lengths and numbers have one byte.
+    let tag = bytes[at] as number
+    if (at < end && tag < 0x80) at += 1
+    else {
+      at = this.#varint(at)
+      tag = this.high === 0 ? this.low | 0 : 0
+    }
+    const wireType = tag & 7
+    this.field = tag >>> 3
+    this.wireType = wireType
+    if (tag === wireType) throw new WireError('a field number is out of range')
+    this.valueStart = at
+    if (wireType === WIRE_BYTES || wireType === WIRE_VARINT) {
+      if (at < end && (bytes[at] as number) < 0x80) {
+        this.low = bytes[at++] as number
+        this.high = 0
+      } else at = this.#varint(at)
+      if (wireType === WIRE_BYTES) {
+        if (this.high !== 0 || this.low > end - at) throw new WireError('a field ends outside its message')
+        this.valueStart = at
+        at += this.low | 0
+      }
+    } else {
+      this.low = tag >>> 0
+      this.high = 0
+      at = this.#fixed(at, wireType)
+    }
+    this.#at = this.valueEnd = at
     return true
   }
 
@@ -75,8 +94,7 @@ export class WireReader {
   nextPacked(wireType: number): boolean {
     if (this.#at === this.#end) return false
     this.valueStart = this.#at
-    if (wireType === WIRE_VARINT) this.#varint()
-    else this.#skip(wireType === WIRE_FIXED64 ? 8 : 4)
+    this.#at = wireType === WIRE_VARINT ? this.#varint(this.#at) : this.#fixed(this.#at, wireType)
     this.valueEnd = this.#at
     return true
   }
@@ -86,39 +104,32 @@ export class WireReader {
     return (this.high | 0) * TWO_32 + this.low
   }
 
-  #skip(length: number): void {
-    if (length > this.#end - this.#at) throw new WireError('a field ends outside its message')
-    this.#at += length
+  /** Returns the end of the fixed-size value at `start`. */
+  #fixed(start: number, wireType: number): number {
+    if (wireType !== WIRE_FIXED64 && wireType !== WIRE_FIXED32) throw new WireError('a wire type is unknown')
+    const end = start + (wireType === WIRE_FIXED64 ? 8 : 4)
+    if (end > this.#end) throw new WireError('a field ends outside its message')
+    return end
   }
 
-  #byte(): number {
-    if (this.#at >= this.#end) throw new WireError('a number ends outside its message')
-    return this.#bytes[this.#at++] as number
-  }
-
-  #varint(): void {
-    const first = this.#byte()
-    this.low = first
-    this.high = 0
-    // Tags and most lengths have one byte. This part is small enough to be inlined.
-    if (first >= 0x80) this.#longVarint(first)
-  }
-
-  #longVarint(first: number): void {
-    let byte = first
-    let low = byte & 0x7f
-    for (let shift = 7; byte >= 0x80; shift += 7) {
+  /** Reads the varint at `start` into `low` and `high`, and returns its end. */
+  #varint(start: number): number {
+    const bytes = this.#bytes
+    const end = this.#end
+    let at = start
+    let low = 0
+    let high = 0
+    for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
       if (shift > 63) throw new WireError('a number is longer than ten bytes')
-      byte = this.#byte()
+      if (at >= end) throw new WireError('a number ends outside its message')
+      byte = bytes[at++] as number
       const bits = byte & 0x7f
-      if (shift < 28) low |= bits << shift
-      else if (shift === 28) {
-        low |= bits << 28
-        this.high = bits >>> 4
-      } else this.high |= bits << (shift - 32)
+      if (shift <= 28) low |= bits << shift
+      if (shift >= 28) high |= shift === 28 ? bits >>> 4 : bits << (shift - 32)
     }
     this.low = low >>> 0
-    this.high >>>= 0
+    this.high = high >>> 0
+    return at
   }
 }
 

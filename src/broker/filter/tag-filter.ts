@@ -3,7 +3,7 @@
  * exactly; a message without a tag has none of them. Pure.
  */
 import { utf8, utf8Text } from '../../base/bytes.ts'
-import { crc32 } from '../../base/crc32.ts'
+import { crc32Between } from '../../base/crc32.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
@@ -16,8 +16,8 @@ export const ALL_MESSAGES: MessageFilter = {
 }
 
 /** The tag hash that a pointer stores. 0 is reserved for "no tag". */
-export function tagHash(tag: Uint8Array): number {
-  return crc32(tag) || 1
+export function tagHash(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  return crc32Between(bytes, start, end) || 1
 }
 
 /** Matches messages whose tag is in the set. */

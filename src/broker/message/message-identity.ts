@@ -6,7 +6,7 @@
  * Pure.
  */
 import { utf8 } from '../../base/bytes.ts'
-import { crc32 } from '../../base/crc32.ts'
+import { crc32, crc32Between } from '../../base/crc32.ts'
 import { FNV_START, fnv, mix } from '../../base/encoding/hash64.ts'
 
 /** The hashes for the messages of one client to one topic. */
@@ -21,13 +21,13 @@ export class MessageIdentity {
     this.#fnv = fnv(prefix, 0, prefix.length, FNV_START)
   }
 
-  /** The CRC-32 hash, 0 to 2^32 - 1. */
-  first(messageId: Uint8Array): number {
-    return crc32(messageId, this.#crc)
+  /** The CRC-32 hash for the message id in `[start, end)`, 0 to 2^32 - 1. */
+  first(bytes: Uint8Array, start = 0, end = bytes.length): number {
+    return crc32Between(bytes, start, end, this.#crc)
   }
 
   /** The FNV-1a hash, 0 to 2^32 - 1. */
-  second(messageId: Uint8Array): number {
-    return mix(fnv(messageId, 0, messageId.length, this.#fnv))
+  second(bytes: Uint8Array, start = 0, end = bytes.length): number {
+    return mix(fnv(bytes, start, end, this.#fnv))
   }
 }

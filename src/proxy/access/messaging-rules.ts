@@ -28,7 +28,7 @@ import {
 } from '../codecs.ts'
 import { ackRefusal } from '../receive/ack-message.ts'
 import { changeRefusal } from '../receive/change-invisible.ts'
-import { sendTopicOf } from '../send/cut-message.ts'
+import { sendTopicOf } from '../send/send-outline.ts'
 import { publishedTopics } from '../session/client-sessions.ts'
 import { METRICS_EXPORT_PATH } from '../session/metrics-export.ts'
 import { type ClientStatus, statusOf } from '../status.ts'

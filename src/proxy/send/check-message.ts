@@ -18,8 +18,6 @@ import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import type { MessageScan } from './scan-message.ts'
 import { hasControl, hasPipe, isBlank } from './text-rules.ts'
-import { isReservedKey } from '../../broker/message/reserved-keys.ts'
-import { WireReader } from '../../base/encoding/wire.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { checkLiteTopic, messageGroupFault } from '../../base/text/request-rules.ts'
 
@@ -32,7 +30,7 @@ export function checkMessage(message: MessageScan, nowMs: number, delayMsMax: nu
   checkBody(message)
   checkProperties(message)
   checkTag(message)
-  if (message.keyCount > 0) checkKeys(message)
+  if (message.illegalKey.end > 0) refuseKey(message)
   checkSizes(message)
   checkMessageId(message)
   checkTyped(message, nowMs, delayMsMax)
@@ -100,22 +98,15 @@ function checkProperties(message: MessageScan): void {
       `a message has at most ${MESSAGE_PROPERTIES_COUNT_MAX} user properties`,
     )
   }
-  const { bytes } = message
-  const outer = new WireReader(bytes, message.start, message.end)
-  const inner = new WireReader(bytes)
-  while (outer.next()) {
-    if (outer.field !== 2) continue
-    inner.reset(outer.valueStart, outer.valueEnd)
-    while (inner.next()) {
-      if (inner.field === 1 && isReservedKey(bytes, inner.valueStart, inner.valueEnd)) {
-        const key = utf8Text(bytes.subarray(inner.valueStart, inner.valueEnd))
-        refuse(Code.ILLEGAL_MESSAGE_PROPERTY_KEY, `the property ${key} is used by the system`)
-      }
-      if (inner.field <= 2 && hasControl(bytes, inner.valueStart, inner.valueEnd)) {
-        refuse(Code.ILLEGAL_MESSAGE_PROPERTY_KEY, 'a property cannot contain a control character')
-      }
-    }
+  if (message.illegalProperty.end > 0) refuseProperty(message)
+}
+
+function refuseProperty({ bytes, illegalProperty: { start, end } }: MessageScan): never {
+  if (hasControl(bytes, start, end)) {
+    refuse(Code.ILLEGAL_MESSAGE_PROPERTY_KEY, 'a property cannot contain a control character')
   }
+  const key = utf8Text(bytes.subarray(start, end))
+  refuse(Code.ILLEGAL_MESSAGE_PROPERTY_KEY, `the property ${key} is used by the system`)
 }
 
 function checkTimeToLive({ bytes, timeToLive }: MessageScan): void {
@@ -133,16 +124,9 @@ function checkTag({ bytes, tag: { start, end } }: MessageScan): void {
   }
 }
 
-function checkKeys({ bytes, system }: MessageScan): void {
-  const reader = new WireReader(bytes, system.start, system.end)
-  while (reader.next()) {
-    const { valueStart, valueEnd } = reader
-    if (reader.field !== 2 || valueStart === valueEnd) continue
-    if (isBlank(bytes, valueStart, valueEnd)) refuse(Code.ILLEGAL_MESSAGE_KEY, 'key cannot be blank')
-    if (hasControl(bytes, valueStart, valueEnd)) {
-      refuse(Code.ILLEGAL_MESSAGE_KEY, 'key cannot contain a control character')
-    }
-  }
+function refuseKey({ bytes, illegalKey: { start, end } }: MessageScan): never {
+  if (isBlank(bytes, start, end)) refuse(Code.ILLEGAL_MESSAGE_KEY, 'key cannot be blank')
+  refuse(Code.ILLEGAL_MESSAGE_KEY, 'key cannot contain a control character')
 }
 
 function checkSizes(message: MessageScan): void {

@@ -12,7 +12,6 @@ import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../base/li
 import { checkTopic } from '../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../broker/leader-port.ts'
-import { attributesHash } from '../../broker/machine/dedupe/attributes-hash.ts'
 import { NEWEST_LEVEL, RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
 import {
   STORED_HEADER_BYTES,
@@ -30,8 +29,8 @@ import { statusOf } from '../status.ts'
 
 /** The messages of one request, ready to be stored atomically. Their raw bytes are views of the request. */
 export interface CutRequest extends SendRequest {
-  /** The client's message ids, in order, as views of the request. */
-  readonly messageIds: readonly Uint8Array[]
+  /** The start and end of each message id in the request, as a flat list of pairs. */
+  readonly idRanges: readonly number[]
 }
 
 /**
@@ -47,26 +46,7 @@ export function cutSendRequest(
   level = NEWEST_LEVEL,
 ): CutRequest {
   try {
-    // A subarray of a plain view is cheaper than one of a Buffer.
-    const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
-    return cut(plain, clientId, { nowMs, delayMsMax, checkAfterMs }, level)
-  } catch (error) {
-    return refuseMalformed(error)
-  }
-}
-
-/**
- * The topic in which `cutSendRequest` would store the request: that of its first message, which all others must share.
- * Throws `Refusal` for a request that `cutSendRequest` refuses too.
- */
-export function sendTopicOf(request: Uint8Array): string {
-  try {
-    const plain = new Uint8Array(request.buffer, request.byteOffset, request.length)
-    const [start, end] = messageRanges(plain)
-    if (start === undefined || end === undefined) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
-    const scan = new MessageScan(plain)
-    scan.scan(start, end)
-    return topicOf(scan)
+    return cut(request, clientId, { nowMs, delayMsMax, checkAfterMs }, level)
   } catch (error) {
     return refuseMalformed(error)
   }
@@ -79,9 +59,16 @@ export function refuseMalformed(error: unknown): never {
   throw error
 }
 
+/** Saves decoding and checking the name for consecutive sends to one topic. */
+let lastTopic: { readonly name: string; readonly bytes: Uint8Array } | undefined
+
 /** The checked topic name of a scanned message. */
 export function topicOf({ bytes, topic }: MessageScan): string {
-  return checkTopic(utf8Text(bytes.subarray(topic.start, topic.end)))
+  if (lastTopic !== undefined && rangeEquals(bytes, topic.start, topic.end, lastTopic.bytes))
+    return lastTopic.name
+  const text = bytes.subarray(topic.start, topic.end)
+  lastTopic = { name: checkTopic(utf8Text(text)), bytes: smallCopy(text) }
+  return lastTopic.name
 }
 
 function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): CutRequest {
@@ -89,12 +76,12 @@ function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): 
   const count = ranges.length / 2
   if (count === 0) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
   const scan = new MessageScan(bytes)
-  const headers = smallBytes(count * TYPED_HEADER_BYTES)
+  // The constructor creates a view faster than `subarray` does.
+  const { buffer, byteOffset } = bytes
   const messageTypes = new Set<number>()
   let liteTopics = NO_NAMES
-  let headersEnd = 0
   const messages: Uint8Array[] = []
-  const messageIds: Uint8Array[] = []
+  const idRanges: number[] = []
   let resource: Resource | undefined
   let bodyBytes = 0
   let length = 0
@@ -112,16 +99,18 @@ function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): 
       refuse(Code.PAYLOAD_TOO_LARGE, `the bodies of a batch have at most ${BATCH_BYTES_MAX} bytes`)
     }
     const headerBytes = type === MessageType.NORMAL ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES
-    const header = headers.subarray(headersEnd, (headersEnd += headerBytes))
-    const messageId = bytes.subarray(scan.messageId.start, scan.messageId.end)
+    const header = smallBytes(headerBytes)
     // A leader of an older version must recognize the retry, and it does not hash the attributes.
-    const attributes = level >= RESOURCES_LEVEL ? attributesHash(bytes, scan.start, scan.end) : 0
-    writeHeader(header, type, scan, resource.identity, messageId, attributes, times)
-    messages.push(header, bytes.subarray(scan.start, scan.end))
-    messageIds.push(messageId)
+    const attributes = level >= RESOURCES_LEVEL ? scan.attributesHash : 0
+    const bodyCrc = crc32(
+      new Uint8Array(buffer, byteOffset + scan.body.start, scan.body.end - scan.body.start),
+    )
+    writeHeader(header, type, scan, resource.identity, bodyCrc, attributes, times)
+    messages.push(header, new Uint8Array(buffer, byteOffset + scan.start, scan.end - scan.start))
+    idRanges.push(scan.messageId.start, scan.messageId.end)
     length += headerBytes + scan.end - scan.start
   }
-  return { topic: resource?.name ?? '', count, messageTypes, liteTopics, messages, bytes: length, messageIds }
+  return { topic: resource?.name ?? '', count, messageTypes, liteTopics, messages, bytes: length, idRanges }
 }
 
 /** The start and end position of each message, as a flat list of pairs. */
@@ -186,18 +175,18 @@ function writeHeader(
   messageType: number,
   scan: MessageScan,
   identity: MessageIdentity,
-  messageId: Uint8Array,
+  bodyCrc: number,
   attributes: number,
   { nowMs, checkAfterMs }: Times,
 ): void {
-  const { bytes, body, system, tag, start, end } = scan
+  const { bytes, body, system, tag, messageId, start, end } = scan
   const { value, hash } = typedFields(messageType, scan, checkAfterMs)
   writeStoredHeader(into, {
     messageType,
-    identityA: identity.first(messageId),
-    identityB: (identity.second(messageId) ^ attributes) >>> 0,
-    bodyCrc: crc32(bytes.subarray(body.start, body.end)),
-    tagHash: tag.end > tag.start ? tagHash(bytes.subarray(tag.start, tag.end)) : 0,
+    identityA: identity.first(bytes, messageId.start, messageId.end),
+    identityB: (identity.second(bytes, messageId.start, messageId.end) ^ attributes) >>> 0,
+    bodyCrc,
+    tagHash: tag.end > tag.start ? tagHash(bytes, tag.start, tag.end) : 0,
     rawLength: end - start,
     systemStart: system.start - start,
     systemLength: system.end - system.start,

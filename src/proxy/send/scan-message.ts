@@ -1,7 +1,8 @@
 /**
  * Locates the parts of one `Message` in a SendMessageRequest without decoding it. The scan also ensures that every
  * official client can decode the message on delivery: known fields have the right wire type, strings are UTF-8, and
- * times are in range. Unknown fields may hold anything.
+ * times are in range. Unknown fields may hold anything. The same pass hashes the attributes and finds the texts that
+ * `check-message.ts` refuses.
  *
  * Pure.
  */
@@ -9,6 +10,9 @@ import { rangeEquals, utf8 } from '../../base/bytes.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../broker/consume/time-to-live.ts'
 import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../broker/machine/mqtt/addressed-name.ts'
 import { isUtf8, WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../base/encoding/wire.ts'
+import { propertyTerm, systemTerm } from '../../broker/machine/dedupe/attributes-hash.ts'
+import { isReservedKey } from '../../broker/message/reserved-keys.ts'
+import { hasControl, isBlank } from './text-rules.ts'
 
 const TEXT = 1
 const NUMBER = 2
@@ -38,7 +42,7 @@ const SECONDS_MAX = 253_402_300_799
 const NANOS_MAX = 999_999_999
 
 /** A byte range with `start` inclusive and `end` exclusive. Both are 0 if the field is absent. */
-interface Range {
+export interface Range {
   start: number
   end: number
 }
@@ -61,12 +65,17 @@ export class MessageScan {
   readonly liteTopic: Range = { start: 0, end: 0 }
   /** The value of the time-to-live user property. */
   readonly timeToLive: Range = { start: 0, end: 0 }
+  /** The first name or value of a user property that has a control character or is a reserved name. */
+  readonly illegalProperty: Range = { start: 0, end: 0 }
+  /** The first key that has a control character or only white space. */
+  readonly illegalKey: Range = { start: 0, end: 0 }
+  /** Equals `attributesHash` of the message. */
+  attributesHash = 0
   /** As in `StoredHeader`. */
   isAddressed = false
   /** The number of user properties, and the total size of their names and values. */
   propertyCount = 0
   propertyBytes = 0
-  keyCount = 0
   keyBytes = 0
   /** The type that the client declared, or 0 if it declared none. */
   messageType = 0
@@ -103,6 +112,7 @@ export class MessageScan {
         set(this.body, outer.valueStart, outer.valueEnd)
       }
     }
+    this.attributesHash ||= 1
   }
 
   #clear(start: number, end: number): void {
@@ -117,10 +127,12 @@ export class MessageScan {
     set(this.messageGroup, 0, 0)
     set(this.liteTopic, 0, 0)
     set(this.timeToLive, 0, 0)
+    set(this.illegalProperty, 0, 0)
+    set(this.illegalKey, 0, 0)
+    this.attributesHash = 0
     this.isAddressed = false
     this.propertyCount = 0
     this.propertyBytes = 0
-    this.keyCount = 0
     this.keyBytes = 0
     this.messageType = 0
     this.priority = -1
@@ -144,12 +156,17 @@ export class MessageScan {
     const inner = this.#inner
     inner.reset(start, end)
     this.propertyCount += 1
+    this.attributesHash = (this.attributesHash + propertyTerm(this.bytes, start, end)) | 0
     let isTimeToLive = false
     let valueStart = end
     let valueEnd = end
     while (inner.next()) {
       if (inner.field > 2) continue
-      this.#text(inner)
+      const isIllegal =
+        this.#text(inner) ||
+        (inner.field === 1 && isReservedKey(this.bytes, inner.valueStart, inner.valueEnd))
+      if (isIllegal && this.illegalProperty.end === 0)
+        set(this.illegalProperty, inner.valueStart, inner.valueEnd)
       this.propertyBytes += inner.valueEnd - inner.valueStart
       if (inner.field === 1) {
         isTimeToLive = rangeEquals(this.bytes, inner.valueStart, inner.valueEnd, TIME_TO_LIVE)
@@ -172,6 +189,7 @@ export class MessageScan {
     while (inner.next()) {
       const kind = SYSTEM_KINDS[inner.field]
       if (kind === undefined || kind === 0) continue
+      this.attributesHash = (this.attributesHash + systemTerm(this.bytes, inner)) | 0
       if (kind === TEXT) this.#systemText(inner)
       else if (kind === NUMBER) this.#systemNumber(inner)
       else if (kind === TIME) this.#systemTime(inner)
@@ -180,10 +198,13 @@ export class MessageScan {
   }
 
   #systemText(at: WireReader): void {
-    this.#text(at)
+    const hasControlCharacter = this.#text(at)
     if (at.field === 1) set(this.tag, at.valueStart, at.valueEnd)
     else if (at.field === 2) {
-      this.keyCount += 1
+      const isIllegal =
+        hasControlCharacter ||
+        (at.valueEnd > at.valueStart && isBlank(this.bytes, at.valueStart, at.valueEnd))
+      if (isIllegal && this.illegalKey.end === 0) set(this.illegalKey, at.valueStart, at.valueEnd)
       this.keyBytes += at.valueEnd - at.valueStart
     } else if (at.field === 3) set(this.messageId, at.valueStart, at.valueEnd)
     else if (at.field === 17) set(this.messageGroup, at.valueStart, at.valueEnd)
@@ -220,9 +241,16 @@ export class MessageScan {
     return seconds * 1000 + nanos / 1_000_000
   }
 
-  #text(at: WireReader): void {
-    if (at.wireType !== WIRE_BYTES) throw new WireError('a field has the wrong wire type')
-    if (!isUtf8(this.bytes, at.valueStart, at.valueEnd)) throw new WireError('a string is not UTF-8')
+  /** Validates a string field, and returns whether it has a control character. */
+  #text({ wireType, valueStart, valueEnd }: WireReader): boolean {
+    if (wireType !== WIRE_BYTES) throw new WireError('a field has the wrong wire type')
+    const { bytes } = this
+    let at = valueStart
+    // Printable ASCII needs neither check.
+    while (at < valueEnd && ((bytes[at] as number) - 0x20) >>> 0 < 0x5f) at += 1
+    if (at === valueEnd) return false
+    if (!isUtf8(bytes, at, valueEnd)) throw new WireError('a string is not UTF-8')
+    return hasControl(bytes, at, valueEnd)
   }
 }
 

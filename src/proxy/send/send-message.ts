@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { withGroup } from '../../base/cluster/group-handle.ts'
 import type { SendResult } from '../../broker/leader-port.ts'
-import { cutSendRequest } from './cut-message.ts'
+import { type CutRequest, cutSendRequest } from './cut-message.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { encodeRecallHandle } from '../../broker/message/recall-handle.ts'
 import { OK } from '../status.ts'
@@ -14,7 +14,6 @@ const NO_RESULT: Partial<SendResult> = {}
 
 // Reused for every response, which is safe because writing is synchronous and the result is copied out.
 const reply = new WireWriter(1024)
-const entry = new WireWriter(512)
 
 /** Throws `Refusal` for the first violated rule, in which case nothing is stored. */
 export const sendMessage: LeaderPart = async (context, head, request) => {
@@ -27,7 +26,7 @@ export const sendMessage: LeaderPart = async (context, head, request) => {
     context.view.level,
   )
   try {
-    return [sendReply(context, cut.topic, cut.messageIds, await context.operations.send(cut))]
+    return [sendReply(context, request, cut, await context.operations.send(cut))]
   } catch (error) {
     const isMissing = error instanceof BrokerError && error.code === 'TOPIC_NOT_FOUND'
     if (!isMissing || context.view.brokerGroups.own === undefined) throw error
@@ -40,22 +39,25 @@ export const sendMessage: LeaderPart = async (context, head, request) => {
 /** `SendMessageResponse`: one entry for each message. */
 function sendReply(
   { view, brokerName }: LeaderContext,
-  topic: string,
-  messageIds: readonly Uint8Array[],
+  request: Uint8Array,
+  { topic, count, idRanges }: CutRequest,
   results: readonly SendResult[],
 ): Uint8Array {
   reply.clear().bytes(1, OK_BYTES)
-  for (let i = 0; i < messageIds.length; i++) {
-    const messageId = messageIds[i] as Uint8Array
+  for (let i = 0; i < count; i++) {
+    const idStart = idRanges[2 * i] as number
+    const idEnd = idRanges[2 * i + 1] as number
     const { offset = 0, transactionId, timer } = results[i] ?? NO_RESULT
-    entry.clear().bytes(1, OK_BYTES).bytes(2, messageId)
-    if (transactionId !== undefined) entry.text(3, qualified(view, transactionId))
-    if (offset !== 0) entry.number(4, offset)
+    const entry = reply.open(2)
+    reply.bytes(1, OK_BYTES).bytes(2, request, idStart, idEnd)
+    if (transactionId !== undefined) reply.text(3, qualified(view, transactionId))
+    if (offset !== 0) reply.number(4, offset)
     const topicId = timer && view.topic(topic)?.id
     if (timer !== undefined && topicId !== undefined) {
-      entry.text(5, qualified(view, encodeRecallHandle(brokerName, { topicId, timer, messageId })))
+      const messageId = request.subarray(idStart, idEnd)
+      reply.text(5, qualified(view, encodeRecallHandle(brokerName, { topicId, timer, messageId })))
     }
-    reply.message(2, entry)
+    reply.close(entry)
   }
   return reply.done()
 }

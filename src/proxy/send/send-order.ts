@@ -3,14 +3,12 @@
  * send that is retried at a new leader is therefore never overtaken by a later one.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
+import { WireError } from '../../base/encoding/wire.ts'
 import type { Deadline } from '../../routing/deadline.ts'
+import { Refusal } from '../refusal.ts'
+import type { Range } from './scan-message.ts'
+import { outlineOf } from './send-outline.ts'
 
-const MESSAGES = 1
-const TOPIC = 1
-const TOPIC_NAME = 2
-const SYSTEM_PROPERTIES = 3
-const MESSAGE_GROUP = 17
 /** Longer names are truncated here, because the leader refuses them anyway. */
 const TEXT_BYTES_MAX = 256
 
@@ -63,43 +61,22 @@ export class SendOrder {
  */
 export function messageGroupsOf(request: Uint8Array, clientId: string): readonly string[] {
   let groups: Set<string> | undefined
-  const outer = new WireReader(request)
-  const message = new WireReader(request)
-  const inner = new WireReader(request)
   try {
-    while (outer.next()) {
-      if (outer.field !== MESSAGES || outer.wireType !== WIRE_BYTES) continue
-      message.reset(outer.valueStart, outer.valueEnd)
-      const group = textIn(request, message, inner, SYSTEM_PROPERTIES, MESSAGE_GROUP)
-      if (group === '') continue
-      message.reset(outer.valueStart, outer.valueEnd)
+    for (const { topic, messageGroup } of outlineOf(request).keyed) {
+      if (messageGroup.end === messageGroup.start) continue
       groups ??= new Set()
-      groups.add(`${clientId}\0${textIn(request, message, inner, TOPIC, TOPIC_NAME)}\0${group}`)
+      groups.add(`${clientId}\0${textIn(request, topic)}\0${textIn(request, messageGroup)}`)
     }
   } catch (error) {
-    if (!(error instanceof WireError)) throw error
+    if (!(error instanceof WireError || error instanceof Refusal)) throw error
     return []
   }
   return groups === undefined ? [] : [...groups]
 }
 
-/** Reads `field` of the sub-message at `partField` as one character per byte; empty if it is absent. */
-function textIn(
-  bytes: Uint8Array,
-  message: WireReader,
-  inner: WireReader,
-  partField: number,
-  field: number,
-): string {
-  let text = ''
-  while (message.next()) {
-    if (message.field !== partField || message.wireType !== WIRE_BYTES) continue
-    inner.reset(message.valueStart, message.valueEnd)
-    while (inner.next()) {
-      if (inner.field !== field || inner.wireType !== WIRE_BYTES) continue
-      const end = Math.min(inner.valueEnd, inner.valueStart + TEXT_BYTES_MAX)
-      text = String.fromCharCode(...bytes.subarray(inner.valueStart, end))
-    }
-  }
-  return text
+/** Reads a range as one character per byte. */
+function textIn(bytes: Uint8Array, { start, end }: Range): string {
+  const codes: number[] = []
+  for (let at = start; at < Math.min(end, start + TEXT_BYTES_MAX); at += 1) codes.push(bytes[at] as number)
+  return String.fromCharCode(...codes)
 }

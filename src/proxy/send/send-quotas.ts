@@ -3,7 +3,7 @@ import type { Core } from '../../core/core.ts'
 import type { ClientConnection, Write } from '../../core/quotas/quota.ts'
 import type { Signal } from '../../base/signal.ts'
 import { Refusal } from '../refusal.ts'
-import { messageRanges, sendTopicOf } from './cut-message.ts'
+import { outlineOf, sendTopicOf } from './send-outline.ts'
 
 /** Throws `Refusal` for a request that the leader would refuse as malformed. */
 export function writeOf(
@@ -12,7 +12,7 @@ export function writeOf(
   connection?: ClientConnection,
 ): Write & { readonly topic: string } {
   const topic = sendTopicOf(request)
-  return { user, topic, messages: messageRanges(request).length / 2, bytes: request.byteLength, connection }
+  return { user, topic, messages: outlineOf(request).count, bytes: request.byteLength, connection }
 }
 
 /** Applies the topic's quotas to a send that a member of broker group `from` has routed here. Throws `BrokerError`. */

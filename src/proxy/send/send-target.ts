@@ -1,41 +1,33 @@
 /** Extracts the fields that determine a SendMessageRequest's broker group, without decoding it. Pure. */
 import { FNV_START, fnv, hash64, mix } from '../../base/encoding/hash64.ts'
 import type { SendTarget } from '../../routing/groups/send-choice.ts'
-import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
+import { MessageType } from '../../rpc/generated/apache-enums.ts'
 import { messageTypeOf } from './check-message.ts'
-import { messageRanges, refuseMalformed, topicOf } from './cut-message.ts'
-import { MessageScan } from './scan-message.ts'
+import { refuseMalformed, topicOf } from './cut-message.ts'
+import type { MessageScan } from './scan-message.ts'
+import { outlineOf } from './send-outline.ts'
 
 /** Throws `Refusal` only for a request that `cutSendRequest` refuses too. */
 export function sendTargetOf(request: Uint8Array): SendTarget {
   try {
-    return targetOf(new Uint8Array(request.buffer, request.byteOffset, request.byteLength))
+    return targetOf(request)
   } catch (error) {
     return refuseMalformed(error)
   }
 }
 
 function targetOf(bytes: Uint8Array): SendTarget {
-  const ranges = messageRanges(bytes)
-  if (ranges.length === 0) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
-  const scan = new MessageScan(bytes)
+  const outline = outlineOf(bytes)
+  const topic = topicOf(outline.first)
   const orderedKeys: bigint[] = []
-  let topic = ''
-  let spread = 0
-  for (let i = 0; i < ranges.length; i += 2) {
-    scan.scan(ranges[i] as number, ranges[i + 1] as number)
-    if (i === 0) {
-      topic = topicOf(scan)
-      spread = spreadOf(scan)
-    }
+  for (const scan of outline.keyed) {
     const type = messageTypeOf(scan)
     if (type !== MessageType.FIFO && type !== MessageType.LITE) continue
     const { start, end } = type === MessageType.FIFO ? scan.messageGroup : scan.liteTopic
     // A message that lacks its key is left for the leader to refuse.
     if (end > start) orderedKeys.push(hash64(bytes.subarray(start, end)))
   }
-  return { topic, orderedKeys, spread }
+  return { topic, orderedKeys, spread: spreadOf(outline.first) }
 }
 
 /**

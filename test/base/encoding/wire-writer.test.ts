@@ -64,3 +64,14 @@ test('a nested message is written as its bytes are', () => {
     }),
   )
 })
+
+test.each([0, 127, 128, 16_383, 16_384])(
+  'a message of %i bytes written in place equals an embedded one',
+  (length) => {
+    const content = Uint8Array.from({ length }, (_, i) => i)
+    const writer = new WireWriter(1)
+    const start = writer.open(2)
+    writer.raw(content).close(start)
+    expect(writer.number(3, 1).done()).toEqual(new WireWriter().bytes(2, content).number(3, 1).done())
+  },
+)

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
+import { attributesHash } from '../../../src/broker/machine/dedupe/attributes-hash.ts'
 import { MessageScan } from '../../../src/proxy/send/scan-message.ts'
 import { WireError } from '../../../src/base/encoding/wire.ts'
 import { WireWriter, writeMillis } from '../../../src/base/encoding/wire-writer.ts'
@@ -57,7 +58,7 @@ describe('a scan', () => {
     expect(scan).toMatchObject({
       propertyCount: 2,
       propertyBytes: 8,
-      keyCount: 2,
+      attributesHash: attributesHash(bytes, 0, bytes.length),
       keyBytes: 6,
       messageType: 1,
       priority: 3,

@@ -18,14 +18,21 @@ export function attributesHash(bytes: Uint8Array, start: number, end: number): n
   let sum = 0
   const message = new WireReader(bytes, start, end)
   while (message.next()) {
-    if (message.field === USER_PROPERTY)
-      sum += mix(fnv(bytes, message.valueStart, message.valueEnd, ~FNV_START))
+    if (message.field === USER_PROPERTY) sum += propertyTerm(bytes, message.valueStart, message.valueEnd)
     if (message.field !== SYSTEM_PROPERTIES) continue
     const system = new WireReader(bytes, message.valueStart, message.valueEnd)
-    while (system.next()) {
-      if (system.field < 32 && (HASHED_SYSTEM_FIELDS & (1 << system.field)) !== 0)
-        sum += mix(fnv(bytes, system.fieldStart, system.valueEnd, FNV_START))
-    }
+    while (system.next()) sum += systemTerm(bytes, system)
   }
   return sum | 0 || 1
+}
+
+/** What the user property in `[start, end)` adds to the sum. */
+export function propertyTerm(bytes: Uint8Array, start: number, end: number): number {
+  return mix(fnv(bytes, start, end, ~FNV_START)) | 0
+}
+
+/** What the reader's current system property adds to the sum. */
+export function systemTerm(bytes: Uint8Array, { field, fieldStart, valueEnd }: WireReader): number {
+  if (field >= 32 || (HASHED_SYSTEM_FIELDS & (1 << field)) === 0) return 0
+  return mix(fnv(bytes, fieldStart, valueEnd, FNV_START | 0)) | 0
 }

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest'
+import { outlineOf, sendTopicOf } from '../../../src/proxy/send/send-outline.ts'
+import { draftMessage, sendBytes, systemOf } from '../support/facade-world.ts'
+
+test('the readers of a request share the scan of its first message', () => {
+  const ordered = draftMessage({ systemProperties: systemOf({ messageGroup: 'cart' }) })
+  const lite = draftMessage({ systemProperties: systemOf({ liteTopic: 'room' }) })
+  const request = sendBytes(ordered, draftMessage(), lite)
+  const { first, count } = outlineOf(request)
+  expect(count).toBe(3)
+  expect(outlineOf(request).keyed).toHaveLength(2)
+  expect(outlineOf(request).keyed[0]).toBe(first)
+})
+
+test('a request in recycled memory has its own topic', () => {
+  const memory = new Uint8Array(1024)
+  for (const name of ['public', 'secret']) {
+    const request = sendBytes(draftMessage({ topic: { resourceNamespace: '', name } }))
+    memory.set(request)
+    expect(sendTopicOf(memory.subarray(0, request.length))).toBe(name)
+  }
+})
