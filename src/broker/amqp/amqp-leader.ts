@@ -9,7 +9,7 @@ import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import { type HomeLeaderOptions, requireHomeLeader } from '../lease/home-leader.ts'
 import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
-import { type Connection, type Link, ownerOf } from '../machine/amqp/amqp-rows.ts'
+import { type Connection, ownerOf } from '../machine/amqp/amqp-rows.ts'
 import { memoryGrowthOf } from '../machine/amqp/amqp-state.ts'
 import {
   type Batch,
@@ -31,13 +31,12 @@ import { BatchSends, type BatchSendsOptions } from './batch-sends.ts'
 import { Destinations, type DestinationsOptions } from './destinations.ts'
 import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-planner.ts'
 import { KeyedLocks } from './keyed-locks.ts'
+import { isApplied } from './proposed-grants.ts'
 import { refusalOf } from './refusals.ts'
 import { textRefusal } from './request-texts.ts'
 import { Resends } from './resends.ts'
 import { TemporaryAllowance, type TemporaryAllowanceOptions } from './temporary-allowance.ts'
 
-/** After this many postponements a link's take waits for its consumer group's lock, so that the link cannot starve. */
-const POSTPONED_TAKES_MAX = 3
 const NOTHING: Operation = { type: 'nothing' }
 const ENDED = refusedAs('ended', 'the connection has been ended')
 const MEMORY_LIMIT = 'AMQP connections, consumers and temporary destinations have a part of the memory limit'
@@ -64,7 +63,7 @@ export class AmqpLeader {
   readonly #options: AmqpLeaderOptions
   /** Serializes each member's batches, so that a repeated batch waits for the original and then finds it applied. */
   readonly #members = new KeyedLocks<string>()
-  /** Serializes the takes of each consumer group, so that a batch is planned against the outcome of all earlier grants. */
+  /** Serializes the planning of each consumer group's takes until their proposal, so that a plan knows all earlier grants. */
   readonly #groups = new KeyedLocks<number>()
   readonly #resends: Resends
   #memory = new PlannerMemory()
@@ -95,7 +94,7 @@ export class AmqpLeader {
 
   async #submit(batch: Batch<Request>, signal: Signal): Promise<Applied<Reply>> {
     requireHomeLeader(this.#options)
-    if (this.#isApplied(batch)) return this.#propose(batch, [])
+    if (isApplied(this.#options.view.amqp, batch)) return this.#propose(batch, [])
     // A follower can apply a message before the leader does, and wakes its links only once. The leader catches up first, so
     // that the follower's take finds the message.
     const { log } = this.#options
@@ -105,38 +104,16 @@ export class AmqpLeader {
     const taking = batch.operations.flatMap(
       (request) => (request.type === 'take' && this.#options.view.amqp.links.get(request.link)) || [],
     )
-    const { groups, postponed } = this.#scheduleTakes(batch, taking)
-    return this.#groups.run(groups, async () => {
-      const planner = new GrantPlanner(this.#options, this.#memory, taking, postponed)
+    // A temporary needs no lock, because only one connection, and so one member, reads it.
+    const groups = new Set(taking.map(({ fields }) => fields.groupId).filter((id) => id !== 0))
+    return this.#groups.run(groups, async (release) => {
+      const planner = new GrantPlanner(this.#options, this.#memory, taking)
       const sends = new BatchSends(this.#options, destinations, this.#allowance, batch)
       const operations = await this.#convertFirst(batch, destinations, sends, planner)
-      const applied = await this.#proposeNew(batch, operations, sends)
+      const applied = await this.#proposeNew(batch, operations, sends, release)
       planner.countExpired(taking)
       return applied
     })
-  }
-
-  /** Whether the batch is a repeat of an applied one, whose operations `apply` would ignore. */
-  #isApplied({ member, incarnation, sequence }: Batch<Request>): boolean {
-    for (const { fields } of this.#options.view.amqp.holders.values())
-      if (fields.member === member && fields.incarnation === incarnation) return sequence <= fields.sequence
-    return false
-  }
-
-  /** The groups to lock, and the links whose takes are postponed because the batch's sends would wait for their lock. */
-  #scheduleTakes(
-    { operations }: Batch<Request>,
-    taking: readonly Link[],
-  ): { groups: Set<number>; postponed: Set<Link> } {
-    // A temporary needs no lock, because only one connection, and so one member, reads it.
-    const links = taking.filter(({ fields }) => fields.groupId !== 0)
-    const blocked = links.filter(({ fields }) => this.#groups.isHeld(fields.groupId))
-    const mayPostpone =
-      operations.some(({ type }) => type === 'send') &&
-      blocked.every((link) => this.#memory.of(link).postponedTakes < POSTPONED_TAKES_MAX)
-    const postponed = new Set(mayPostpone ? blocked : [])
-    const planned = links.filter((link) => !postponed.has(link))
-    return { groups: new Set(planned.map(({ fields }) => fields.groupId)), postponed }
   }
 
   /** The operations of the first requests, as many as one entry can apply correctly and without stalling the members. */
@@ -231,6 +208,7 @@ export class AmqpLeader {
     batch: Batch<Request>,
     operations: readonly Operation[],
     { identities }: BatchSends,
+    proposed: () => void,
   ): Promise<Applied<Reply>> {
     const { deduplicator, memory, repeats } = this.#options
     const sends = operations.filter(isSendToTopic)
@@ -246,7 +224,9 @@ export class AmqpLeader {
     let novelties: readonly Novelty[] = []
     const applied = await deduplicator.proposeMixed(keys, (found) => {
       novelties = found
-      return this.#propose(batch, withoutDuplicates(operations, novelties))
+      const proposal = this.#propose(batch, withoutDuplicates(operations, novelties))
+      proposed()
+      return proposal
     })
     const originals: MessageKey[] = []
     for (const [at, { key }] of keys.entries()) {
@@ -261,7 +241,10 @@ export class AmqpLeader {
   }
 
   #propose(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
-    return this.#options.log.propose(encodeCommand({ ...batch, type: 'amqpBatch', operations }))
+    const command = { ...batch, type: 'amqpBatch', operations } as const
+    const applied = this.#options.log.propose(encodeCommand(command))
+    this.#memory.proposed.add(command, applied)
+    return applied
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * Converts the takes of a batch into grants. They are planned against the applied state, so the planner follows what the
- * earlier requests of the batch will change: it ends the batch before a take that could overtake returned messages, and sets
- * `isExhausted` only if those requests cannot make more messages available.
+ * Converts the takes of a batch into grants. They are planned against the applied state and the proposed grants, so the planner
+ * follows what the earlier requests of the batch will change: it ends the batch before a take that could overtake returned
+ * messages, and sets `isExhausted` only if those requests cannot make more messages available.
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { getOrAdd } from '../../base/collections.ts'
@@ -26,6 +26,7 @@ import type { May } from './destinations.ts'
 import { mayRead, selectionOf } from './link-filter.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
+import { ProposedGrants } from './proposed-grants.ts'
 import { type ClaimNote, QueueDraft } from './queue-draft.ts'
 import { SelectorPlace } from './selector-place.ts'
 import { groupOf, TakePlan } from './take-plan.ts'
@@ -36,8 +37,8 @@ import { type Allowance, selectorAllowances } from './selector-allowance.ts'
 const EXAMINED_PER_BATCH_MAX = 4 * SCAN_MAX
 const SELECTOR_UNITS_PER_BATCH_MAX = 4 * TURN_UNITS
 /**
- * A take is *inexact* if earlier operations of its batch may make messages available that the planner cannot see yet. After
- * this many inexact takes without a message, the link's next take must be the first request of a batch.
+ * A take is *inexact* if unapplied operations may make messages available that the planner cannot see yet. After this many
+ * inexact takes without a message, the link's next take must be the first request of a batch, and waits for the proposed grants.
  */
 const INEXACT_TAKES_MAX = 2
 
@@ -47,7 +48,7 @@ interface LinkMemory {
   /** The log time until which a message is barred from the link, by queue and offset. */
   readonly bars: Map<number, Map<number, number>>
   inexactTakes: number
-  /** How many of the link's takes in a row were postponed. */
+  /** How many of the link's takes in a row were postponed for lack of a selector allowance. */
   postponedTakes: number
 }
 
@@ -55,6 +56,7 @@ interface LinkMemory {
 export class PlannerMemory {
   /** The rotation of `QueueOrder`, by link and by the row of the group or the temporary. */
   readonly rotations = new WeakMap<object, number>()
+  readonly proposed = new ProposedGrants()
   readonly #links = new WeakMap<Link, LinkMemory>()
   readonly #notes = new WeakMap<object, Map<number, Map<number, ClaimNote>>>()
 
@@ -84,11 +86,10 @@ export interface GrantPlannerOptions {
   readonly now: () => number
 }
 
-/** Plans the takes of one batch. Rule: until the batch is applied, no other batch is planned for the same consumer groups. */
+/** Plans the takes of one batch. Rule: until the batch is proposed, no other batch is planned for the same consumer groups. */
 export class GrantPlanner {
   readonly #options: GrantPlannerOptions
   readonly #memory: PlannerMemory
-  readonly #postponed: ReadonlySet<Link>
   /** The drafts of the queues, by the row of their consumer group or temporary. */
   readonly #drafts = new Map<object, readonly QueueDraft[]>()
   readonly #shares = new Map<object, Map<string, number>>()
@@ -103,16 +104,9 @@ export class GrantPlanner {
   #releasesConnection = false
   #endsClaims = false
 
-  /** The takes of the `postponed` links get no messages and are not exhausted, so the links ask again. */
-  constructor(
-    options: GrantPlannerOptions,
-    memory: PlannerMemory,
-    taking: readonly Link[],
-    postponed: ReadonlySet<Link>,
-  ) {
+  constructor(options: GrantPlannerOptions, memory: PlannerMemory, taking: readonly Link[]) {
     this.#options = options
     this.#memory = memory
-    this.#postponed = postponed
     this.#allowances = selectorAllowances(taking, (link) => memory.of(link).postponedTakes)
   }
 
@@ -138,12 +132,13 @@ export class GrantPlanner {
     // An invalid link gets an empty grant, which `apply` refuses.
     if (link?.connection.id !== connection || !link.isClaiming) return empty
     const memory = this.#memory.of(link)
-    if (this.#postponed.has(link) || (this.#allowances.get(link)?.units ?? 1) <= 0) {
+    if ((this.#allowances.get(link)?.units ?? 1) <= 0) {
       memory.postponedTakes++
       return { ...empty, isExhausted: false }
     }
     if (!this.#isFirst && this.#needsOwnBatch(link)) return undefined
     memory.postponedTakes = 0
+    if (memory.inexactTakes >= INEXACT_TAKES_MAX) await this.#memory.proposed.ended()
     const isRedelivering = this.#draftsOf(link).some((draft) => draft.isRedelivering)
     // The claims of a temporary are limited by the room of its position.
     const room =
@@ -249,9 +244,10 @@ export class GrantPlanner {
       const topic = view.topicById(link.fields.topicId)
       if (topic !== undefined && deliveryRefusal(view.groupById(link.fields.groupId), topic) !== undefined)
         return []
+      const proposed = this.#memory.proposed.ofGroup(view.amqp, link.fields.groupId)
       return view
         .amqpPositions(link)
-        .map((position) => new QueueDraft(position, this.#memory.notesOf(owner, position.queue), reader))
+        .map((position) => new QueueDraft(position, proposed, this.#memory.notesOf(owner, position.queue), reader))
     })
   }
 

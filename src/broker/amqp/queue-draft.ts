@@ -1,6 +1,7 @@
-/** A group's position in one queue as it will be after the grants that were planned so far for one batch. */
+/** A group's position in one queue as it will be after the proposed grants and those that were planned so far for one batch. */
 import { queueOffset } from '../../base/brand.ts'
 import { appendTo } from '../../base/collections.ts'
+import type { Grant, GrantPart } from '../machine/amqp/operations.ts'
 import type { Position } from '../machine/amqp/positions.ts'
 import { MESSAGE_TYPE_FIFO } from '../machine/catalog/topics.ts'
 import { orderHashOf, readStoredHeader } from '../machine/queue/stored-message.ts'
@@ -43,20 +44,23 @@ export class QueueDraft {
   /** The claims by order hash. */
   #lanes: Map<number, DraftClaim[]> | undefined
 
-  constructor(position: Position, notes: Map<number, ClaimNote>, reader: MessageReader) {
+  constructor(position: Position, proposed: readonly Grant[], notes: Map<number, ClaimNote>, reader: MessageReader) {
     this.position = position
     this.cursor = position.cursor
     this.room = position.room
     this.hasVisible = position.hasVisible
     this.#notes = notes
     this.#reader = reader
+    for (const { connection, parts } of proposed)
+      for (const part of parts) if (part.queue === position.queue) this.#follow(part, connection)
     // The claims are copied before any await. Otherwise a release during a disk read could expose later messages without the
     // earlier ones.
-    if (position.hasVisible) this.claims()
+    if (this.hasVisible) this.claims()
   }
 
   /** The applied and the planned claims, by ascending offset. */
   claims(): readonly DraftClaim[] {
+    // A proposed grant may have been applied meanwhile, and its claims are already in `#added`.
     this.#applied ??= Array.from(
       this.position.claims(),
       ({ offset, connection, isVisible, isBackingOff }) => ({
@@ -65,7 +69,7 @@ export class QueueDraft {
         isVisible,
         isBackingOff,
       }),
-    )
+    ).filter(({ offset }) => offset < this.position.cursor)
     return this.#applied.concat(this.#added)
   }
 
@@ -109,6 +113,25 @@ export class QueueDraft {
   async lane(orderHash: number): Promise<readonly DraftClaim[]> {
     this.#lanes ??= await this.#findLanes()
     return this.#lanes.get(orderHash) ?? []
+  }
+
+  /** Assumes that `apply` accepts a proposed part, unless the part does not start at the cursor. */
+  #follow({ start, end, again, offsets, passed }: GrantPart, connection: number): void {
+    if (again.length > 0) {
+      this.isRedelivering = true
+      const redelivered = new Set(again)
+      for (const claim of this.claims()) {
+        if (!claim.isVisible || !redelivered.has(claim.offset)) continue
+        claim.isVisible = false
+        claim.connection = connection
+      }
+    }
+    if (start !== this.cursor) return
+    this.cursor = end
+    const left = new Set(passed)
+    // No lanes exist yet, so the order hashes are not needed.
+    for (const offset of [...offsets, ...passed].sort((one, other) => one - other))
+      this.add(offset, 0, left.has(offset) ? 0 : connection)
   }
 
   /** Groups the claims by message group, and drops the notes of consumed messages. */

@@ -66,7 +66,7 @@ export class TakePlan {
   }
 
   /**
-   * The parts of the grant. An empty part is kept if earlier grants of the batch move its cursor, so that `apply` checks that
+   * The parts of the grant. An empty part is kept if unapplied grants move its cursor, so that `apply` checks that
    * they did.
    */
   get parts(): GrantPart[] {
@@ -88,6 +88,7 @@ export class TakePlan {
     const rank = ({ part }: Visit): number => (part.again.length > 0 ? 0 : 1)
     for (const visit of visits.sort((one, other) => rank(one) - rank(other))) await this.#searchNew(visit)
     this.#visits.push(...visits)
+    this.isUnfinished ||= visits.some(hasUncheckedCursor)
   }
 
   async #searchClaims(visit: Visit): Promise<void> {
@@ -210,6 +211,11 @@ export class TakePlan {
       if (other !== link && other.isClaiming && groupOf(other) === groupOf(link)) return true
     return false
   }
+}
+
+/** Whether a part assumes a cursor that `apply` will not check, because the part names only existing claims. */
+function hasUncheckedCursor({ draft, part: { start, end, again, expired } }: Visit): boolean {
+  return start === end && start > draft.position.cursor && again.length + expired.length > 0
 }
 
 /** The id of a link's temporary or consumer group, as in `Receipt.group`. */

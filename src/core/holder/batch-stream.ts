@@ -15,6 +15,7 @@ const BATCH_OPERATIONS_MAX = 1_024
 const BATCH_BYTES_TARGET = 1024 * 1024
 const RETRY_MS = 50
 const LINGER_MS_MAX = 5
+const DEFERRAL_MS_MAX = 5
 const RENEW_MS = HOLDER_LEASE_MS / 5
 /** After this long without a result, the connections are given up so that their clients try another member. */
 export const STALL_MS_MAX = 15_000
@@ -65,6 +66,8 @@ export interface Queued<Request, Result> {
   readonly isRefusalFatal?: boolean
   /** The client probably waits for the result and then sends another such operation. See `#linger`. */
   readonly recurs?: boolean
+  /** No client waits for the result, so the operation waits up to `DEFERRAL_MS_MAX` for the batch of another one. */
+  readonly isDeferred?: boolean
   readonly done: (result: Result) => void
 }
 
@@ -90,7 +93,7 @@ export class BatchStream<Request, Result> {
   /** Aborts the batch in flight, and is replaced when the incarnation is lost. */
   #aborter = new Aborter()
   #running: Promise<void> | undefined
-  #lingering: { missing: number; readonly end: () => void } | undefined
+  #pause: { readonly endsWith: (queued: Queued<Request, Result>) => boolean; readonly end: () => void } | undefined
 
   constructor(options: BatchStreamOptions<Request, Result>) {
     this.#options = options
@@ -99,8 +102,7 @@ export class BatchStream<Request, Result> {
   /** Each `done` is called once, in the order of the calls. */
   submit(queued: Queued<Request, Result>): void {
     this.#queue.push(queued)
-    if (queued.recurs === true && this.#lingering !== undefined && --this.#lingering.missing === 0)
-      this.#lingering.end()
+    if (this.#pause?.endsWith(queued) === true) this.#pause.end()
     this.#start()
   }
 
@@ -119,6 +121,7 @@ export class BatchStream<Request, Result> {
     const dropped = this.#queue
     this.#aborter.abort(error)
     this.#aborter = new Aborter()
+    this.#pause?.end()
     this.#running = undefined
     this.#sequence = 0
     this.#queue = []
@@ -148,7 +151,13 @@ export class BatchStream<Request, Result> {
         this.#incarnation = random()
         await this.#send([], aborter)
       }
-      while (!aborter.aborted && (this.#queue.length > 0 || this.#isRenewalDue)) await this.#commit(aborter)
+      while (!aborter.aborted && (this.#queue.length > 0 || this.#isRenewalDue)) {
+        if (!this.#isRenewalDue && !this.#queue.some(isUrgent)) {
+          await this.#wait(DEFERRAL_MS_MAX, isUrgent)
+          await new Promise<void>((resolve) => schedule(resolve))
+        }
+        if (!aborter.aborted) await this.#commit(aborter)
+      }
       if (!aborter.aborted) this.#running = undefined
     } catch (error) {
       if (!aborter.aborted) this.lose(asBrokerError(error))
@@ -203,13 +212,20 @@ export class BatchStream<Request, Result> {
     const { clock } = this.#options
     const ms = Math.min(LINGER_MS_MAX, Math.floor((clock.mono() - this.#renewedMono) / 2))
     if (count < 2 || ms === 0) return
-    await new Promise<void>((resolve) => {
-      const cancelTimer = clock.timer(ms, resolve)
+    let missing = count
+    await this.#wait(ms, ({ recurs }) => recurs === true && --missing === 0)
+  }
+
+  /** Resolves after `ms`, or when an operation is submitted for which `endsWith` holds. */
+  #wait(ms: number, endsWith: (queued: Queued<Request, Result>) => boolean): Promise<void> {
+    return new Promise((resolve) => {
       const end = (): void => {
+        this.#pause = undefined
         cancelTimer()
         resolve()
       }
-      this.#lingering = { missing: count, end }
+      const cancelTimer = this.#options.clock.timer(ms, end)
+      this.#pause = { endsWith, end }
     })
   }
 
@@ -251,4 +267,8 @@ export class BatchStream<Request, Result> {
     this.#renewedMono = startedMono
     return submitted.results
   }
+}
+
+function isUrgent({ isDeferred }: { readonly isDeferred?: boolean }): boolean {
+  return isDeferred !== true
 }
