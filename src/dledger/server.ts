@@ -205,7 +205,7 @@ export class DLedgerServer<Reply> {
     const refusal = this.#options.refusalOf?.(command) ?? null
     if (refusal !== null) return Promise.reject(refusal)
     const applied = this.#proposals.add(command)
-    if (command.isDeferred === true) this.#pace.defer()
+    if (command.isDeferred === true) this.#pace.defer(command.deferralMs)
     else this.#wake()
     return applied
   }

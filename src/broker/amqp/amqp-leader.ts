@@ -7,6 +7,7 @@ import type { Applied } from '../../dledger/replication/proposals.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { Deduplicator, Novelty } from '../dedupe/deduplicator.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
+import { BatchRounds } from '../lease/batch-rounds.ts'
 import { type HomeLeaderOptions, requireHomeLeader } from '../lease/home-leader.ts'
 import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts'
 import { type Connection, ownerOf } from '../machine/amqp/amqp-rows.ts'
@@ -65,6 +66,7 @@ export class AmqpLeader {
   readonly #members = new KeyedLocks<string>()
   /** Serializes the planning of each consumer group's takes until their proposal, so that a plan knows all earlier grants. */
   readonly #groups = new KeyedLocks<number>()
+  readonly #rounds: BatchRounds
   readonly #resends: Resends
   #memory = new PlannerMemory()
   readonly #allowance: TemporaryAllowance
@@ -72,6 +74,7 @@ export class AmqpLeader {
 
   constructor(options: AmqpLeaderOptions) {
     this.#options = options
+    this.#rounds = new BatchRounds(options)
     this.#resends = new Resends(options)
     this.#allowance = new TemporaryAllowance(options)
   }
@@ -242,7 +245,8 @@ export class AmqpLeader {
 
   #propose(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
     const command = { ...batch, type: 'amqpBatch', operations } as const
-    const applied = this.#options.log.propose(encodeCommand(command))
+    const sends = operations.filter(({ type }) => type === 'send' || type === 'commit')
+    const applied = this.#rounds.propose(batch.member, sends.length, encodeCommand(command))
     this.#memory.proposed.add(command, applied)
     return applied
   }

@@ -1,5 +1,6 @@
 /** What the leader of the home group needs to take a batch of either protocol, MQTT or AMQP. */
 import { BrokerError, notLeader } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import { isHomeGroup } from '../machine/lease/home-group.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -15,6 +16,7 @@ export interface MemoryAdmission {
 
 export interface HomeLeaderOptions {
   readonly view: MachineView
+  readonly clock: Clock
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
 }

@@ -8,6 +8,7 @@ import { MQTT_DEFAULT_TOPIC, splitShare } from '../../base/mqtt/names.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { isWritable } from '../catalog/topic-rules.ts'
 import type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
+import { BatchRounds } from '../lease/batch-rounds.ts'
 import {
   batchIdPrefix,
   hex,
@@ -67,17 +68,18 @@ interface Conversion {
 
 export class MqttLeader {
   readonly #options: MqttLeaderOptions
+  readonly #rounds: BatchRounds
   readonly #memory = new PendingGrowth()
   /** What wills and retained messages add to the data that retention keeps. */
   readonly #heldBytes = new PendingGrowth()
 
   constructor(options: MqttLeaderOptions) {
     this.#options = options
+    this.#rounds = new BatchRounds(options)
   }
 
   /** See `MqttStore.submit`. A refusal of one operation is recorded in its place, and does not affect the others. */
   async submit(batch: Batch<Publication>): Promise<Submitted> {
-    const { log } = this.#options
     requireHomeLeader(this.#options)
     if (this.#lacksDefaultTopic(batch)) await this.#createDefaultTopic()
     const conversion = {
@@ -89,7 +91,9 @@ export class MqttLeader {
         this.#convert(operation, at, conversion),
       )
       const repeated = operations.filter((one) => one.type === 'repeat').map((one) => this.#originalOf(one))
-      const { index, reply } = await log.propose(encodeCommand({ ...batch, type: 'mqttBatch', operations }))
+      const publishes = operations.filter(({ type }) => type === 'publish')
+      const command = encodeCommand({ ...batch, type: 'mqttBatch', operations })
+      const { index, reply } = await this.#rounds.propose(batch.member, publishes.length, command)
       this.#options.repeats.report('mqtt', repeated)
       return {
         index,

@@ -36,7 +36,8 @@ export class BatchPacer {
   #cancelTimer: (() => void) | null = null
   /** The deferred commands that were queued since the last entry. */
   #deferred = 0
-  #cancelDeferral: (() => void) | null = null
+  /** The earliest deadline of those commands. */
+  #deferral: { readonly endMono: number; readonly cancel: () => void } | null = null
 
   /** `wake` is called when a delay has expired. */
   constructor(clock: Clock, wake: () => void, throttle: Pick<CatchUpThrottle, 'limitAt'>) {
@@ -50,14 +51,17 @@ export class BatchPacer {
     return before + bytes <= UNCOMMITTED_BYTES_MAX && before <= this.#limit * BACKLOG_MS
   }
 
-  /** Records that a deferred command was queued. */
-  defer(): void {
+  /** Records that a deferred command was queued, which waits at most `ms`. */
+  defer(ms = DEFERRAL_MS_MAX): void {
     this.#deferred++
-    this.#cancelDeferral ??= this.#clock.timer(DEFERRAL_MS_MAX, () => {
-      this.#cancelDeferral = null
-      this.#deferred = 0
+    const endMono = this.#clock.mono() + ms
+    if (this.#deferral !== null && this.#deferral.endMono <= endMono) return
+    this.#deferral?.cancel()
+    const cancel = this.#clock.timer(ms, () => {
+      this.#endDeferral()
       this.#wake()
     })
+    this.#deferral = { endMono, cancel }
   }
 
   /** Whether any of the queued commands needs an entry now. */
@@ -88,7 +92,7 @@ export class BatchPacer {
   /** Records the log bytes and the commands that were just appended. */
   appended(bytes: number, commands: number): void {
     const awaited = commands - this.#deferred
-    this.#deferred = 0
+    if (this.#deferred > 0) this.#endDeferral()
     this.#intervalMs = awaited > 1 ? Math.min(INTERVAL_MS_MAX, INTERVAL_MS_PER_COMMAND * awaited) : 0
     this.#freeAt = this.#lastMono + bytes / this.#limit
   }
@@ -97,8 +101,12 @@ export class BatchPacer {
   stop(): void {
     this.#cancelTimer?.()
     this.#cancelTimer = null
-    this.#cancelDeferral?.()
-    this.#cancelDeferral = null
+    this.#endDeferral()
+  }
+
+  #endDeferral(): void {
+    this.#deferral?.cancel()
+    this.#deferral = null
     this.#deferred = 0
   }
 }

@@ -11,8 +11,10 @@ import { NumberMap } from '../../base/memory/number-map.ts'
 export interface EncodedCommand {
   readonly size: number
   readonly chunks: readonly Uint8Array[]
-  /** Nobody waits for the command, so it may wait for the entry of a later one (batch-pacer.ts). */
+  /** The command may wait for the entry of a later one (batch-pacer.ts). */
   readonly isDeferred?: boolean
+  /** The longest wait of a deferred command. Default: `DEFERRAL_MS_MAX`. */
+  readonly deferralMs?: number
 }
 
 /** The result of a proposal. */

@@ -72,7 +72,8 @@ export class Requests {
     this.#count++
     this.#bytes += bytes
     const settle = (result: Result): void => this.#settle(bytes, result, done)
-    stream.submit({ operation, bytes, owner: this, isRefusalFatal, done: settle })
+    const recurs = operation?.type === 'publish' && operation.message.qos === 1
+    stream.submit({ operation, bytes, owner: this, isRefusalFatal, recurs, done: settle })
     if (memory.acquire(bytes)) return
     // The packet already occupies memory, so the budget is overdrawn and the connection pauses instead of refusing it.
     memory.overdraw(bytes)

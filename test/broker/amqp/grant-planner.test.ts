@@ -4,7 +4,7 @@ import { CLAIMS_PER_CONNECTION_MAX } from '../../../src/base/amqp/amqp-limits.ts
 import { BrokerError } from '../../../src/base/errors.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import type { Receipt, Request, Result } from '../../../src/broker/machine/amqp/operations.ts'
+import type { Receipt, Request, Source } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_PRIORITY } from '../../../src/broker/machine/index.ts'
 import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld, decode, resultAs, sendOf, settleOf, takeOf, transferOf } from '../support/amqp-world.ts'
@@ -90,88 +90,65 @@ test('competing links share a backlog, in one batch and from different members',
   expect(bodies).toEqual(['012', '345', '6'])
 })
 
-test('sends do not wait for the take of another member, but their own take is postponed at most three times', async () => {
+/** Two members with a link each. `together` submits a batch of each at once, and returns the second one's last result. */
+async function rivals(source: Partial<Source> = {}) {
   const world = await AmqpWorld.start()
   const other = world.member('g/2')
-  const [rival, own, uncontended] = [
-    await world.attach(),
-    await other.attach(),
-    await other.attach({ address: 'r' }),
-  ]
+  const [rival, own] = [await world.attach(source), await other.attach()]
+  const together = async (first: Request[], second = [takeOf(own)]) => {
+    const { index } = world
+    const [, results] = await world.sim.finish(Promise.all([world.propose(first), other.propose(second)]))
+    return { entries: world.index - index, ...(await other.taken(results.at(-1))) }
+  }
+  return { world, other, rival, own, together }
+}
+
+test('the sends and takes of competing members share one entry', async () => {
+  const { world, rival, own, together } = await rivals()
   await world.send(rival.connection, numbers(20))
-  const send = sendOf(own.connection, 'x')
-  const takes = []
-  for (let round = 0; round < 5; round++) {
-    const batches = [world.propose([takeOf(rival, 1)]), other.propose([send, takeOf(own, 1)])]
-    const [, results = []] = await world.sim.finish(Promise.all(batches))
-    const { bodies, isExhausted } = await other.taken(results[1])
-    takes.push(isExhausted ? 'exhausted' : bodies.join())
-    await other.submit(send, takeOf(uncontended))
-  }
-  expect(takes).toEqual(['', '', '', '4', ''])
-  expect((await other.taken((await other.submit(send, takeOf(own, 1)))[1])).bodies).toEqual(['6'])
+  for (const body of ['1', '3', '5'])
+    expect(await together([takeOf(rival, 1)], [sendOf(own.connection, 'x'), takeOf(own, 1)])).toMatchObject({
+      entries: 1,
+      bodies: [body],
+    })
 })
 
-test('a batch with a postponed take is answered while the other member still holds the group', async () => {
-  const world = await AmqpWorld.start()
-  const other = world.member('g/2')
-  const [rival, own] = [await world.attach(), await other.attach()]
-  vi.spyOn(world.sim.broker.log, 'propose').mockReturnValueOnce(new Promise(() => undefined))
-  void world.propose([takeOf(rival)])
-  await world.sim.run(10)
-  const answered = vi.fn<(results: unknown) => void>()
-  void other.propose([sendOf(own.connection, 'x'), takeOf(own)]).then(answered)
-  await world.sim.run(100)
-  expect(answered.mock.calls).toMatchObject([[[{ type: 'done' }, { receipts: [], isExhausted: false }]]])
+test.each(['new', 'returned'])('a proposed grant of a %s message blocks its message group', async (kind) => {
+  const { world, rival, together } = await rivals()
+  await world.send(rival.connection, [grouped('a1'), grouped('a2'), grouped('b1')])
+  if (kind === 'returned') await world.submit(settleOf(rival, (await world.take(rival, 1)).receipts, 'release'))
+  expect(await together([takeOf(rival, 1)])).toMatchObject({ entries: 1, bodies: ['b1'] })
 })
 
-test('a take that has waited for its turn keeps it if its batch ends before it', async () => {
-  const world = await AmqpWorld.start()
-  const other = world.member('g/2')
-  const [rival, own] = [await world.attach(), await other.attach()]
-  await world.send(rival.connection, ['a'])
-  const { receipts } = await other.take(own)
-  const contended = async (...requests: Request[]) => {
-    const batches = [world.propose([takeOf(rival)]), other.propose(requests)]
-    return (await world.sim.finish(Promise.all(batches)))[1] ?? []
-  }
-  const batch = [takeOf(own), sendOf(own.connection, 'x', 'other')]
-  await other.send(own.connection, ['x'], 'other')
-  for (const _ of [1, 2, 3]) await contended(...batch)
-  expect(await contended(settleOf(own, receipts, 'release'), ...batch)).toHaveLength(1)
-  expect((await contended(...batch))[0]).toMatchObject({ isExhausted: true })
+test('a take gets the message that a proposed grant passes over', async () => {
+  const { world, rival, together } = await rivals(RED)
+  await world.send(rival.connection, [colored('blue'), colored('red')])
+  expect(await together([takeOf(rival)])).toMatchObject({ entries: 1, bodies: ['blue'] })
 })
 
-test('the takes of temporary queues on different members do not postpone each other', async () => {
-  const world = await AmqpWorld.start()
-  const batches = []
-  for (const member of [world, world.member('g/2')]) {
-    const connection = await member.open()
-    const [created] = await member.submit({ type: 'createTemporary', connection, kind: 'queue' })
-    const { address } = resultAs(created, 'created')
-    const consumer = await member.attach({ address }, connection)
-    await member.send(connection, ['a'], address)
-    batches.push(() => member.propose([takeOf(consumer), sendOf(connection, 'b', address)]))
-  }
-  const results = await world.sim.finish(Promise.all(batches.map((propose) => propose())))
-  expect(results.map(([taken]) => resultAs(taken, 'taken').receipts.length)).toEqual([1, 1])
-})
+test.each(['new', 'returned', 'selected'])(
+  'a take is not exhausted if a proposed grant of a %s message is refused',
+  async (kind) => {
+    const { world, other, rival, own, together } = await rivals(RED)
+    if (kind === 'selected') await world.send(rival.connection, [colored('blue')])
+    await world.take(rival)
+    await world.send(rival.connection, [colored('red')])
+    if (kind === 'returned') await world.submit(settleOf(rival, (await world.take(rival)).receipts, 'release'))
+    const detach = { ...rival, type: 'detach', unsubscribes: false } as const
+    expect(await together([detach, takeOf(rival)])).toMatchObject({ entries: 1, isExhausted: false })
+    expect((await other.take(own)).bodies).toEqual(['red'])
+  },
+)
 
-test('a batch that waits for one link postpones no other', async () => {
-  const world = await AmqpWorld.start()
-  const other = world.member('g/2')
-  const [rival, early, late] = [await world.attach(), await other.attach(), await other.attach()]
-  await world.send(rival.connection, numbers(20))
-  const contend = async (...takes: Request[]): Promise<readonly Result[]> => {
-    const own = [sendOf(early.connection, 'x'), ...takes]
-    const [, results] = await world.sim.finish(
-      Promise.all([world.propose([takeOf(rival, 1)]), other.propose(own)]),
-    )
-    return results.slice(1)
+test('a drain ends although another member always has a redelivery proposed', async () => {
+  const { world, rival, together } = await rivals()
+  await world.send(rival.connection, numbers(3))
+  const exhausted = []
+  for (const receipt of (await world.drain(rival)).receipts) {
+    await world.submit(settleOf(rival, [receipt], 'release'))
+    exhausted.push((await together([takeOf(rival)])).isExhausted)
   }
-  for (let round = 0; round < 3; round++) await contend(takeOf(early, 1))
-  const results = await contend(takeOf(late, 1), takeOf(early, 1))
-  expect(results.map((result) => resultAs(result, 'taken').receipts.length)).toEqual([1, 1])
+  expect(exhausted).toEqual([false, false, true])
 })
 
 test('a take is not exhausted if the grant before it in its batch is refused', async () => {

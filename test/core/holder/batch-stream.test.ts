@@ -111,3 +111,20 @@ test('the next batch does not wait if the last one left operations behind', asyn
   await settle()
   expect(startsMono.map((mono) => mono - (startsMono[0] ?? 0))).toEqual([0, 10, 20])
 })
+
+test('a deferred operation joins the batch of the next operation, or goes alone after 5 ms', async () => {
+  const sizes: number[] = []
+  const { clock, stream } = streamOn(async ({ operations }) => ({
+    index: sizes.push(operations.length),
+    results: operations.map(() => DONE),
+  }))
+  const operation = { type: 'release', connection: 1, receipt: 1 } as const
+  for (const isDeferred of [true, true, false, true]) {
+    stream.submit({ operation, bytes: 0, owner: undefined, isDeferred, done: () => undefined })
+    await settle()
+  }
+  expect(sizes).toEqual([0, 3])
+  clock.advance(5)
+  await settle()
+  expect(sizes).toEqual([0, 3, 1])
+})

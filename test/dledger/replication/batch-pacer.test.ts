@@ -86,3 +86,14 @@ test('at a limited rate portions are small, little may wait, and the next one wa
   expect(wakes()).toBe(1)
   expect(pace.room(ENTRY_BYTES_TARGET)).toBe(20_000)
 })
+
+test('the earliest deadline ends a deferral, unless its command was appended', () => {
+  const { clock, pace, wakes } = paced()
+  pace.defer(1)
+  pace.appended(100, 2)
+  for (const ms of [undefined, 3, 4]) pace.defer(ms)
+  clock.advance(2)
+  expect(pace.isDue(3)).toBe(false)
+  clock.advance(1)
+  expect([pace.isDue(3), wakes()]).toEqual([true, 1])
+})
