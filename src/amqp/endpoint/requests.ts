@@ -63,7 +63,8 @@ export class Requests {
       bytes,
       owner: undefined,
       recurs: request?.type === 'send',
-      isDeferred: request?.type === 'settle' && request.settlements.every(({ outcome }) => outcome === 'accept'),
+      isDeferred:
+        request?.type === 'settle' && request.settlements.every(({ outcome }) => outcome === 'accept'),
       done: settle,
     })
     if (memory.acquire(bytes)) return

@@ -201,14 +201,14 @@ type Fields<Value> = { readonly [Name in keyof Value]-?: Layout<Value[Name]> }
 
 /** The fields in the order given. */
 export function struct<Value>(fields: Fields<Value>): Layout<Value> {
-  const names = Object.keys(fields) as (keyof Value)[]
+  const ordered = (Object.keys(fields) as (keyof Value)[]).map((name) => ({ name, layout: fields[name] }))
   return {
     write: (into, value) => {
-      for (const name of names) fields[name].write(into, value[name])
+      for (const { name, layout } of ordered) layout.write(into, value[name])
     },
     read: (from) => {
       const value = {} as Value
-      for (const name of names) value[name] = fields[name].read(from)
+      for (const { name, layout } of ordered) value[name] = layout.read(from)
       return value
     },
   }

@@ -136,7 +136,8 @@ export class AmqpLeader {
     const operations: Operation[] = []
     let [bytes, endedRows] = [0, 0]
     for (const request of batch.operations) {
-      const operation = await this.#convert(request, conversion)
+      const converted = this.#convert(request, conversion)
+      const operation = converted instanceof Promise ? await converted : converted
       if (operation === undefined) break
       const size = bytesOf(operation)
       // A large transaction and the messages before it could exceed an entry.
@@ -244,7 +245,7 @@ export class AmqpLeader {
   }
 
   #propose(batch: Batch<Request>, operations: readonly Operation[]): Promise<Applied<Reply>> {
-    const command = { ...batch, type: 'amqpBatch', operations } as const
+    const command = { type: 'amqpBatch', ...batch, operations } as const
     const sends = operations.filter(({ type }) => type === 'send' || type === 'commit')
     const applied = this.#rounds.propose(batch.member, sends.length, encodeCommand(command))
     this.#memory.proposed.add(command, applied)
@@ -252,19 +253,19 @@ export class AmqpLeader {
   }
 }
 
-async function convertSends(
+function convertSends(
   request: Extract<Request, { type: 'send' | 'commit' }>,
   connection: Connection,
   sends: BatchSends,
-): Promise<Operation> {
-  const messages = await sends.convert(
-    request.type === 'send' ? [request.message] : request.messages,
-    connection,
-  )
-  if (!Array.isArray(messages)) return messages
-  if (request.type === 'commit') return { ...request, messages }
-  const [message] = messages
-  return message === undefined ? NOTHING : { type: 'send', connection: connection.id, message }
+): Operation | Promise<Operation> {
+  const operationOf = (messages: StoredTransfer[] | Refused): Operation => {
+    if (!Array.isArray(messages)) return messages
+    if (request.type === 'commit') return { ...request, messages }
+    const [message] = messages
+    return message === undefined ? NOTHING : { type: 'send', connection: connection.id, message }
+  }
+  const converted = sends.convert(request.type === 'send' ? [request.message] : request.messages, connection)
+  return converted instanceof Promise ? converted.then(operationOf) : operationOf(converted)
 }
 
 function isSendToTopic(operation: Operation): operation is Send<StoredTransfer> {

@@ -247,7 +247,10 @@ export class GrantPlanner {
       const proposed = this.#memory.proposed.ofGroup(view.amqp, link.fields.groupId)
       return view
         .amqpPositions(link)
-        .map((position) => new QueueDraft(position, proposed, this.#memory.notesOf(owner, position.queue), reader))
+        .map(
+          (position) =>
+            new QueueDraft(position, proposed, this.#memory.notesOf(owner, position.queue), reader),
+        )
     })
   }
 

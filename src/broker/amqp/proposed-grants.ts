@@ -27,7 +27,8 @@ export class ProposedGrants {
     for (const { batch, grants } of this.#proposals) {
       // The promise of a proposal resolves some time after `apply`.
       if (isApplied(amqp, batch)) continue
-      for (const grant of grants) if (amqp.links.get(grant.link)?.fields.groupId === groupId) found.push(grant)
+      for (const grant of grants)
+        if (amqp.links.get(grant.link)?.fields.groupId === groupId) found.push(grant)
     }
     return found
   }

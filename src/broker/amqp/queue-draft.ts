@@ -44,7 +44,12 @@ export class QueueDraft {
   /** The claims by order hash. */
   #lanes: Map<number, DraftClaim[]> | undefined
 
-  constructor(position: Position, proposed: readonly Grant[], notes: Map<number, ClaimNote>, reader: MessageReader) {
+  constructor(
+    position: Position,
+    proposed: readonly Grant[],
+    notes: Map<number, ClaimNote>,
+    reader: MessageReader,
+  ) {
     this.position = position
     this.cursor = position.cursor
     this.room = position.room

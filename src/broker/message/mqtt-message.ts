@@ -93,18 +93,18 @@ export function storePublication(
   const timeToLiveMs = isWill || expiryMs === undefined ? undefined : Math.max(1, expiryMs)
   const id = utf8(messageId)
   out.clear().copy(HEADER_SPACE, 0, headerBytes)
-  out.bytes(MESSAGE.topic, nested.clear().text(2, topic.name).view())
+  out.message(MESSAGE.topic, nested.clear().text(2, topic.name))
   for (const [key, value] of propertiesOf(publication, timeToLiveMs))
-    out.bytes(MESSAGE.userProperty, nested.clear().text(1, key).text(2, value).view())
+    out.message(MESSAGE.userProperty, nested.clear().text(1, key).text(2, value))
   system.clear().bytes(SYSTEM.tag, TAG).bytes(SYSTEM.messageId, id)
   system
-    .bytes(SYSTEM.bornTimestamp, writeMillis(nested.clear(), nowMs).view())
+    .message(SYSTEM.bornTimestamp, writeMillis(nested.clear(), nowMs))
     .text(SYSTEM.bornHost, publication.host)
   if (isFifo) system.text(SYSTEM.messageGroup, name)
-  const systemStart = out.bytes(MESSAGE.system, system.view()).length - system.length - headerBytes
+  const systemStart = out.message(MESSAGE.system, system).length - system.length - headerBytes
   out.bytes(MQTT_PART_FIELD, encoded(PART, publication))
   const stored = out.bytes(MESSAGE.body, payload).done()
-  const hash = hash64(utf8(name))
+  const nameBytes = utf8(name)
   const rawLength = stored.length - headerBytes
   writeStoredHeader(stored, {
     messageType: isFifo ? MESSAGE_TYPE_FIFO : MESSAGE_TYPE_NORMAL,
@@ -120,9 +120,11 @@ export function storePublication(
     storedAtMs: nowMs,
     hasTimeToLive: timeToLiveMs !== undefined,
     isMqtt: true,
-    hash: isFifo ? hash : undefined,
+    hash: isFifo ? hash64(nameBytes) : undefined,
   })
-  const queueHash = topic.messageType === MESSAGE_TYPE_PRIORITY ? 0 : Number(hash & 0xffff_ffffn)
+  // The lower half of `hash64`, as for other FIFO messages.
+  const queueHash =
+    topic.messageType === MESSAGE_TYPE_PRIORITY ? 0 : mix(fnv(nameBytes, 0, nameBytes.length, FNV_START))
   return { name, isRetained, expiryMs, topicId: topic.id, queueHash, stored }
 }
 
@@ -162,8 +164,10 @@ export function mqttMessageOf(
   const payload = stored.subarray(headerBytes + bodyStart, headerBytes + bodyStart + bodyLength)
   const reader = new WireReader(stored, headerBytes, headerBytes + header.rawLength)
   while (reader.next()) {
-    if (reader.field === MQTT_PART_FIELD)
-      return { ...decoded(PART, stored.subarray(reader.valueStart, reader.valueEnd)), payload, storedAtMs }
+    if (reader.field !== MQTT_PART_FIELD) continue
+    const part = stored.subarray(reader.valueStart, reader.valueEnd)
+    const { name, qos, isRetained, expiryMs, clientId, properties } = decoded(PART, part)
+    return { name, qos, isRetained, expiryMs, clientId, properties, payload, storedAtMs }
   }
   return undefined
 }

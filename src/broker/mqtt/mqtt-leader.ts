@@ -92,7 +92,7 @@ export class MqttLeader {
       )
       const repeated = operations.filter((one) => one.type === 'repeat').map((one) => this.#originalOf(one))
       const publishes = operations.filter(({ type }) => type === 'publish')
-      const command = encodeCommand({ ...batch, type: 'mqttBatch', operations })
+      const command = encodeCommand({ type: 'mqttBatch', ...batch, operations })
       const { index, reply } = await this.#rounds.propose(batch.member, publishes.length, command)
       this.#options.repeats.report('mqtt', repeated)
       return {
@@ -164,7 +164,8 @@ export class MqttLeader {
     }
     if (operation.type !== 'publish') return operation
     const message = conversion.publishRefusal ?? this.#store(operation, operation.message, at, conversion)
-    return typeof message === 'string' ? refusedAs(message) : { ...operation, message }
+    const { type, connection, receipt, requires } = operation
+    return typeof message === 'string' ? refusedAs(message) : { type, connection, receipt, requires, message }
   }
 
   /**

@@ -93,7 +93,9 @@ export class BatchStream<Request, Result> {
   /** Aborts the batch in flight, and is replaced when the incarnation is lost. */
   #aborter = new Aborter()
   #running: Promise<void> | undefined
-  #pause: { readonly endsWith: (queued: Queued<Request, Result>) => boolean; readonly end: () => void } | undefined
+  #pause:
+    | { readonly endsWith: (queued: Queued<Request, Result>) => boolean; readonly end: () => void }
+    | undefined
 
   constructor(options: BatchStreamOptions<Request, Result>) {
     this.#options = options
@@ -231,7 +233,7 @@ export class BatchStream<Request, Result> {
 
   async #send(sent: readonly Sent<Request>[], aborter: Aborter): Promise<readonly Result[]> {
     const { protocol, store, member, clock } = this.#options
-    const batch = { member, incarnation: this.#incarnation, sequence: this.#sequence }
+    const [incarnation, sequence] = [this.#incarnation, this.#sequence]
     const startedMono = clock.mono()
     let failure = 'no leader answered'
     const cancelTimer = clock.timer(STALL_MS_MAX, () => {
@@ -247,7 +249,8 @@ export class BatchStream<Request, Result> {
         const operations = sent.map(({ operation, owner }) =>
           owner?.isCancelled === true ? protocol.ended : operation,
         )
-        submitted = await store.submit({ ...batch, operations }, aborter).catch(async (error: unknown) => {
+        const batch = { member, incarnation, sequence, operations }
+        submitted = await store.submit(batch, aborter).catch(async (error: unknown) => {
           if (!(error instanceof BrokerError) || (error.code !== 'BUSY' && !isRetryable(error))) throw error
           failure = error.message
           await clock.sleep(RETRY_MS, aborter)
@@ -260,8 +263,8 @@ export class BatchStream<Request, Result> {
     if (aborter.aborted) return []
     if (submitted.results === undefined)
       throw new BrokerError('CLOSED', 'the lease of this member has expired')
-    assert(batch.incarnation === this.#incarnation, 'results belong to the current incarnation')
-    assert(batch.sequence === this.#sequence, 'one batch is in flight')
+    assert(incarnation === this.#incarnation, 'results belong to the current incarnation')
+    assert(sequence === this.#sequence, 'one batch is in flight')
     this.index = submitted.index
     this.#sequence++
     this.#renewedMono = startedMono

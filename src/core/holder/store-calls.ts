@@ -50,6 +50,6 @@ export function homeStore(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>) 
     reading:
       <Request, Reply>(read: Call<Request, Reply>): Method<Request, Reply> =>
       async (request, signal) =>
-        calls.toMember(read, 'any', request, { ...source, signal }),
+        calls.toMember(read, 'any', request, { signal, ...source }),
   }
 }

@@ -11,5 +11,10 @@ export const ENDED = refusedAs('ended')
 export const MQTT_BATCHES: BatchProtocol<MqttRequest, Result> = {
   done: DONE,
   ended: ENDED,
-  requiring: (operation, requires) => (operation.type === 'publish' ? { ...operation, requires } : operation),
+  requiring: (operation, requires) => {
+    if (operation.type !== 'publish') return operation
+    // A spread that adds a field is slow in V8, and so is every later read of its result.
+    const { type, connection, receipt, message } = operation
+    return { type, connection, receipt, requires, message }
+  },
 }

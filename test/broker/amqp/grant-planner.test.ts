@@ -116,7 +116,8 @@ test('the sends and takes of competing members share one entry', async () => {
 test.each(['new', 'returned'])('a proposed grant of a %s message blocks its message group', async (kind) => {
   const { world, rival, together } = await rivals()
   await world.send(rival.connection, [grouped('a1'), grouped('a2'), grouped('b1')])
-  if (kind === 'returned') await world.submit(settleOf(rival, (await world.take(rival, 1)).receipts, 'release'))
+  if (kind === 'returned')
+    await world.submit(settleOf(rival, (await world.take(rival, 1)).receipts, 'release'))
   expect(await together([takeOf(rival, 1)])).toMatchObject({ entries: 1, bodies: ['b1'] })
 })
 
@@ -133,7 +134,8 @@ test.each(['new', 'returned', 'selected'])(
     if (kind === 'selected') await world.send(rival.connection, [colored('blue')])
     await world.take(rival)
     await world.send(rival.connection, [colored('red')])
-    if (kind === 'returned') await world.submit(settleOf(rival, (await world.take(rival)).receipts, 'release'))
+    if (kind === 'returned')
+      await world.submit(settleOf(rival, (await world.take(rival)).receipts, 'release'))
     const detach = { ...rival, type: 'detach', unsubscribes: false } as const
     expect(await together([detach, takeOf(rival)])).toMatchObject({ entries: 1, isExhausted: false })
     expect((await other.take(own)).bodies).toEqual(['red'])
