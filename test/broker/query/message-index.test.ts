@@ -33,8 +33,10 @@ class TestReader extends MessageReader {
   unreadable: QueueNumber | undefined
   /** The positions that were read from disk. */
   readonly reads: number[] = []
+  cacheLookups = 0
 
   override cachedNoCopy(pointer: Pointer): Uint8Array | undefined {
+    this.cacheLookups++
     return this.isEvicted ? undefined : super.cachedNoCopy(pointer)
   }
 
@@ -137,6 +139,22 @@ describe('the message index', () => {
     expect(await index.find(idOf('other'), wordHash('red'))).toEqual([{ queue: other, offset: 0 }])
     expect(await index.find(idOf('other'), wordHash('blue'))).toEqual([])
     expect(index.behind).toBe(0)
+  })
+
+  test('looks up the bytes of a batch once, and gives each message its own words', async () => {
+    const index = await started()
+    const keys = [['a b c', 'a'], [], ['c']]
+    const messages = keys.map((keys, i) => storedFor({ messageId: `id-${i}`, keys }, {}, 'x'.repeat(i + 1)))
+    const batch = { ...message('other', ''), messages, count: 3, bytes: Buffer.concat(messages).length }
+    await sim.finish(sim.broker.operations.send(batch))
+    await send('other', 'id-3', ['b'])
+    await caughtUp(index)
+    const offsets = async (topic: number | null, word: string): Promise<number[]> =>
+      (await index.find(topic, wordHash(word))).map(({ offset }) => offset)
+    for (let i = 0; i < 4; i++) expect(await offsets(null, `id-${i}`)).toEqual([i])
+    expect(await offsets(idOf('other'), 'b')).toEqual([3, 0])
+    expect(await offsets(idOf('other'), 'c')).toEqual([2, 0])
+    expect(reader.cacheLookups).toBe(2)
   })
 
   test('goes on where it stood, and is made again when its folder was deleted', async () => {

@@ -123,3 +123,17 @@ test('fingerprints find every retained key and no other, in 12 bytes each, while
   fingerprints.sweep(pagesMax)
   expect(fingerprints.allocatedBytes).toBe(0)
 })
+
+test('fingerprints find buffered keys while filters are replaced, and a former leader frees its filters', () => {
+  const pages = { first: 0, count: 1 }
+  const [leader, follower] = [new Fingerprints(pages), new Fingerprints(pages)]
+  const keyOf = (id: number): MessageKey => new MessageKey(id, 2, 3, 9, 1)
+  let missed = 0
+  for (let id = 0; id < 160_000; id++) {
+    for (const member of [leader, follower]) member.add(keyOf(id), 0)
+    if (id >= 80_000 || id % 7 !== 0) continue
+    for (const known of [id, id >>> 1]) if (leader.pagesOf(keyOf(known)).length !== 1) missed++
+  }
+  expect(missed).toBe(0)
+  expect(leader.allocatedBytes).toBeLessThan(1.05 * follower.allocatedBytes)
+})
