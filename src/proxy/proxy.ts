@@ -34,7 +34,7 @@ import { routeConsumerCall } from './receive/consumer-routing.ts'
 import { assignmentHere, clusterAssignment } from './query-assignment.ts'
 import { routeHere } from './query-route.ts'
 import { receiveMethod } from './receive/receive.ts'
-import { RequestKeys } from '../routing/request-keys.ts'
+import { NO_REQUEST_KEY, RequestKeys } from '../routing/request-keys.ts'
 import { type ClusterAccess, GroupRouters } from '../routing/groups/group-routers.ts'
 import { routeSend } from '../routing/groups/send-routing.ts'
 import { type RoutedCall, Router } from '../routing/router.ts'
@@ -293,8 +293,9 @@ export class Proxy {
             return this.#refusal(method, request, exceeded)
           }
         }
-        const head = this.#access.confine(headOf(caller, method, this.#requestKeys.next()), caller, request)
-        deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
+        const requestKey = isSend ? NO_REQUEST_KEY : this.#requestKeys.next()
+        const head = this.#access.confine(headOf(caller, method, requestKey), caller, request)
+        deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()), undefined, 'lazy')
         const groups = isSend ? messageGroupsOf(request, caller.clientId) : []
         if (groups.length > 0) return await this.#inOrder(groups, head, request, deadline)
         // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.

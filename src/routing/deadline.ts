@@ -24,25 +24,31 @@ export class Deadline {
   readonly dueMono: number
   readonly #clock: Clock
   readonly #client: Signal | undefined
-  readonly #cancelTimer: () => void
+  readonly #clientGone: (() => void) | undefined
+  #cancelTimer: (() => void) | undefined
+  #isClosed = false
   #aborter: Aborter | undefined
   #over: BrokerError | undefined
   #giveUp: ((reason: BrokerError) => void) | undefined
 
-  /** `client` aborts when the client disconnects. Without it, a disconnect does not end the call. */
-  constructor(clock: Clock, dueMono: number, client?: Signal) {
+  /**
+   * `client` aborts when the client disconnects. Without it, a disconnect does not end the call. A `lazy` timer starts
+   * at the first use of `over`, `signal` or `wait`, so a send that shares another's call never has one.
+   */
+  constructor(clock: Clock, dueMono: number, client?: Signal, timer: 'eager' | 'lazy' = 'eager') {
     this.#clock = clock
     this.dueMono = dueMono
     this.#client = client
-    this.#cancelTimer = clock.timer(Math.max(0, dueMono - clock.mono()), () =>
-      this.#end(new DeadlineExceeded()),
-    )
-    if (client?.aborted === true) this.#clientGone()
-    else client?.addEventListener('abort', this.#clientGone, { once: true })
+    if (timer === 'eager') this.#startTimer()
+    if (client === undefined) return
+    this.#clientGone = () => this.#end(new BrokerError('CANCELLED', 'the client is gone'))
+    if (client.aborted) this.#clientGone()
+    else client.addEventListener('abort', this.#clientGone, { once: true })
   }
 
   /** Why the call was ended; `undefined` while it may continue. */
   get over(): BrokerError | undefined {
+    this.#startTimer()
     return this.#over
   }
 
@@ -55,7 +61,7 @@ export class Deadline {
   get signal(): Signal {
     if (this.#aborter === undefined) {
       this.#aborter = new Aborter()
-      if (this.#over !== undefined) this.#aborter.abort(this.#over)
+      if (this.over !== undefined) this.#aborter.abort(this.over)
     }
     return this.#aborter
   }
@@ -64,7 +70,7 @@ export class Deadline {
   wait<T>(promise: Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       promise.then(resolve, reject)
-      if (this.#over === undefined) this.#giveUp = reject
+      if (this.over === undefined) this.#giveUp = reject
       else reject(this.#over)
     })
   }
@@ -76,11 +82,15 @@ export class Deadline {
 
   close(): void {
     this.#giveUp = undefined
-    this.#cancelTimer()
-    this.#client?.removeEventListener('abort', this.#clientGone)
+    this.#isClosed = true
+    this.#cancelTimer?.()
+    if (this.#clientGone !== undefined) this.#client?.removeEventListener('abort', this.#clientGone)
   }
 
-  readonly #clientGone = (): void => this.#end(new BrokerError('CANCELLED', 'the client is gone'))
+  #startTimer(): void {
+    if (this.#isClosed) return
+    this.#cancelTimer ??= this.#clock.timer(this.remainingMs(), () => this.#end(new DeadlineExceeded()))
+  }
 
   #end(reason: BrokerError): void {
     if (this.#over !== undefined) return

@@ -5,6 +5,9 @@ import { REQUEST_KEY_BYTES } from './call-head.ts'
 const COUNTER_BYTES = 6
 const COUNTER_AT = REQUEST_KEY_BYTES - COUNTER_BYTES
 
+/** The key of every send. The leader recognizes a repeated send by its messages and never reads the key. */
+export const NO_REQUEST_KEY = new Uint8Array(REQUEST_KEY_BYTES)
+
 /** One for each process. */
 export class RequestKeys {
   readonly #prefix = randomBytes(COUNTER_AT)

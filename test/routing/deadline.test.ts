@@ -79,3 +79,20 @@ describe('the answer is due', () => {
     expect(dueMonoOf(1000 + leftMs, 1000)).toBe(1000 + dueMs)
   })
 })
+
+test.each<[string, (deadline: Deadline) => unknown]>([
+  ['over', (deadline) => deadline.over],
+  ['signal', (deadline) => deadline.signal],
+  ['wait', (deadline) => deadline.wait(never).catch(() => undefined)],
+])('a lazy timer starts at the first use of %s, unless the deadline is closed', (_, use) => {
+  const clock = new ManualClock()
+  const open = new Deadline(clock, 100, undefined, 'lazy')
+  const closed = new Deadline(clock, 100, undefined, 'lazy')
+  closed.close()
+  use(closed)
+  clock.advance(40)
+  expect(clock.timers).toBe(0)
+  use(open)
+  clock.advance(60)
+  expect(open.over).toBeInstanceOf(DeadlineExceeded)
+})

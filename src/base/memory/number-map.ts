@@ -65,7 +65,9 @@ export class NumberMap<Key extends number, Value> {
 
   /** Backward-shift deletion, which keeps probe sequences unbroken (Knuth, volume 3, 6.4 R). */
   #free(slot: number): void {
-    const [keys, values, mask] = [this.#keys, this.#values, this.#keys.length - 1]
+    const keys = this.#keys
+    const values = this.#values
+    const mask = keys.length - 1
     let gap = slot
     for (let next = (slot + 1) & mask; keys[next] !== FREE; next = (next + 1) & mask) {
       const home = this.#home(keys[next] as number)

@@ -78,7 +78,13 @@ export class SendMerger {
   async #sendMerged(merge: Merge): Promise<void> {
     const [first, ...others] = merge
     try {
-      first.answer = await sendTogether(first, first.call.request, others, (all) => this.#callFor(merge, all))
+      first.answer = await sendTogether(
+        first,
+        first.call.request,
+        others,
+        (all) => this.#callFor(merge, all),
+        () => 1,
+      )
     } catch (error) {
       for (const send of merge) send.reject(error)
       return

@@ -2,10 +2,10 @@
  * Stores several sends of one client with one call. Their concatenated requests form one valid request, which is stored
  * atomically, so its response either has every send's own result or says that they must be sent separately.
  */
-import { WireWriter } from '../../base/encoding/wire-writer.ts'
 import { WIRE_BYTES, WireReader } from '../../base/encoding/wire.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
+import { smallBytes } from '../../base/memory/small-bytes.ts'
 import { isRetryable } from '../../routing/retry.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { Refusal } from '../refusal.ts'
@@ -15,9 +15,6 @@ const MESSAGES = 1
 const STATUS = 1
 const ENTRIES = 2
 const STATUS_CODE = 1
-
-// Reused for every response: writing is synchronous and the result is copied out.
-const part = new WireWriter(1024)
 
 /** A send that may join another. */
 export interface Waiting {
@@ -35,6 +32,7 @@ export async function sendTogether(
   request: Uint8Array,
   others: readonly Waiting[],
   send: (request: Uint8Array) => Promise<Uint8Array>,
+  messageCountOf: (request: Uint8Array) => number = countOf,
 ): Promise<Uint8Array | undefined> {
   if (others.length === 0) return undefined
   const requests = [request, ...others.map((one) => one.request ?? new Uint8Array())]
@@ -51,7 +49,7 @@ export async function sendTogether(
   })
   // After an error the bytes may still be in use.
   if (answer !== undefined) bufferPool.release(joined)
-  const answers = answer && cutAnswer(answer, requests.map(countOf))
+  const answers = answer && cutAnswer(answer, requests.map(messageCountOf))
   if (answer !== undefined && answers === undefined && isUnknown(answer)) {
     // One request hit a defect, possibly after the batch was stored. Sent separately, only that one fails.
     own.taken = true
@@ -102,7 +100,12 @@ function cutAnswer(answer: Uint8Array, counts: readonly number[]): Uint8Array[] 
   for (const count of counts) {
     const start = reader.valueEnd
     for (let n = 0; n < count; n++) if (!isNext(ENTRIES)) return undefined
-    answers.push(part.clear().copy(answer, 0, statusEnd).copy(answer, start, reader.valueEnd).done())
+    const end = reader.valueEnd
+    // For these few bytes, loops cost less than the views that `set` needs.
+    const part = smallBytes(statusEnd + end - start)
+    for (let at = 0; at < statusEnd; at++) part[at] = answer[at] as number
+    for (let at = start, to = statusEnd; at < end; at++, to++) part[to] = answer[at] as number
+    answers.push(part)
   }
   return reader.next() ? undefined : answers
 }

@@ -192,6 +192,10 @@ export class Connection implements FrameSink, StreamHost {
 
   // The `StreamHost` implementation.
 
+  trySend(stream: Stream, bytes: Uint8Array, prefix: Uint8Array): boolean {
+    return !this.#ended && this.#outbox.trySend(stream, bytes, prefix)
+  }
+
   wantsToSend(stream: Stream): void {
     if (!this.#ended) this.#outbox.enqueue(stream)
   }

@@ -10,6 +10,7 @@ import {
   FrameType,
   Http2Code,
   PREFACE,
+  uint32At,
 } from './protocol.ts'
 
 /** Receives frames in order. May throw `ConnectionError` to end the connection. */
@@ -83,10 +84,10 @@ export class FrameParser {
   /** Parses one frame, or the start of a DATA frame. Returns `at` if more bytes are needed. */
   #frameAt(chunk: Buffer, at: number): number {
     if (chunk.length - at < FRAME_HEADER_BYTES) return at
-    const length = chunk.readUIntBE(at, 3)
+    const length = uint32At(chunk, at) >>> 8
     const type = chunk[at + 3] as number
     const flags = chunk[at + 4] as number
-    const streamId = chunk.readUInt32BE(at + 5) & 0x7fff_ffff
+    const streamId = uint32At(chunk, at + 5) & 0x7fff_ffff
     if (length > FRAME_BYTES_MAX) {
       throw new ConnectionError(Http2Code.frameSizeError, `a frame of ${length} bytes is too large`)
     }

@@ -8,6 +8,8 @@ const SLAB_BYTES = 16 * 1024
 const PING_BYTES = 8
 const DEBUG_BYTES_MAX = 256
 
+export const NO_PREFIX: Uint8Array = new Uint8Array(0)
+
 export class FrameWriter {
   readonly #gathered = new GatherBuffer(SLAB_BYTES)
   #noTableDue = false
@@ -50,9 +52,10 @@ export class FrameWriter {
     }
   }
 
-  /** `bytes` must fit into one frame and must not be modified afterwards. */
-  data(streamId: number, bytes: Uint8Array, endsStream: boolean): void {
-    this.#head(bytes.length, FrameType.data, endsStream ? Flag.endStream : 0, streamId)
+  /** A short `prefix`, which is copied, and `bytes` must fit into one frame. `bytes` must not be modified afterwards. */
+  data(streamId: number, bytes: Uint8Array, endsStream: boolean, prefix = NO_PREFIX): void {
+    this.#head(prefix.length + bytes.length, FrameType.data, endsStream ? Flag.endStream : 0, streamId)
+    this.#gathered.add(prefix)
     this.#gathered.add(bytes)
   }
 

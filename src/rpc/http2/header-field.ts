@@ -55,20 +55,50 @@ export class HeaderList {
   readonly #fields: readonly HeaderField[]
   /** Whether the fields exceeded the limit. The list is then truncated at the limit. */
   readonly tooLarge: boolean
+  /** The position of each name that `get` has looked up, or -1. Lists with the same layout share the map. */
+  readonly #positions: Map<string, number>
+  readonly #requestFault: string | undefined
 
-  constructor(fields: readonly HeaderField[], tooLarge: boolean) {
+  /** `previous` is the connection's last list. Clients send the same names in the same order in every call. */
+  constructor(fields: readonly HeaderField[], tooLarge: boolean, previous?: HeaderList) {
     this.#fields = fields
     this.tooLarge = tooLarge
+    this.#positions = previous !== undefined && previous.#hasNamesOf(fields) ? previous.#positions : new Map()
+    this.#requestFault = this.#findRequestFault()
   }
 
-  /** The value of the first field of that name. */
+  /** The value of the first field of that name. `name` is remembered, so it must not come from a client. */
   get(name: string): string | undefined {
-    for (const field of this.#fields) if (field.name === name) return field.value
-    return undefined
+    const position = this.#positions.get(name) ?? this.#locate(name)
+    return position < 0 ? undefined : this.#fields[position]?.value
+  }
+
+  /** Whether the list holds exactly these field objects. */
+  consistsOf(fields: readonly HeaderField[]): boolean {
+    const own = this.#fields
+    return fields.length === own.length && fields.every((field, i) => field === own[i])
   }
 
   /** Why these headers are not a valid request (RFC 9113 section 8.3.1); `undefined` if they are. */
   requestFault(): string | undefined {
+    return this.#requestFault
+  }
+
+  #locate(name: string): number {
+    const position = this.#fields.findIndex((field) => field.name === name)
+    this.#positions.set(name, position)
+    return position
+  }
+
+  #hasNamesOf(fields: readonly HeaderField[]): boolean {
+    const own = this.#fields
+    return (
+      fields.length === own.length &&
+      fields.every((field, i) => field === own[i] || field.name === own[i]?.name)
+    )
+  }
+
+  #findRequestFault(): string | undefined {
     let method = 0
     let scheme = 0
     let path = 0

@@ -13,6 +13,8 @@ const INTEGER_BITS_MAX = 28
 /** Bounds the literal fields that a connection remembers: their position in the block, and their encoded size. */
 const LITERAL_POSITIONS_MAX = 24
 const LITERAL_BYTES_MAX = 128
+/** Bounds the last list that a connection remembers, and its encoded block. */
+const LAST_BYTES_MAX = 2048
 
 /** A literal field that does not depend on the dynamic table, and its encoded bytes. */
 interface Literal {
@@ -30,6 +32,9 @@ export class HpackDecoder {
   #tableBytesMax = HEADER_TABLE_BYTES_DEFAULT
   /** By position in the block. Clients that do not index their metadata repeat these bytes in every call. */
   readonly #literals: (Literal | undefined)[] = []
+  #lastList: HeaderList | undefined
+  // Rule: decoding these bytes now would give `#lastList` and leave the table unchanged.
+  #lastBlock: Uint8Array | undefined
   #block: Buffer = Buffer.alloc(0)
   #at = 0
 
@@ -39,6 +44,10 @@ export class HpackDecoder {
 
   /** Decodes one complete block. Throws `ConnectionError` COMPRESSION_ERROR if it is malformed. */
   decode(block: Buffer): HeaderList {
+    const last = this.#lastList
+    if (last !== undefined && this.#lastBlock?.length === block.length && block.equals(this.#lastBlock))
+      return last
+    this.#lastBlock = undefined
     this.#block = block
     this.#at = 0
     const fields: HeaderField[] = []
@@ -56,12 +65,20 @@ export class HpackDecoder {
       bytes += sizeOf(field)
       if (bytes <= this.#listBytesMax) fields.push(field)
     }
-    return new HeaderList(fields, bytes > this.#listBytesMax)
+    const tooLarge = bytes > this.#listBytesMax
+    const list = new HeaderList(fields, tooLarge, last)
+    const isRemembered = !tooLarge && Math.max(bytes, block.length) <= LAST_BYTES_MAX
+    this.#lastList = isRemembered ? list : undefined
+    // An insertion creates a field object, so a block with the objects of the last list has inserted nothing.
+    if (isRemembered && last?.consistsOf(fields) === true) this.#lastBlock = new Uint8Array(block)
+    return list
   }
 
-  /** Releases the remembered literals, which an idle connection does not need. */
+  /** Releases the remembered headers, which an idle connection does not need. */
   shrink(): void {
     this.#literals.length = 0
+    this.#lastList = undefined
+    this.#lastBlock = undefined
   }
 
   #field(first: number, position: number): HeaderField {

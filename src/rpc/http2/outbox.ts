@@ -4,7 +4,7 @@
  * accumulate for a client that does not read. Streams are served round-robin.
  */
 import type { Socket } from 'node:net'
-import { FrameWriter } from './frame-writer.ts'
+import { FrameWriter, NO_PREFIX } from './frame-writer.ts'
 import { FRAME_BYTES_MAX, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from './protocol.ts'
 import type { Stream } from './stream.ts'
 
@@ -37,6 +37,14 @@ export class Outbox {
       process.nextTick(this.#flush)
     }
     return this.#writer
+  }
+
+  /** Writes one DATA frame, unless the bytes must wait for a window, the socket or another stream. */
+  trySend(stream: Stream, bytes: Uint8Array, prefix: Uint8Array): boolean {
+    const fits = prefix.length + bytes.length <= this.#frameBytesMax(stream)
+    if (!fits || this.#pumping || this.#queue.length > 0 || !this.#hasRoom()) return false
+    this.#send(stream, bytes, prefix)
+    return true
   }
 
   /** Schedules a stream that has bytes or trailers to send. */
@@ -108,14 +116,23 @@ export class Outbox {
 
   /** Sends one frame of a stream, and requeues the stream if it has more. */
   #serve(stream: Stream): void {
-    const bytes = stream.next(Math.min(FRAME_BYTES_MAX, stream.sendWindow, this.#window))
+    const bytes = stream.next(this.#frameBytesMax(stream))
     // Only the stream's own window can block it here. It is requeued when that window grows.
     if (bytes === undefined) return
-    stream.sendWindow -= bytes.length
-    this.#window -= bytes.length
-    this.frames.data(stream.id, bytes, false)
+    this.#send(stream, bytes, NO_PREFIX)
     if (stream.pendingBytes > 0) this.enqueue(stream)
     else stream.settle()
+  }
+
+  #send(stream: Stream, bytes: Uint8Array, prefix: Uint8Array): void {
+    const length = prefix.length + bytes.length
+    stream.sendWindow -= length
+    this.#window -= length
+    this.frames.data(stream.id, bytes, false, prefix)
+  }
+
+  #frameBytesMax(stream: Stream): number {
+    return Math.min(FRAME_BYTES_MAX, stream.sendWindow, this.#window)
   }
 
   #hasRoom(): boolean {

@@ -73,3 +73,9 @@ export class ConnectionError extends Error {
     this.code = code
   }
 }
+
+/** As `Buffer.readUInt32BE`, without its argument checks. The caller has checked the bounds. */
+export function uint32At(bytes: Uint8Array, at: number): number {
+  const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16)
+  return (high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)) >>> 0
+}

@@ -4,6 +4,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import { joinLast } from '../../base/memory/coalesce-chunks.ts'
+import { NO_PREFIX } from './frame-writer.ts'
 import { Http2Code, WINDOW_BYTES_MAX } from './protocol.ts'
 
 /** Receives the events of a stream. `closed` is called once, last. */
@@ -24,6 +25,8 @@ export interface StreamUser {
 
 /** The connection as a stream sees it. */
 export interface StreamHost {
+  /** Sends the prefix and the bytes now, or returns false if they must wait. */
+  trySend(stream: Stream, bytes: Uint8Array, prefix: Uint8Array): boolean
   /** The stream has pending output. */
   wantsToSend(stream: Stream): void
   sendHeaders(stream: Stream, block: Uint8Array, endsStream: boolean): void
@@ -65,14 +68,14 @@ export class Stream {
   #moved = true
   #closed = false
   #resetByClient = false
-  #out: Uint8Array[] = []
+  #out: Uint8Array[] | undefined
   #outBytes = 0
   #ending = false
   #trailers: Uint8Array | null = null
   #outputEnded = false
   #wantsDrain = false
   #paused = false
-  #held: Buffer[] = []
+  #held: Buffer[] | undefined
   #heldBytes = 0
   #endHeld = false
 
@@ -112,17 +115,25 @@ export class Stream {
     if (endsStream) this.#endOutput()
   }
 
-  /** Queues bytes, which must not be modified afterwards. If it returns false, wait for `drained` to write more. */
-  write(bytes: Uint8Array): boolean {
+  /**
+   * Sends or queues a copy of a short `prefix`, and then `bytes`, which must not be modified afterwards. If it returns
+   * false, wait for `drained` to write more.
+   */
+  write(bytes: Uint8Array, prefix = NO_PREFIX): boolean {
     if (this.#closed) return true
     assert(
       this.headersSent && !this.#ending,
       'data is sent after the headers and before the end of the stream',
     )
-    if (bytes.length > 0) {
-      if (this.#outBytes === 0) this.#moved = true
-      this.#out.push(bytes)
-      this.#outBytes += bytes.length
+    const length = prefix.length + bytes.length
+    if (length > 0) {
+      if (this.#outBytes === 0) {
+        this.#moved = true
+        if (this.#host.trySend(this, bytes, prefix)) return true
+      }
+      this.#out ??= []
+      this.#out.push(prefix.length === 0 ? bytes : Buffer.concat([prefix, bytes]))
+      this.#outBytes += length
       this.#host.wantsToSend(this)
     }
     this.#wantsDrain = this.#outBytes > 0
@@ -165,8 +176,8 @@ export class Stream {
 
   resume(): void {
     this.#paused = false
-    const held = this.#held
-    this.#held = []
+    const held = this.#held ?? []
+    this.#held = undefined
     this.#heldBytes = 0
     for (const chunk of held) this.received(chunk)
     if (!this.#endHeld || this.#paused || this.#closed) return
@@ -207,15 +218,16 @@ export class Stream {
 
   /** Called by the connection to dequeue at most `bytesMax` bytes of output; `undefined` if there are none. */
   next(bytesMax: number): Uint8Array | undefined {
-    const first = this.#out[0]
+    const out = this.#out ?? []
+    const first = out[0]
     if (first === undefined || bytesMax <= 0) return undefined
     this.#moved = true
     if (first.length <= bytesMax) {
-      this.#out.shift()
+      out.shift()
       this.#outBytes -= first.length
       return first
     }
-    this.#out[0] = first.subarray(bytesMax)
+    out[0] = first.subarray(bytesMax)
     this.#outBytes -= bytesMax
     return first.subarray(0, bytesMax)
   }
@@ -244,10 +256,10 @@ export class Stream {
   close(): void {
     if (this.#closed) return
     this.#closed = true
-    this.#out = []
+    this.#out = undefined
     this.#outBytes = 0
     const heldBytes = this.#heldBytes
-    this.#held = []
+    this.#held = undefined
     this.#heldBytes = 0
     this.#host.forget(this, heldBytes)
     this.user.closed()
@@ -255,6 +267,7 @@ export class Stream {
 
   #deliver(chunk: Buffer): void {
     if (this.#paused) {
+      this.#held ??= []
       this.#held.push(chunk)
       this.#heldBytes += chunk.length
       joinLast(this.#held)

@@ -151,7 +151,8 @@ export class ByteBudget {
 
   /** Called by `ClientBytes` when it becomes empty. */
   untrack(holder: ClientBytes): void {
-    if (holder.next !== holder) this.#holderCount--
+    if (holder.next === holder) return
+    this.#holderCount--
     holder.previous.next = holder.next
     holder.next.previous = holder.previous
     holder.next = holder
@@ -250,9 +251,10 @@ export class ClientBytes {
     const growth = bytes - this.#bytes
     if (growth > 0 && !this.#grow(growth)) return false
     if (growth < 0) this.#budget.release(-growth)
-    const advanced = Math.floor(bytes / PROGRESS_BYTES) > Math.floor(this.#bytes / PROGRESS_BYTES)
+    const advanced =
+      this.#budget.isScarce && Math.floor(bytes / PROGRESS_BYTES) > Math.floor(this.#bytes / PROGRESS_BYTES)
     this.#set(bytes)
-    if (advanced && this.#budget.isScarce) this.progressed()
+    if (advanced) this.progressed()
     return true
   }
 

@@ -18,7 +18,7 @@ import {
 } from '../limits/byte-budget.ts'
 import { deadlinePassed, evicted, failureOfThrown, stalled } from './call-errors.ts'
 import { inflate } from './compression.ts'
-import { detached, framed, HEAD_BYTES, type Inflater, MessageReader, onlyMessage } from './framing.ts'
+import { detached, HEAD_BYTES, type Inflater, MessageReader, onlyMessage, prefixOf } from './framing.ts'
 import {
   failureTrailers,
   OK_TRAILERS,
@@ -221,10 +221,10 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.stream.respond(RESPONSE_HEADERS)
   }
 
-  /** Writes `last`, if given, and ends the call with OK. Does nothing on a closed stream. */
+  /** Writes the message `last`, if given, and ends the call with OK. Does nothing on a closed stream. */
   protected finish(last?: Uint8Array): void {
     this.#ended = true
-    if (last !== undefined) this.stream.write(last)
+    if (last !== undefined) this.stream.write(last, prefixOf(last))
     this.stream.end(OK_TRAILERS)
   }
 
@@ -353,7 +353,7 @@ export abstract class SingleRequestCall extends Call {
       return
     }
     this.respond()
-    this.finish(framed(this.#notTaken(error.reason, error.message)))
+    this.finish(this.#notTaken(error.reason, error.message))
   }
 
   /** Releases the request after the handler has finished. Call it exactly once. */

@@ -10,6 +10,7 @@
 import { broken } from '../../base/assert.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { joinLast } from '../../base/memory/coalesce-chunks.ts'
+import { uint32At } from '../http2/protocol.ts'
 import { messageTooLarge } from './request-refused.ts'
 import { GrpcCode, GrpcFailure } from '../service.ts'
 
@@ -26,7 +27,7 @@ const CHUNK_BYTES = 64 * 1024
 export function onlyMessage(chunk: Buffer): Buffer | undefined {
   const length = chunk.length
   if (length < HEAD_BYTES || chunk[0] !== 0) return undefined
-  return chunk.readUInt32BE(1) === length - HEAD_BYTES ? chunk.subarray(HEAD_BYTES) : undefined
+  return uint32At(chunk, 1) === length - HEAD_BYTES ? chunk.subarray(HEAD_BYTES) : undefined
 }
 
 /**
@@ -38,13 +39,18 @@ export function detached(message: Buffer): Buffer {
   return isSmall ? Buffer.from(new Uint8Array(message).buffer) : message
 }
 
+const sharedPrefix = new Uint8Array(HEAD_BYTES)
+const sharedPrefixView = new DataView(sharedPrefix.buffer)
+
+/** The prefix of a message, valid until the next call. */
+export function prefixOf(message: Uint8Array): Uint8Array {
+  sharedPrefixView.setUint32(1, message.length)
+  return sharedPrefix
+}
+
 /** One message with its prefix, copied into one buffer. */
 export function framed(message: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(HEAD_BYTES + message.length)
-  frame[0] = 0
-  frame.writeUInt32BE(message.length, 1)
-  frame.set(message, HEAD_BYTES)
-  return frame
+  return joined([message])
 }
 
 /** The bytes of one write, and the number of messages that end in them. */
@@ -60,7 +66,7 @@ export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
     const end = groupEnd(messages, start)
     const single = messages[start]
     if (end === start + 1 && single !== undefined && single.length > COPY_BYTES_MAX) {
-      yield { bytes: headOf(single.length), messages: 0 }
+      yield { bytes: Buffer.from(prefixOf(single)), messages: 0 }
       yield { bytes: single, messages: 1 }
     } else {
       yield { bytes: joined(messages.slice(start, end)), messages: end - start }
@@ -92,12 +98,6 @@ function joined(messages: readonly Uint8Array[]): Buffer {
     at += HEAD_BYTES + message.length
   }
   return chunk
-}
-
-function headOf(length: number): Buffer {
-  const head = Buffer.alloc(HEAD_BYTES)
-  head.writeUInt32BE(length, 1)
-  return head
 }
 
 /** Decompresses the messages of one call. */

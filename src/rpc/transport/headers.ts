@@ -5,6 +5,8 @@ import type { GrpcFailure } from '../service.ts'
 import { ACCEPTED_ENCODINGS } from './compression.ts'
 
 const CONTENT_TYPE = 'application/grpc'
+const TIMEOUT_DIGITS_MAX = 8
+const ZERO = 0x30
 const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
@@ -57,10 +59,16 @@ export function refusalOf(headers: HeaderList): number | undefined {
 /** The milliseconds in a `grpc-timeout` header; Infinity without one or with one that is malformed. */
 export function timeoutMs(header: string | undefined): number {
   if (header === undefined) return Infinity
-  const unit = UNIT_MS[header.at(-1) ?? '']
-  const digits = header.slice(0, -1)
-  if (unit === undefined || !/^\d{1,8}$/.test(digits)) return Infinity
-  return Number(digits) * unit
+  const digits = header.length - 1
+  const unit = UNIT_MS[header.charAt(digits)]
+  if (unit === undefined || digits < 1 || digits > TIMEOUT_DIGITS_MAX) return Infinity
+  let value = 0
+  for (let at = 0; at < digits; at++) {
+    const digit = header.charCodeAt(at) - ZERO
+    if (digit < 0 || digit > 9) return Infinity
+    value = 10 * value + digit
+  }
+  return value * unit
 }
 
 /** The trailers of a failed call. Metadata values are percent-encoded like the message. */

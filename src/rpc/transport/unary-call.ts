@@ -2,7 +2,6 @@
 import type { HeaderList } from '../http2/header-field.ts'
 import type { Stream } from '../http2/stream.ts'
 import { type CallHost, type Ends, SingleRequestCall } from './call.ts'
-import { framed } from './framing.ts'
 import type { SingleRequestMethod, UnaryMethod } from '../service.ts'
 
 /** Runs a unary method on a stream. */
@@ -31,7 +30,7 @@ export class UnaryCall extends SingleRequestCall {
     this.handled()
     if (this.ended) return
     this.respond()
-    this.finish(framed(response))
+    this.finish(response)
     // Usually the connection has taken all of it, and the stream is closed.
     if (!this.gone && !this.holdResponse(response.length)) this.evict()
   }

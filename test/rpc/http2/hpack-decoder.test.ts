@@ -231,3 +231,25 @@ describe('a literal that the previous block had at the same position', () => {
     expect(() => decoder.decode(literal('value').subarray(0, -1))).toThrow(ConnectionError)
   })
 })
+
+describe('a repeated block', () => {
+  const NEWEST = 'be'
+  const repeat = (decoder: HpackDecoder, block: string) => [1, 2, 3].map(() => decoder.decode(hex(block)))
+
+  test('is not decoded again until the table changes', () => {
+    const decoder = new HpackDecoder(LIST_BYTES_MAX)
+    decoder.decode(hex('40 0161 0131'))
+    const [, second, third] = repeat(decoder, NEWEST)
+    expect(third).toBe(second)
+    decoder.decode(hex('40 0161 0132'))
+    expect(repeat(decoder, NEWEST).map((list) => list.get('a'))).toEqual(['2', '2', '2'])
+    decoder.decode(hex('20'))
+    expect(() => decoder.decode(hex(NEWEST))).toThrow(ConnectionError)
+  })
+
+  test('inserts its fields each time', () => {
+    const decoder = new HpackDecoder(LIST_BYTES_MAX)
+    repeat(decoder, '40 0161 0131')
+    expect(decoder.decode(hex('c0')).get('a')).toBe('1')
+  })
+})
