@@ -47,7 +47,7 @@ export const FILES_MUTANTS = [
     ['skips the checksum of a body', 'crc32(body) === header.bodyCrc ?', 'crc32(body) >= 0 ?'],
     [
       'skips the checksum of a header',
-      "if (crc32(bytes.subarray(at, at + HEADER_CRC_AT)) !== headerCrc) return bad('its header checksum is wrong')",
+      "if (crc32Between(bytes, at, at + HEADER_CRC_AT) !== headerCrc) return bad('its header checksum is wrong')",
       '',
     ],
     ['takes a record of another history', 'header.chain !== expected.chain', 'header.chain < 0'],

@@ -17,11 +17,11 @@
  * the whole body, except in Raft frames. There it covers only the message head, because the log records that follow
  * have their own CRCs, which the log store verifies.
  */
-import { putUint32, Writer } from '../../base/bytes.ts'
+import { putUint32, uint32At, Writer } from '../../base/bytes.ts'
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
-import { crc32 } from '../../base/crc32.ts'
+import { crc32, crc32Between } from '../../base/crc32.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../base/limits.ts'
 
 export const FRAME_HEADER_BYTES = 24
@@ -76,7 +76,7 @@ export function writeFrameHeader(into: Uint8Array, at: number, header: FrameHead
   putUint32(into, at + 8, header.bodyBytes)
   putUint32(into, at + 12, header.coveredBytes)
   putUint32(into, at + 16, header.bodyCrc)
-  putUint32(into, at + 20, crc32(into.subarray(at, at + 20)))
+  putUint32(into, at + 20, crc32Between(into, at, at + 20))
 }
 
 /** Receives each complete frame, in order. May throw `FrameError` to end the connection. */
@@ -152,19 +152,19 @@ export class FrameParser {
     if (readUint16(bytes, at) !== MAGIC) throw new FrameError('this is not the peer protocol')
     const version = bytes[at + 2]
     if (version !== FRAME_VERSION) throw new FrameError(`unknown frame version ${version}`)
-    if (readUint32(bytes, at + 20) !== crc32(bytes.subarray(at, at + 20))) {
+    if (uint32At(bytes, at + 20) !== crc32Between(bytes, at, at + 20)) {
       throw new FrameError('the header of a frame is damaged')
     }
     const kind = bytes[at + 3] ?? 0
     if (kind === 0 || kind > KIND_LAST) throw new FrameError(`unknown frame kind ${kind}`)
     this.#kind = kind
-    this.#frameLink = readUint32(bytes, at + 4)
+    this.#frameLink = uint32At(bytes, at + 4)
     if (this.#link !== null && this.#frameLink !== this.#link) {
       throw new FrameError('a frame is bound to another cluster, group or member')
     }
-    this.#bodyBytes = readUint32(bytes, at + 8)
-    this.#coveredBytes = readUint32(bytes, at + 12)
-    this.#bodyCrc = readUint32(bytes, at + 16)
+    this.#bodyBytes = uint32At(bytes, at + 8)
+    this.#coveredBytes = uint32At(bytes, at + 12)
+    this.#bodyCrc = uint32At(bytes, at + 16)
     if (this.#bodyBytes > this.#bodyBytesMax) {
       throw new FrameError(`a body of ${this.#bodyBytes} bytes is larger than ${this.#bodyBytesMax}`)
     }
@@ -203,8 +203,4 @@ export class FrameParser {
 
 function readUint16(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number)
-}
-
-function readUint32(bytes: Uint8Array, at: number): number {
-  return (((readUint16(bytes, at) << 16) >>> 0) + readUint16(bytes, at + 2)) >>> 0
 }

@@ -19,7 +19,7 @@
  */
 import { assert, unreachable } from '../../base/assert.ts'
 import { logIndex, term, type LogIndex, type Term } from '../../base/brand.ts'
-import { BytesError, getUint64, setUint64, viewOf } from '../../base/bytes.ts'
+import { BytesError, putUint32, putUint64, uint32At, uint64At } from '../../base/bytes.ts'
 import { APPEND_ENTRIES_MAX } from '../../base/limits.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
 import type {
@@ -85,12 +85,11 @@ export function encodeMessage(message: PlainMessage): Uint8Array {
       return answer(VOTE_REPLY, message)
     case 'appendReply': {
       const bytes = opened(APPEND_REPLY, message.term, APPEND_REPLY_BYTES)
-      const view = viewOf(bytes)
-      setUint64(view, 9, message.round)
-      view.setUint8(17, message.result === 'matched' ? 1 : 0)
-      setUint64(view, 18, message.index)
-      setUint64(view, 26, message.hintIndex)
-      setUint64(view, 34, message.hintTerm)
+      putUint64(bytes, 9, message.round)
+      bytes[17] = message.result === 'matched' ? 1 : 0
+      putUint64(bytes, 18, message.index)
+      putUint64(bytes, 26, message.hintIndex)
+      putUint64(bytes, 34, message.hintTerm)
       return bytes
     }
     case 'timeoutNow':
@@ -107,27 +106,25 @@ export function encodeMessage(message: PlainMessage): Uint8Array {
 export function encodeAppend(message: AppendOut, count: number): Uint8Array {
   assert(count <= APPEND_ENTRIES_MAX, 'an append is not larger than the limit', { count })
   const bytes = opened(APPEND, message.term, APPEND_HEAD_BYTES)
-  const view = viewOf(bytes)
-  setUint64(view, 9, message.prevIndex)
-  setUint64(view, 17, message.prevTerm)
-  setUint64(view, 25, message.commitIndex)
-  setUint64(view, 33, message.round)
-  view.setUint32(41, count)
+  putUint64(bytes, 9, message.prevIndex)
+  putUint64(bytes, 17, message.prevTerm)
+  putUint64(bytes, 25, message.commitIndex)
+  putUint64(bytes, 33, message.round)
+  putUint32(bytes, 41, count)
   return bytes
 }
 
 function opened(kind: number, ofTerm: Term, length: number): Uint8Array {
   const bytes = smallBytes(length)
   bytes[0] = kind
-  setUint64(viewOf(bytes), 1, ofTerm)
+  putUint64(bytes, 1, ofTerm)
   return bytes
 }
 
 function ask(kind: number, message: PreVote | Vote): Uint8Array {
   const bytes = opened(kind, message.term, ASK_BYTES)
-  const view = viewOf(bytes)
-  setUint64(view, 9, message.lastIndex)
-  setUint64(view, 17, message.lastTerm)
+  putUint64(bytes, 9, message.lastIndex)
+  putUint64(bytes, 17, message.lastTerm)
   return bytes
 }
 
@@ -159,7 +156,8 @@ function decoded(bytes: Uint8Array): WireMessage {
     case VOTE_REQUEST:
       return { type: 'vote', ...decodeAsk(bytes), transfer: true }
     case TIMEOUT_NOW:
-      return { type: 'timeoutNow', term: term(getUint64(ofLength(bytes, TIMEOUT_NOW_BYTES), 1)) }
+      checkLength(bytes, TIMEOUT_NOW_BYTES)
+      return { type: 'timeoutNow', term: term(uint64At(bytes, 1)) }
     case VOTE_REPLY:
       return { type: 'voteReply', ...decodeAnswer(bytes) }
     case APPEND:
@@ -172,62 +170,60 @@ function decoded(bytes: Uint8Array): WireMessage {
 }
 
 function decodeAsk(bytes: Uint8Array): Omit<PreVote, 'type'> {
-  const view = ofLength(bytes, ASK_BYTES)
+  checkLength(bytes, ASK_BYTES)
   return {
-    term: term(getUint64(view, 1)),
-    lastIndex: logIndex(getUint64(view, 9)),
-    lastTerm: term(getUint64(view, 17)),
+    term: term(uint64At(bytes, 1)),
+    lastIndex: logIndex(uint64At(bytes, 9)),
+    lastTerm: term(uint64At(bytes, 17)),
   }
 }
 
 function decodeAnswer(bytes: Uint8Array): Omit<VoteReply, 'type'> {
-  const view = ofLength(bytes, ANSWER_BYTES)
-  const code = view.getUint8(9)
+  checkLength(bytes, ANSWER_BYTES)
+  const code = bytes[9] as number
   if (code > 2) throw new MessageError('unknown reply type in a Raft message')
-  const head = { term: term(getUint64(view, 1)), granted: code > 0 }
+  const head = { term: term(uint64At(bytes, 1)), granted: code > 0 }
   return code === 2 ? { ...head, inDoubt: true } : head
 }
 
 function decodeAppend(bytes: Uint8Array): AppendBytes {
   if (bytes.byteLength < APPEND_HEAD_BYTES) throw new MessageError('an append is too short')
-  const view = viewOf(bytes)
-  const count = view.getUint32(41)
+  const count = uint32At(bytes, 41)
   if (count > APPEND_ENTRIES_MAX) throw new MessageError('an append has too many records')
   if ((count === 0) !== (bytes.byteLength === APPEND_HEAD_BYTES)) {
     throw new MessageError('the records of an append do not match its header')
   }
   return {
     type: 'append',
-    term: term(getUint64(view, 1)),
-    prevIndex: logIndex(getUint64(view, 9)),
-    prevTerm: term(getUint64(view, 17)),
-    commitIndex: logIndex(getUint64(view, 25)),
-    round: getUint64(view, 33),
+    term: term(uint64At(bytes, 1)),
+    prevIndex: logIndex(uint64At(bytes, 9)),
+    prevTerm: term(uint64At(bytes, 17)),
+    commitIndex: logIndex(uint64At(bytes, 25)),
+    round: uint64At(bytes, 33),
     count,
     records: bytes.subarray(APPEND_HEAD_BYTES),
   }
 }
 
 function decodeAppendReply(bytes: Uint8Array): AppendReply {
-  const view = ofLength(bytes, APPEND_REPLY_BYTES)
+  checkLength(bytes, APPEND_REPLY_BYTES)
   return {
     type: 'appendReply',
-    term: term(getUint64(view, 1)),
-    round: getUint64(view, 9),
-    result: flag(view, 17) ? 'matched' : 'rejected',
-    index: logIndex(getUint64(view, 18)),
-    hintIndex: logIndex(getUint64(view, 26)),
-    hintTerm: term(getUint64(view, 34)),
+    term: term(uint64At(bytes, 1)),
+    round: uint64At(bytes, 9),
+    result: flag(bytes, 17) ? 'matched' : 'rejected',
+    index: logIndex(uint64At(bytes, 18)),
+    hintIndex: logIndex(uint64At(bytes, 26)),
+    hintTerm: term(uint64At(bytes, 34)),
   }
 }
 
-function ofLength(bytes: Uint8Array, length: number): DataView {
+function checkLength(bytes: Uint8Array, length: number): void {
   if (bytes.byteLength !== length) throw new MessageError('a Raft message has the wrong length')
-  return viewOf(bytes)
 }
 
-function flag(view: DataView, at: number): boolean {
-  const value = view.getUint8(at)
+function flag(bytes: Uint8Array, at: number): boolean {
+  const value = bytes[at] as number
   if (value > 1) throw new MessageError('a flag of a Raft message is neither 0 nor 1')
   return value === 1
 }

@@ -27,8 +27,8 @@ import {
   type Term,
   term,
 } from '../../../base/brand.ts'
-import { setUint64, viewOf } from '../../../base/bytes.ts'
-import { crc32 } from '../../../base/crc32.ts'
+import { putUint32, putUint64, uint32At } from '../../../base/bytes.ts'
+import { crc32, crc32Between } from '../../../base/crc32.ts'
 import type { Payload } from '../../../raft/types.ts'
 
 /** The size of a record's header, and of a whole record with an empty body. */
@@ -104,41 +104,39 @@ export function encodeHeader(
   assert(record.byteLength >= RECORD_HEADER_BYTES, 'a record has room for its header')
   const { index, term: recordTerm, position, chain, kind = RECORD_KIND.commands } = fields
   assert(index > 0 && recordTerm > 0, 'a record has an index and a term', { index, recordTerm })
-  const view = viewOf(record)
-  view.setUint32(0, RECORD_MAGIC)
-  view.setUint32(4, record.byteLength)
-  setUint64(view, 8, recordTerm)
-  setUint64(view, 16, index)
-  setUint64(view, 24, position)
-  view.setUint32(32, crc32(record.subarray(RECORD_HEADER_BYTES)))
-  view.setUint32(36, chain)
+  putUint32(record, 0, RECORD_MAGIC)
+  putUint32(record, 4, record.byteLength)
+  putUint64(record, 8, recordTerm)
+  putUint64(record, 16, index)
+  putUint64(record, 24, position)
+  putUint32(record, 32, crc32(record.subarray(RECORD_HEADER_BYTES)))
+  putUint32(record, 36, chain)
   record.fill(0, KIND_AT, HEADER_CRC_AT)
-  view.setUint8(KIND_AT, kind)
-  const headerCrc = crc32(record.subarray(0, HEADER_CRC_AT))
-  view.setUint32(HEADER_CRC_AT, headerCrc)
+  record[KIND_AT] = kind
+  const headerCrc = crc32Between(record, 0, HEADER_CRC_AT)
+  putUint32(record, HEADER_CRC_AT, headerCrc)
   return headerCrc
 }
 
 /** Parses the header at `at`. Never throws. `torn`: fewer than 64 bytes are available. */
 export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
   if (bytes.byteLength - at < RECORD_HEADER_BYTES) return { type: 'torn', needed: RECORD_HEADER_BYTES }
-  const view = viewOf(bytes)
-  if (view.getUint32(at) !== RECORD_MAGIC) return bad('it does not start with the mark of a record')
-  const headerCrc = view.getUint32(at + HEADER_CRC_AT)
-  if (crc32(bytes.subarray(at, at + HEADER_CRC_AT)) !== headerCrc) return bad('its header checksum is wrong')
-  const length = view.getUint32(at + 4)
+  if (uint32At(bytes, at) !== RECORD_MAGIC) return bad('it does not start with the mark of a record')
+  const headerCrc = uint32At(bytes, at + HEADER_CRC_AT)
+  if (crc32Between(bytes, at, at + HEADER_CRC_AT) !== headerCrc) return bad('its header checksum is wrong')
+  const length = uint32At(bytes, at + 4)
   if (length < RECORD_HEADER_BYTES) return bad('its length is less than a header')
-  const kind = view.getUint8(at + KIND_AT)
+  const kind = bytes[at + KIND_AT]
   if (kind !== RECORD_KIND.commands && kind !== RECORD_KIND.configuration) {
     return bad(`it is of kind ${kind}, which requires a newer version`)
   }
-  if ((view.getUint32(at + KIND_AT) & 0xff_ffff) !== 0) return bad('its reserved bytes are not zero')
+  if ((uint32At(bytes, at + KIND_AT) & 0xff_ffff) !== 0) return bad('its reserved bytes are not zero')
   for (let i = KIND_AT + 4; i < HEADER_CRC_AT; i += 4) {
-    if (view.getUint32(at + i) !== 0) return bad('its reserved bytes are not zero')
+    if (uint32At(bytes, at + i) !== 0) return bad('its reserved bytes are not zero')
   }
-  const recordTerm = uint53(view, at + 8)
-  const index = uint53(view, at + 16)
-  const position = uint53(view, at + 24)
+  const recordTerm = uint53(bytes, at + 8)
+  const index = uint53(bytes, at + 16)
+  const position = uint53(bytes, at + 24)
   if (recordTerm < 1 || index < 1 || position < 0) return bad('its term, index or position is out of range')
   return {
     type: 'ok',
@@ -147,8 +145,8 @@ export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
       term: term(recordTerm),
       index: logIndex(index),
       position: logPosition(position),
-      bodyCrc: view.getUint32(at + 32),
-      chain: view.getUint32(at + 36),
+      bodyCrc: uint32At(bytes, at + 32),
+      chain: uint32At(bytes, at + 36),
       kind,
       headerCrc,
     },
@@ -157,10 +155,9 @@ export function parseHeader(bytes: Uint8Array, at = 0): RecordCheck {
 
 /** Where each of these whole, verified records starts in `records` and in the log. */
 export function recordStarts(records: Uint8Array): { readonly at: number; readonly position: LogPosition }[] {
-  const view = viewOf(records)
   const starts = []
-  for (let at = 0; at < records.byteLength; at += view.getUint32(at + 4)) {
-    starts.push({ at, position: logPosition(uint53(view, at + 24)) })
+  for (let at = 0; at < records.byteLength; at += uint32At(records, at + 4)) {
+    starts.push({ at, position: logPosition(uint53(records, at + 24)) })
   }
   return starts
 }
@@ -205,7 +202,7 @@ function bad(reason: string): RecordCheck {
 }
 
 /** Reads a u64; returns -1 if it is not a safe integer. */
-function uint53(view: DataView, at: number): number {
-  const high = view.getUint32(at)
-  return high > HIGH_HALF_MAX ? -1 : high * 0x1_0000_0000 + view.getUint32(at + 4)
+function uint53(bytes: Uint8Array, at: number): number {
+  const high = uint32At(bytes, at)
+  return high > HIGH_HALF_MAX ? -1 : high * 0x1_0000_0000 + uint32At(bytes, at + 4)
 }
