@@ -34,5 +34,5 @@ export function propertyTerm(bytes: Uint8Array, start: number, end: number): num
 /** What the reader's current system property adds to the sum. */
 export function systemTerm(bytes: Uint8Array, { field, fieldStart, valueEnd }: WireReader): number {
   if (field >= 32 || (HASHED_SYSTEM_FIELDS & (1 << field)) === 0) return 0
-  return mix(fnv(bytes, fieldStart, valueEnd, FNV_START | 0)) | 0
+  return mix(fnv(bytes, fieldStart, valueEnd, FNV_START)) | 0
 }
