@@ -113,3 +113,16 @@ describe('a response', () => {
     expect(world.lastCall.events).toEqual(['end', 'closed'])
   })
 })
+
+test('a queued write keeps a copy of its prefix', async () => {
+  const world = await World.opened()
+  await world.send(open(1))
+  const { stream } = world.lastCall
+  const prefix = Buffer.from('ab')
+  stream.respond(okHeaders)
+  stream.sendWindow = 3
+  expect(stream.write(Buffer.from('c'), prefix)).toBe(true)
+  expect(stream.write(Buffer.from('d'), prefix)).toBe(false)
+  prefix.fill(0)
+  expect(String(stream.next(10))).toBe('abd')
+})
