@@ -41,6 +41,7 @@ import { ConsumeModes } from './consume-modes.ts'
 import { GroupMembers } from './group-members.ts'
 import { MessageCopies } from './message-copies.ts'
 import { QueueLocks } from './queue-locks.ts'
+import { QueueSends } from './queue-sends.ts'
 import { transferRetries } from './retry-transfer.ts'
 import { sendBack, sendRetry } from './send-back.ts'
 import { messageOfToken, topicOfToken, transactionOfToken } from './token-lookup.ts'
@@ -60,6 +61,7 @@ export class ClassicBroker extends LeaderJob {
   readonly #offsets: ClassicOffsets
   readonly #locks: QueueLocks
   readonly #members: GroupMembers
+  readonly #sends: QueueSends
   readonly #copies: MessageCopies
   readonly #listeners = new Set<(group: string) => void>()
 
@@ -76,7 +78,8 @@ export class ClassicBroker extends LeaderJob {
     this.#offsets = new ClassicOffsets(context, this.#modes)
     this.#locks = new QueueLocks(context)
     this.#members = new GroupMembers(context)
-    this.#copies = new MessageCopies(context)
+    this.#sends = new QueueSends(context)
+    this.#copies = new MessageCopies(context, this.#sends)
   }
 
   override start(): void {
@@ -103,7 +106,7 @@ export class ClassicBroker extends LeaderJob {
    */
   async send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]> {
     this.#requireReady()
-    return sendClassic(this.#context, request)
+    return await sendClassic(this.#context, this.#sends, request)
   }
 
   /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */

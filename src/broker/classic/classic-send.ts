@@ -28,10 +28,12 @@ import type {
   StagedSendResult,
 } from './classic-operations.ts'
 import { positionToken, queueToken, requireTokenRange } from './message-token.ts'
+import type { QueueSends } from './queue-sends.ts'
 
 /** See `ClassicBroker.send`. */
 export async function sendClassic(
-  { view, log, names, space, delays, room, writePermission }: ClassicContext,
+  { view, names, space, delays, room, writePermission }: ClassicContext,
+  sends: QueueSends,
   request: ClassicSendRequest,
 ): Promise<readonly ClassicSendResult[]> {
   space.requireSpace()
@@ -42,10 +44,7 @@ export async function sendClassic(
   const queueId = queueIdOf(view, topic, request.queueId)
   room.keep(topic, request)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
-  const { reply } = await room.admit(topic.id, request, () =>
-    log.propose(encodeSendToQueue(topic.id, queueId, request)),
-  )
-  const { messages, position = 0 } = expectReply(reply, 'sent')
+  const { messages, position = 0 } = await room.admit(topic.id, request, () => sends.add(topic.id, queueId, request))
   // The timer of a repeated send points to the first copy. The window below `SPEED_LEVEL` holds no position.
   const [first] = messages
   const original =

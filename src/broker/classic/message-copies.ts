@@ -15,15 +15,18 @@ import { readBarrier } from '../replicated-log.ts'
 import { type ClassicContext, proposeRequeue } from './classic-context.ts'
 import type { CopiedMessage, CopyRequest } from './classic-operations.ts'
 import { sendClassic } from './classic-send.ts'
+import type { QueueSends } from './queue-sends.ts'
 import { retryMessage } from './retry-message.ts'
 
 export class MessageCopies {
   readonly #context: ClassicContext
+  readonly #sends: QueueSends
   /** By topic. */
   readonly #sessions = new Map<string, string>()
   readonly #running = new Set<Promise<unknown>>()
 
-  constructor(context: ClassicContext) {
+  constructor(context: ClassicContext, sends: QueueSends) {
+    this.#sends = sends
     this.#context = context
   }
 
@@ -53,7 +56,7 @@ export class MessageCopies {
   }
 
   #send({ topic, queueId, messages }: CopyRequest): Promise<unknown> {
-    return sendClassic(this.#context, {
+    return sendClassic(this.#context, this.#sends, {
       topic,
       queueId,
       count: messages.length,

@@ -39,6 +39,8 @@ export interface Property {
   readonly start: number
   readonly nameEnd: number
   readonly end: number
+  /** The view of the value, once it was asked for. */
+  value: Uint8Array | undefined
 }
 
 const BY_LENGTH: { readonly name: KnownProperty; readonly bytes: Uint8Array }[][] = []
@@ -62,7 +64,7 @@ export class PropertyScan {
       if (nameEnd > start && at > nameEnd + 1) {
         const known = knownName(bytes, start, nameEnd)
         this.isAddressed ||= known === NAME_PROPERTY || known === DISPATCH_PROPERTY
-        this.all.push({ known, start, nameEnd, end: at })
+        this.all.push({ known, start, nameEnd, end: at, value: undefined })
       }
       start = at + 1
       nameEnd = -1
@@ -73,7 +75,7 @@ export class PropertyScan {
   value(name: KnownProperty): Uint8Array | undefined {
     for (let i = this.all.length - 1; i >= 0; i -= 1) {
       const property = this.all[i] as Property
-      if (property.known === name) return this.bytes.subarray(property.nameEnd + 1, property.end)
+      if (property.known === name) return (property.value ??= this.bytes.subarray(property.nameEnd + 1, property.end))
     }
     return undefined
   }

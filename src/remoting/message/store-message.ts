@@ -174,10 +174,10 @@ function headOf(
   const isNormal = typed.type === MESSAGE_TYPE_NORMAL
   const headerBytes = isNormal ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES
   out.clear().copy(HEADER_SPACE, 0, headerBytes)
-  out.bytes(MESSAGE.topic, nested.clear().text(2, send.topic).view())
+  out.message(MESSAGE.topic, nested.clear().text(2, send.topic))
   writeProperties(properties)
   writeSystemProperties(send, properties, typed, messageId)
-  out.bytes(MESSAGE.system, system.view())
+  out.message(MESSAGE.system, system)
   const systemStart = out.length - system.length - headerBytes
   writeClassicPart(nested.clear(), {
     flag,
@@ -189,7 +189,7 @@ function headOf(
     producerGroup: utf8(send.producerGroup),
     bornAddress: send.bornAddress,
   })
-  out.bytes(CLASSIC_PART_FIELD, nested.view())
+  out.message(CLASSIC_PART_FIELD, nested)
   const head = out
     .varint((MESSAGE.body << 3) | WIRE_BYTES)
     .varint(body.length)
@@ -243,10 +243,10 @@ function writeSystemProperties(
   if (keys !== undefined) writeKeys(keys)
   system.bytes(SYSTEM.messageId, messageId)
   const bornMs = Math.min(Math.max(0, send.bornMs), TIMESTAMP_MS_MAX)
-  system.bytes(SYSTEM.bornTimestamp, writeMillis(nested.clear(), bornMs).view())
+  system.message(SYSTEM.bornTimestamp, writeMillis(nested.clear(), bornMs))
   system.text(SYSTEM.bornHost, send.bornHost)
   if (typed.type === MESSAGE_TYPE_DELAY) {
-    system.bytes(SYSTEM.deliveryTimestamp, writeMillis(nested.clear(), typed.value).view())
+    system.message(SYSTEM.deliveryTimestamp, writeMillis(nested.clear(), typed.value))
   }
   const shardingKey = properties.value('__SHARDINGKEY')
   if (shardingKey !== undefined) system.bytes(SYSTEM.messageGroup, shardingKey)

@@ -1,0 +1,101 @@
+/**
+ * Proposes classic sends, and gives consecutive ones to the same queue one command, because a command costs every member
+ * more than a small message does. No send waits for a later turn of the event loop.
+ *
+ * Rule: sends enter the log in the order of their calls.
+ */
+import { expectReply } from '../catalog/name-resolver.ts'
+import type { SendRequest } from '../leader-port.ts'
+import type { Reply, TopicId } from '../machine/commands.ts'
+import { keysOf } from '../machine/dedupe/send-command.ts'
+import { encodeSendToQueue, MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/index.ts'
+import type { ClassicContext } from './classic-context.ts'
+
+const RUN_MESSAGES_MAX = 128
+const RUN_BYTES_MAX = 256 * 1024
+
+type Sent = Extract<Reply, { type: 'sent' }>
+
+interface Send {
+  readonly request: SendRequest
+  readonly resolve: (sent: Sent) => void
+  readonly reject: (error: unknown) => void
+}
+
+/** The sends of one command. */
+interface Run {
+  readonly topicId: TopicId
+  readonly queueId: number
+  readonly sends: Send[]
+  readonly messages: Uint8Array[]
+  count: number
+  bytes: number
+}
+
+export class QueueSends {
+  readonly #context: Pick<ClassicContext, 'view' | 'log'>
+  #open: Run | undefined
+
+  constructor(context: Pick<ClassicContext, 'view' | 'log'>) {
+    this.#context = context
+  }
+
+  /** The request has passed the leader's checks. The result has a position only if the request had its own command. */
+  add(topicId: TopicId, queueId: number, request: SendRequest): Promise<Sent> {
+    // A delayed message needs the position of its command, and `apply` limits half messages for a whole command.
+    const { messageTypes } = request
+    const isAlone = messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)
+    if (this.#open === undefined) void Promise.resolve().then(this.#close)
+    else if (isAlone || !fits(this.#open, topicId, queueId, request)) this.#close()
+    return new Promise((resolve, reject) => {
+      this.#open = extend(this.#open ?? emptyRun(topicId, queueId), { request, resolve, reject })
+      if (isAlone) this.#close()
+    })
+  }
+
+  readonly #close = (): void => {
+    const run = this.#open
+    this.#open = undefined
+    if (run !== undefined) void this.#propose(run)
+  }
+
+  async #propose(run: Run): Promise<void> {
+    const { view, log } = this.#context
+    const { topicId, queueId, sends } = run
+    try {
+      const command = encodeSendToQueue(topicId, queueId, run)
+      // A repeat must get the result of its original even if the new messages beside it are refused.
+      if (sends.length > 1 && keysOf(command)?.some((key) => view.mayBeStored(key)) !== false) {
+        for (const send of sends) void this.#propose(extend(emptyRun(topicId, queueId), send))
+        return
+      }
+      const sent = expectReply((await log.propose(command)).reply, 'sent')
+      let start = 0
+      for (const { request, resolve } of sends) {
+        const end = start + request.count
+        resolve(sends.length === 1 ? sent : { type: 'sent', messages: sent.messages.slice(start, end) })
+        start = end
+      }
+    } catch (error) {
+      for (const { reject } of sends) reject(error)
+    }
+  }
+}
+
+function emptyRun(topicId: TopicId, queueId: number): Run {
+  return { topicId, queueId, sends: [], messages: [], count: 0, bytes: 0 }
+}
+
+function fits(run: Run, topicId: TopicId, queueId: number, { count, bytes }: SendRequest): boolean {
+  const isSameQueue = run.topicId === topicId && run.queueId === queueId
+  return isSameQueue && run.count + count <= RUN_MESSAGES_MAX && run.bytes + bytes <= RUN_BYTES_MAX
+}
+
+function extend(run: Run, send: Send): Run {
+  const { messages, count, bytes } = send.request
+  run.sends.push(send)
+  for (const chunk of messages) run.messages.push(chunk)
+  run.count += count
+  run.bytes += bytes
+  return run
+}
