@@ -20,6 +20,7 @@ import { queryAssignment } from './query-assignment.ts'
 import { queryRoute } from './query-route.ts'
 import { recallMessage } from './send/recall-message.ts'
 import { receiveMessage, statusItems } from './receive/receive-message.ts'
+import { sendEach } from './send/send-each.ts'
 import { sendMessage } from './send/send-message.ts'
 import { statusOf, type ClientStatus } from './status.ts'
 import { statusReply } from './status-reply.ts'
@@ -30,6 +31,7 @@ import { leaderCallViolation, violationReply } from './request-checks.ts'
 
 const PARTS: Readonly<Record<LeaderMethod, LeaderPart>> = {
   sendMessage,
+  sendEach,
   receiveMessage,
   awaitMessages,
   ackMessage,

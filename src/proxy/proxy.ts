@@ -10,6 +10,7 @@ import type { Logger } from '../base/ports.ts'
 import type { WriteQuotas } from '../core/quotas/quotas.ts'
 import type { CallContext, Method, NotTakenReply, ServerStreamMethod, UnaryMethod } from '../rpc/service.ts'
 import { readsLite } from '../broker/catalog/topic-rules.ts'
+import { RESOURCES_LEVEL } from '../broker/machine/levels.ts'
 import { Admission } from '../routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
 import { CallerAccess } from './access/caller-access.ts'
@@ -406,7 +407,14 @@ export class Proxy {
 
   #mergerOf(router: Router): SendMerger {
     let merger = this.#mergers.get(router)
-    if (merger === undefined) this.#mergers.set(router, (merger = new SendMerger(router)))
+    if (merger === undefined) {
+      // The leader of another group checks access and quotas for one topic in each call.
+      merger = new SendMerger(
+        router,
+        () => router === this.#router && this.#options.context.view.level >= RESOURCES_LEVEL,
+      )
+      this.#mergers.set(router, merger)
+    }
     return merger
   }
 

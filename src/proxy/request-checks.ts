@@ -35,6 +35,7 @@ const REQUESTS: Readonly<Record<LeaderMethod, string | null>> = {
   release: null,
   clientSeen: null,
   handedOver: null,
+  sendEach: null,
 }
 
 const SCANS = new Map(

@@ -35,6 +35,7 @@ export const LEADER_METHODS = {
   forwardDead: 44,
   syncLite: 45,
   awaitMessages: 46,
+  sendEach: 47,
   contact: 64,
   release: 65,
   clientSeen: 66,

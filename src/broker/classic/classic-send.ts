@@ -44,7 +44,9 @@ export async function sendClassic(
   const queueId = queueIdOf(view, topic, request.queueId)
   room.keep(topic, request)
   if (request.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(request)
-  const { messages, position = 0 } = await room.admit(topic.id, request, () => sends.add(topic.id, queueId, request))
+  const { messages, position = 0 } = await room.admit(topic.id, request, () =>
+    sends.add(topic.id, queueId, request),
+  )
   // The timer of a repeated send points to the first copy. The window below `SPEED_LEVEL` holds no position.
   const [first] = messages
   const original =

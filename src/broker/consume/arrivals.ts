@@ -61,6 +61,7 @@ export class Arrivals {
 
   /** Messages arrived in these topics. */
   arrived(topicIds: ReadonlySet<TopicId>): void {
+    if (this.#waiting.size === 0) return
     for (const topicId of topicIds) for (const waiter of this.#of(topicId)) waiter.wake()
   }
 

@@ -9,16 +9,26 @@ import { utf8 } from '../../base/bytes.ts'
 import { crc32, crc32Between } from '../../base/crc32.ts'
 import { FNV_START, fnv, mix } from '../../base/encoding/hash64.ts'
 
+interface Hashes {
+  readonly crc: number
+  readonly fnv: number
+}
+
+const START: Hashes = { crc: 0, fnv: FNV_START }
+const NUL = new Uint8Array(1)
+/** Consecutive sends mostly come from one client, even if their topics differ. */
+let lastClient = { id: '', hashes: extended(START, '') }
+
 /** The hashes for the messages of one client to one topic. */
 export class MessageIdentity {
   readonly #crc: number
   readonly #fnv: number
 
   constructor(clientId: string, topic: string) {
-    // Rule: the NUL separators keep ("ab", "c") and ("a", "bc") apart; a topic name contains no NUL.
-    const prefix = utf8(`${clientId}\0${topic}\0`)
-    this.#crc = crc32(prefix)
-    this.#fnv = fnv(prefix, 0, prefix.length, FNV_START)
+    if (lastClient.id !== clientId) lastClient = { id: clientId, hashes: extended(START, clientId) }
+    const hashes = extended(lastClient.hashes, topic)
+    this.#crc = hashes.crc
+    this.#fnv = hashes.fnv
   }
 
   /** The CRC-32 hash for the message id in `[start, end)`, 0 to 2^32 - 1. */
@@ -29,5 +39,14 @@ export class MessageIdentity {
   /** The FNV-1a hash, 0 to 2^32 - 1. */
   second(bytes: Uint8Array, start = 0, end = bytes.length): number {
     return mix(fnv(bytes, start, end, this.#fnv))
+  }
+}
+
+/** Rule: the NUL after each text keeps ("ab", "c") and ("a", "bc") apart; a topic name contains no NUL. */
+function extended(before: Hashes, text: string): Hashes {
+  const bytes = utf8(text)
+  return {
+    crc: crc32(NUL, crc32(bytes, before.crc)),
+    fnv: fnv(NUL, 0, 1, fnv(bytes, 0, bytes.length, before.fnv)),
   }
 }

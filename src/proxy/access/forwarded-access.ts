@@ -5,6 +5,7 @@ import { onGroup, onTopic } from '../../auth/permission.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
 import type { AccessRule } from '../../auth/rule.ts'
 import { bufferOf } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { ForwardedCalls } from '../../core/forwarded-calls.ts'
 import type { LeaderMethod } from '../../routing/call-head.ts'
 import type { RunHere } from '../../routing/router.ts'
@@ -16,7 +17,7 @@ import { messagingRules } from './messaging-rules.ts'
 const PREFIX = '/apache.rocketmq.v2.MessagingService/'
 
 /** The client method whose rule applies. `null` marks a member's report on a call that was authorized before. */
-const CLIENT_METHODS: Readonly<Record<LeaderMethod, string | null>> = {
+const CLIENT_METHODS: Readonly<Record<Exclude<LeaderMethod, 'sendEach'>, string | null>> = {
   sendMessage: 'SendMessage',
   receiveMessage: 'ReceiveMessage',
   awaitMessages: 'ReceiveMessage',
@@ -64,6 +65,9 @@ export function serveForwarded(
   const gates = gatesOf(control)
   const refuse = (refusal: AccessRefusal): Promise<never> => Promise.reject(forwarded.errorOf(refusal))
   forwarded.serveClientCalls((group, caller, head, request, signal) => {
+    // The rule and the quotas of a send look only at its first topic.
+    if (head.method === 'sendEach')
+      return Promise.reject(new BrokerError('FORBIDDEN', 'sendEach is served only within a broker group'))
     const gate = control.mode === 'off' ? undefined : gates.get(head.method)
     if (gate === undefined) return runHere(head, request, signal, group)
     const context = forwarded.contextOf(group, caller, signal)

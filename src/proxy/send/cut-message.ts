@@ -7,7 +7,7 @@
 import { rangeEquals, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { hash64 } from '../../base/encoding/hash64.ts'
+import { FNV_START, fnv, hash64 } from '../../base/encoding/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../base/limits.ts'
 import { checkTopic } from '../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
@@ -59,16 +59,29 @@ export function refuseMalformed(error: unknown): never {
   throw error
 }
 
-/** Saves decoding and checking the name for consecutive sends to one topic. */
-let lastTopic: { readonly name: string; readonly bytes: Uint8Array } | undefined
+interface CheckedTopic {
+  readonly name: string
+  readonly bytes: Uint8Array
+}
+
+const CHECKED_TOPICS_MAX = 4_096
+/** Saves decoding and checking the names of recent topics. The key is a hash of the name. */
+const checkedTopics = new Map<number, CheckedTopic>()
 
 /** The checked topic name of a scanned message. */
-export function topicOf({ bytes, topic }: MessageScan): string {
-  if (lastTopic !== undefined && rangeEquals(bytes, topic.start, topic.end, lastTopic.bytes))
-    return lastTopic.name
-  const text = bytes.subarray(topic.start, topic.end)
-  lastTopic = { name: checkTopic(utf8Text(text)), bytes: smallCopy(text) }
-  return lastTopic.name
+export function topicOf(scan: MessageScan): string {
+  return checkedTopicOf(scan).name
+}
+
+function checkedTopicOf({ bytes, topic: { start, end } }: MessageScan): CheckedTopic {
+  const hash = fnv(bytes, start, end, FNV_START) >> 2
+  const known = checkedTopics.get(hash)
+  if (known !== undefined && rangeEquals(bytes, start, end, known.bytes)) return known
+  const text = bytes.subarray(start, end)
+  const checked = { name: checkTopic(utf8Text(text)), bytes: new Uint8Array(text) }
+  if (checkedTopics.size === CHECKED_TOPICS_MAX) checkedTopics.clear()
+  checkedTopics.set(hash, checked)
+  return checked
 }
 
 function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): CutRequest {
@@ -137,20 +150,25 @@ interface Resource {
   readonly namespaceBytes: Uint8Array
 }
 
+const NO_NAMESPACE = new Uint8Array(0)
+
 /** A one-entry cache: one socket read holds many requests, usually from one client to one topic. */
 let lastResource: Resource | undefined
 
 function resourceOf(scan: MessageScan, clientId: string): Resource {
-  const { bytes, topic, namespace } = scan
+  const { bytes, namespace } = scan
   if (lastResource?.clientId === clientId && sameResource(bytes, scan, lastResource)) return lastResource
-  const name = topicOf(scan)
+  const { name, bytes: topicBytes } = checkedTopicOf(scan)
   lastResource = {
     clientId,
     name,
     identity: new MessageIdentity(clientId, name),
-    // Copies, because a view would keep the request in memory.
-    topicBytes: smallCopy(bytes.subarray(topic.start, topic.end)),
-    namespaceBytes: smallCopy(bytes.subarray(namespace.start, namespace.end)),
+    topicBytes,
+    // A copy, because a view would keep the request in memory.
+    namespaceBytes:
+      namespace.start === namespace.end
+        ? NO_NAMESPACE
+        : smallCopy(bytes.subarray(namespace.start, namespace.end)),
   }
   return lastResource
 }

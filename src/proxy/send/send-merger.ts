@@ -1,14 +1,17 @@
 /**
  * Merges the small sends of one client to one topic that arrive in one socket read. They then share one call to the
  * leader, one command and one completion, which together cost more than a message. No send waits for a later read.
+ * Sends that are alone in their topics share only the call (`send-each.ts`).
  * Sends are merged after each has chosen its broker group, so a client's retry finds the message in the same group.
  */
 import { broken } from '../../base/assert.ts'
 import { FNV_START, fnv } from '../../base/encoding/hash64.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
+import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
+import { isRetryable } from '../../routing/retry.ts'
 import type { RoutedCall, Router } from '../../routing/router.ts'
-import { errorFor, sendTogether, type Waiting } from './send-together.ts'
+import { errorFor, isUndone, joinInPool, sendTogether, type Waiting } from './send-together.ts'
 
 /** A merge copies the requests, which costs more than it saves if they are large. */
 const REQUEST_BYTES_MAX = 8 * 1024
@@ -32,13 +35,16 @@ type Merge = [Send, ...Send[]]
 /** Takes the place of one broker group's router for `sendMessage`. */
 export class SendMerger {
   readonly #router: SendRouter
+  readonly #knowsSendEach: () => boolean
   /** The merges of this read, in the order of their first sends. */
   #merges: Merge[] = []
   /** The latest of them for each topic hash. After a collision the leader refuses the merge, which is harmless. */
   #latest = new Map<number, Merge>()
 
-  constructor(router: SendRouter) {
+  /** `knowsSendEach`: whether every member of the group serves that call. */
+  constructor(router: SendRouter, knowsSendEach: () => boolean = () => false) {
     this.#router = router
+    this.#knowsSendEach = knowsSendEach
   }
 
   /** As `Router.call`, with the response that the request would get alone. */
@@ -65,12 +71,54 @@ export class SendMerger {
   readonly #startAll = (): void => {
     const merges = this.#merges
     if (merges.length === 0) return
+    // Two merges of one topic must start in order, which the shared calls would not keep.
+    const isShared = merges.length > 1 && merges.length === this.#latest.size && this.#knowsSendEach()
     this.#merges = []
     // A long-lived Map that is cleared would keep its old entries, and their requests, until a full collection.
     this.#latest = new Map()
+    const shared: Merge[] = []
     for (const merge of merges) {
-      if (merge.length === 1) this.#sendAlone(merge[0])
-      else void this.#sendMerged(merge)
+      const last = shared.at(-1)
+      if (merge.length > 1) void this.#sendMerged(merge)
+      else if (!isShared) this.#sendAlone(merge[0])
+      else if (last !== undefined && mayJoin(last, merge[0].call)) last.push(merge[0])
+      else shared.push(merge)
+    }
+    for (const sends of shared) {
+      if (sends.length === 1) this.#sendAlone(sends[0])
+      else void this.#sendEach(sends)
+    }
+  }
+
+  /** Ends as `#sendMerged` does, except that a refusal by the leader concerns only one send. */
+  async #sendEach(sends: Merge): Promise<void> {
+    const call = earliestOf(sends)
+    const request = joinInPool(sends.map((send) => send.call.request))
+    // The router asks after each failed attempt, which may have stored a send that the last attempt refuses.
+    const givesUp = (mayHaveWorked: boolean): boolean => {
+      for (const send of sends) send.taken ||= mayHaveWorked
+      return call.givesUp?.(mayHaveWorked) === true
+    }
+    let responses: readonly Uint8Array[] = []
+    try {
+      responses = await this.#admitted(sends, {
+        ...call,
+        head: { ...call.head, method: 'sendEach' },
+        request,
+        givesUp,
+      })
+      // After an error the bytes may still be in use.
+      bufferPool.release(request)
+    } catch (error) {
+      if (!isUndone(error) || isRetryable(error)) {
+        for (const send of sends) send.reject(error)
+        return
+      }
+    }
+    for (const [at, send] of sends.entries()) {
+      const response = responses.length === sends.length ? responses[at] : undefined
+      if (response === undefined || response.length === 0) this.#sendAlone(send)
+      else send.resolve([response])
     }
   }
 
@@ -95,13 +143,16 @@ export class SendMerger {
     }
   }
 
-  /** The router admits the call as one request with all the bytes, so the other sends are counted here. */
   async #callFor(merge: Merge, request: Uint8Array): Promise<Uint8Array> {
-    const { call } = merge.reduce((a, b) => (b.call.deadline.dueMono < a.call.deadline.dueMono ? b : a))
+    const [reply] = await this.#admitted(merge, { ...earliestOf(merge), request })
+    return reply ?? broken('the leader returns one message for a send')
+  }
+
+  /** The router admits the call as one request with all the bytes, so the other sends are counted here. */
+  async #admitted(merge: Merge, call: RoutedCall<GroupCallHead>): Promise<readonly Uint8Array[]> {
     call.admission.enter(0, merge.length - 1)
     try {
-      const [reply] = await this.#router.call({ ...call, request })
-      return reply ?? broken('the leader returns one message for a send')
+      return await this.#router.call(call)
     } finally {
       call.admission.leave(0, merge.length - 1)
     }
@@ -110,6 +161,10 @@ export class SendMerger {
   #sendAlone(send: Send): void {
     this.#router.call(send.call).then(send.resolve, (error: unknown) => send.reject(errorFor(send, error)))
   }
+}
+
+function earliestOf(merge: Merge): RoutedCall<GroupCallHead> {
+  return merge.reduce((a, b) => (b.call.deadline.dueMono < a.call.deadline.dueMono ? b : a)).call
 }
 
 /** The client id is part of a message's identity for deduplication, and includes the user. */

@@ -43,9 +43,8 @@ export async function sendTogether(
   }
   const joined = joinInPool(requests)
   const answer = await send(joined).catch((error: unknown) => {
-    const isUndone = error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
-    if (isUndone) restore()
-    if (!isUndone || isRetryable(error)) throw error
+    if (isUndone(error)) restore()
+    if (!isUndone(error) || isRetryable(error)) throw error
   })
   // After an error the bytes may still be in use.
   if (answer !== undefined) bufferPool.release(joined)
@@ -61,8 +60,13 @@ export async function sendTogether(
   return answers?.[0]
 }
 
+/** Whether a send that failed with this error has certainly stored nothing. */
+export function isUndone(error: unknown): boolean {
+  return error instanceof Refusal || (error instanceof BrokerError && error.outcome === 'none')
+}
+
 /** The caller holds the result. */
-function joinInPool(requests: readonly Uint8Array[]): Uint8Array {
+export function joinInPool(requests: readonly Uint8Array[]): Uint8Array {
   const joined = bufferPool.take(requests.reduce((bytes, { length }) => bytes + length, 0))
   bufferPool.hold(joined)
   let at = 0

@@ -75,7 +75,8 @@ export class PropertyScan {
   value(name: KnownProperty): Uint8Array | undefined {
     for (let i = this.all.length - 1; i >= 0; i -= 1) {
       const property = this.all[i] as Property
-      if (property.known === name) return (property.value ??= this.bytes.subarray(property.nameEnd + 1, property.end))
+      if (property.known === name)
+        return (property.value ??= this.bytes.subarray(property.nameEnd + 1, property.end))
     }
     return undefined
   }

@@ -1,7 +1,7 @@
 /** Sends (10, 310, 320): single and batch, to a topic or to the retry topic of a consumer group. */
 import { setImmediate } from 'node:timers/promises'
 import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
-import { utf8Text } from '../../base/bytes.ts'
+import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
 import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
@@ -187,9 +187,7 @@ class Sends {
       bornMs: header.bornTimestamp,
       bornHost: this.#born.host,
       bornAddress: this.#born.address,
-      properties: Buffer.from(
-        user === undefined ? header.properties : withOwnedRequester(header.properties, user),
-      ),
+      properties: utf8(user === undefined ? header.properties : withOwnedRequester(header.properties, user)),
       isBatch: header.batch,
       isRetry: header.topic.startsWith(RETRY_PREFIX),
       body,

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import type {
   ClassicMember,
@@ -17,6 +17,7 @@ import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscripti
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
+import { sentCount } from '../../../src/broker/machine/dedupe/send-command.ts'
 import { encodeCommand, plainPolicy } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { nodeId } from '../../../src/base/brand.ts'
@@ -224,6 +225,30 @@ describe('sends', () => {
     await world.propose({ type: 'setBrokerGroup', group, isOwn: true })
     expect(await world.send(message('orders', 'one'))).toMatchObject({ token, repeated: true })
     await expect(world.send(message('orders', 'two'))).rejects.toMatchObject({ code: 'WRONG_BROKER_GROUP' })
+  })
+
+  test('concurrent ones keep their order and get their own results, also beside a refused one', async () => {
+    const world = await World.start()
+    const sendAll = (...sends: [SendRequest, number][]): Promise<string[]> =>
+      world.sim.finish(
+        Promise.all(
+          sends.map(([request, queueId]) =>
+            world.classic.send({ ...request, queueId }).then(
+              (results) => results.map((sent) => `${sent.queueId}:${sent.offset}`).join(),
+              (error: { code: string }) => error.code,
+            ),
+          ),
+        ),
+      )
+    const to = (body: string, queueId = 0): [SendRequest, number] => [message('orders', body), queueId]
+    const proposals = vi.spyOn(world.sim.broker.log, 'propose')
+    const results = await sendAll(to('a'), to('x', 9), to('b'), to('c', 1), to('d', 1), to('e'))
+    expect(results).toEqual(['0:0', 'BAD_REQUEST', '0:1', '1:0', '1:1', '0:2'])
+    expect(proposals.mock.calls.map(([command]) => sentCount(command)).filter(Boolean)).toEqual([2, 2, 1])
+    const members = [{ id: 1, peer: 'h:1', client: 'h:2' }]
+    const group = { name: 'broker-a', clusterId: 'c', state: 'draining', members } as const
+    await world.propose({ type: 'setBrokerGroup', group, isOwn: true })
+    expect(await sendAll(to('b'), to('f'))).toEqual(['0:1', 'WRONG_BROKER_GROUP'])
   })
 
   test('a restored group refuses them until it has rejoined its cluster', async () => {
