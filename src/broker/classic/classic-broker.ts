@@ -112,7 +112,7 @@ export class ClassicBroker extends LeaderJob {
   /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */
   async sendStaged(request: StagedSendRequest): Promise<StagedSendResult> {
     this.#requireReady()
-    return sendStaged(this.#context, request)
+    return sendStaged(this.#context, this.#sends, request)
   }
 
   /** As `LeaderOperations.recall`, in a topic of any type. */

@@ -57,6 +57,7 @@ export async function sendClassic(
 /** See `ClassicBroker.sendStaged`. Other commands enter the log between the parts. */
 export async function sendStaged(
   { view, log, names, space, room, writePermission, repeats }: ClassicContext,
+  sends: QueueSends,
   request: StagedSendRequest,
 ): Promise<StagedSendResult> {
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
@@ -80,6 +81,7 @@ export async function sendStaged(
   }
   assert(firstHeader !== undefined, 'a staged batch has a part')
   const append = { topicId: topic.id, queueId, firstHeader, pointers: Buffer.concat(pointers) }
+  sends.flush()
   const { reply } = await log.propose(encodeCommand({ type: 'appendStaged', ...append }))
   const [first] = expectReply(reply, 'sent').messages
   assert(first !== undefined, 'a staged batch has a result')

@@ -45,15 +45,16 @@ export class QueueSends {
     // A delayed message needs the position of its command, and `apply` limits half messages for a whole command.
     const { messageTypes } = request
     const isAlone = messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)
-    if (this.#open === undefined) void Promise.resolve().then(this.#close)
-    else if (isAlone || !fits(this.#open, topicId, queueId, request)) this.#close()
+    if (this.#open === undefined) void Promise.resolve().then(this.flush)
+    else if (isAlone || !fits(this.#open, topicId, queueId, request)) this.flush()
     return new Promise((resolve, reject) => {
       this.#open = extend(this.#open ?? emptyRun(topicId, queueId), { request, resolve, reject })
-      if (isAlone) this.#close()
+      if (isAlone) this.flush()
     })
   }
 
-  readonly #close = (): void => {
+  /** Proposes the sends that were added so far. */
+  readonly flush = (): void => {
     const run = this.#open
     this.#open = undefined
     if (run !== undefined) void this.#propose(run)
