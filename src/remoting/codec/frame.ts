@@ -10,6 +10,7 @@
  */
 import { BytesError } from '../../base/bytes.ts'
 import { type Command, type Fields, type HeaderEncoding, type Request, SERVER_VERSION } from './command.ts'
+import { JsonWriter } from './json-writer.ts'
 
 /** The length field, and the field with the header's encoding and length. */
 export const PREFIX_BYTES = 8
@@ -26,6 +27,7 @@ const OTHER_LANGUAGE = 7
 const BINARY_FIXED_BYTES = 21
 const NO_FIELDS: Fields = Object.freeze({})
 const NO_CHUNKS: readonly Uint8Array[] = []
+const json = new JsonWriter()
 
 /** The size of the frame whose prefix is at `at`. Throws `BytesError` if the prefix is invalid or over a limit. */
 export function frameBytesAt(bytes: Buffer, at: number): number {
@@ -186,25 +188,21 @@ function jsonHead(
   opaque: number,
   flag: number,
 ): Buffer {
-  // The spaces reserve the prefix.
-  let text = `        {"code":${code},"flag":${flag},"language":"${language ?? 'JAVA'}","opaque":${opaque},"version":${version ?? SERVER_VERSION}`
-  if (remark !== undefined && remark !== '') text += `,"remark":${JSON.stringify(remark)}`
+  json.start(PREFIX_BYTES).raw('{"code":').raw(`${code}`).raw(',"flag":').raw(`${flag}`)
+  json.raw(',"language":').quoted(language ?? 'JAVA')
+  json.raw(',"opaque":').raw(`${opaque}`)
+  json.raw(',"version":').raw(`${version ?? SERVER_VERSION}`)
+  if (remark !== undefined && remark !== '') json.raw(',"remark":').quoted(remark)
   // Java leaves a response header undecoded if extFields is absent.
-  text += ',"extFields":{'
+  json.raw(',"extFields":{')
   let separator = ''
   for (const name in fields) {
     const value = fields[name]
     if (value === undefined) continue
-    text += `${separator}${quoted(name)}:${typeof value === 'string' ? quoted(value) : `"${value}"`}`
+    json.raw(separator).quoted(name).raw(':').quoted(`${value}`)
     separator = ','
   }
-  return Buffer.from(`${text}},"serializeTypeCurrentRPC":"JSON"}`)
-}
-
-const PLAIN = /^[\w.,:%-]*$/
-
-function quoted(text: string): string {
-  return PLAIN.test(text) ? `"${text}"` : JSON.stringify(text)
+  return json.raw('},"serializeTypeCurrentRPC":"JSON"}').done()
 }
 
 function binaryHead(
