@@ -176,7 +176,7 @@ function joinTo(group: Group, described: object | BrokerError): object[] {
       if (method === 'DescribeTopic') {
         const answer = name === 'a' ? absent : described
         if (answer instanceof BrokerError) throw answer
-        return answer
+        return { groups: [], ...answer }
       }
       creations.push({ group: name, placement: request.placement })
       if (name === 'a')
