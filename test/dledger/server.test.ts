@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { UNCOMMITTED_BYTES_MAX } from '../../src/base/limits.ts'
 import type { EncodedCommand } from '../../src/dledger/replication/proposals.ts'
@@ -270,3 +270,12 @@ async function settled<T>(group: SimGroup, promises: readonly Promise<T>[]): Pro
   await group.until('all are answered', () => done)
   return all
 }
+
+test('an entry costs a sole member few readings of the clock', async () => {
+  const group = await SimGroup.start(1)
+  const leader = await group.leader()
+  await settled(group, [group.propose(leader, 'first')])
+  const mono = vi.spyOn(group.clock, 'mono')
+  for (let n = 0; n < 10; n++) await group.propose(leader, `m${n}`)
+  expect(mono.mock.calls.length / 10).toBeLessThan(8)
+})

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { logIndex } from '../../src/base/brand.ts'
 import { leading, passTime, withLearner, outcomes, lastReason, ask } from './groups.ts'
 import {
@@ -246,4 +246,13 @@ describe('a removed member', () => {
     node.hear(9, vote(8, 9, 7))
     expect(node.status).toMatchObject({ role: 'leader', term: 1 })
   })
+})
+
+test('a leader does not rebuild its replication targets while the configuration stays the same', () => {
+  const node = withLearner()
+  const learners = vi.spyOn(node.status.configuration.configuration, 'learners', 'get')
+  node.propose(100)
+  node.persist()
+  node.answer(2, 3, 4)
+  expect(learners).not.toHaveBeenCalled()
 })
