@@ -251,6 +251,7 @@ describe('a removed member', () => {
 test('a leader does not rebuild its replication targets while the configuration stays the same', () => {
   const node = withLearner()
   const learners = vi.spyOn(node.status.configuration.configuration, 'learners', 'get')
+  learners.mockReturnValue(members([1, 2, 3], [4]).learners)
   node.propose(100)
   node.persist()
   node.answer(2, 3, 4)
