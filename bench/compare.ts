@@ -6,14 +6,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Group } from '../harness/group.ts'
+import { projectFolder } from '../harness/processes.ts'
 import { startApacheWithProxy } from './compare/apache.ts'
 import { startNats } from './compare/nats.ts'
-import { BATCH, type Results, type Round, tableOf } from './compare/results.ts'
-import { sendGrpc, type System, type Timing, TOPIC } from './compare/system.ts'
+import { BATCH, type Results, tableOf } from './compare/results.ts'
+import { measure, startDledger } from './compare/system.ts'
 import { positive } from './options.ts'
-import { PeakMemory } from './peak-memory.ts'
-import { sum } from './report.ts'
 import { interleave } from './rounds.ts'
 
 /** V8 needs this long to compile the hot paths. NATS gets the same load. */
@@ -40,7 +38,7 @@ const rounds = positive('rounds', values.rounds)
 const apacheWarm = positive('apache-warm', values['apache-warm'])
 const folder = mkdtempSync(join(values.folder ?? tmpdir(), 'dledger-bench-'))
 
-const systems = [await startDledger(join(folder, 'dledger'))]
+const systems = [await startDledger('dledger', projectFolder(), join(folder, 'dledger'))]
 if (peers.includes('nats')) systems.push(await startNats(values.nats, join(folder, 'nats')))
 for (const system of systems) await system.send(1, FIRST_LOAD)
 if (peers.includes('apache'))
@@ -62,34 +60,3 @@ const results: Results = {
 }
 if (values.out !== undefined) writeFileSync(values.out, `${JSON.stringify(results, undefined, 1)}\n`)
 console.log(tableOf(results))
-
-async function startDledger(directory: string): Promise<System> {
-  const group = await Group.start({ count: 3, folder: directory })
-  await group.createTopic(TOPIC)
-  return {
-    name: 'dledger',
-    setup: '3 nodes, fsync',
-    nodes: () => group.pids.map((pid) => [pid]),
-    send: async (size, times) => sendGrpc((await group.healthy()).endpoint, size, times, group.pids),
-    close: () => group.close(),
-  }
-}
-
-async function measure(system: System, size: number, times: Timing): Promise<Round> {
-  const watches = system.nodes().map((pids) => pids.map((pid) => new PeakMemory(() => [pid])))
-  const { load, cpuMicrosPerMessage } = await system.send(size, times)
-  const megabytes = Math.max(...watches.map((node) => sum(node.map((watch) => watch.stop()))))
-  const trouble = load.failed > 0 ? `, ${load.failed} FAILED: ${load.lastError}` : ''
-  console.log(`  ${system.name}: ${load.messagesPerSecond} messages/s${trouble}`)
-  const tenths = (value: number): number => Math.round(10 * value) / 10
-  return {
-    perSecond: load.messagesPerSecond,
-    p50Ms: load.latencyMs.p50,
-    serverCpuMicros: tenths(sum(cpuMicrosPerMessage)),
-    driverCpuMicros: tenths(
-      (load.cpuMicrosPerCall * load.callsPerSecond) / Math.max(1, load.messagesPerSecond),
-    ),
-    megabytes: Math.round(megabytes),
-    failed: load.failed,
-  }
-}

@@ -7,9 +7,14 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'beside NATS and Apache RocketMQ (--peers nats,apache --nats FILE --jars DIR --out FILE --rounds 3)',
   ],
   ['chart', 'the chart and the table of docs/benchmarks.md, from docs/images/peers.json'],
+  ['counts', 'calls, allocations and system calls per message against the record (--write --files N)'],
   [
-    'send',
-    'SendMessage against a no-op server: rate, latency, CPU (--seconds 5 --rounds 3 --through leader|all)',
+    'floor',
+    'sends beside the least that Node can do (--nats FILE --baseline DIR [--commit REF] --rows single,sync,batch --warm 10 --seconds 2 --rounds 3)',
+  ],
+  [
+    'cost',
+    'CPU against an earlier build under the same paced load at once (--baseline DIR [--commit REF] --rows NAMES --warm 10 --seconds 2 --rounds 6)',
   ],
   [
     'transports',

@@ -26,6 +26,8 @@ export interface BenchOptions {
   readonly rows: readonly string[] | undefined
   /** The directory for CPU profiles. Empty if not given. */
   readonly profile: string
+  /** The `nats-server` executable. Empty if not given. */
+  readonly nats: string
 }
 
 /**
@@ -33,14 +35,14 @@ export interface BenchOptions {
  * the bench failed: then its logs may tell why.
  */
 export async function withOptions(
-  defaults: { readonly seconds: number; readonly rounds: number },
+  defaults: { readonly seconds: number; readonly rounds: number; readonly warm?: number },
   run: (options: BenchOptions) => Promise<void>,
 ): Promise<void> {
   const { values } = parseArgs({
     options: {
       seconds: { type: 'string', default: String(defaults.seconds) },
       rounds: { type: 'string', default: String(defaults.rounds) },
-      warm: { type: 'string', default: '2' },
+      warm: { type: 'string', default: String(defaults.warm ?? 2) },
       after: { type: 'string', default: '300' },
       megabytes: { type: 'string', default: '1024' },
       folder: { type: 'string' },
@@ -48,6 +50,7 @@ export async function withOptions(
       commit: { type: 'string', default: '' },
       rows: { type: 'string' },
       profile: { type: 'string', default: '' },
+      nats: { type: 'string', default: '' },
       through: { type: 'string', default: 'leader' },
     },
   })
@@ -63,10 +66,24 @@ export async function withOptions(
     commit: values.commit,
     rows: values.rows?.split(','),
     profile: values.profile,
+    nats: values.nats,
     through: values.through === 'all' ? 'all' : 'leader',
   })
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })
   else console.log(`data and logs: ${folder}`)
+}
+
+/** The rows that `--rows` names, or all of them. */
+export function selectRows<Row extends { readonly name: string }>(
+  rows: readonly Row[],
+  names: BenchOptions['rows'],
+): Row[] {
+  const known = rows.map(({ name }) => name)
+  return (names ?? known).map((name) => {
+    const row = rows[known.indexOf(name)]
+    if (row === undefined) throw new Error(`--rows takes ${known.join(',')}, not ${name}`)
+    return row
+  })
 }
 
 /** The value of `--name` as a number. Throws unless it is above 0. */

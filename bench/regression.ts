@@ -2,22 +2,19 @@
  * One group of this build against one of an earlier commit, in turns, with 1 KiB messages: rate, CPU time, median
  * latency and peak resident memory under each load. Each load gets new groups, so that it inherits no memory.
  */
-import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { Group } from '../harness/group.ts'
-import { serverPorts } from '../harness/ports.ts'
-import { programOf, projectFolder } from '../harness/processes.ts'
+import { join } from 'node:path'
+import type { Group } from '../harness/group.ts'
+import { projectFolder } from '../harness/processes.ts'
+import { baselineOf, startBuild } from './builds.ts'
 import { benchProgram } from './children.ts'
 import { profileMembers, profilerArguments } from './cpu-profile.ts'
-import { type BenchOptions, withOptions } from './options.ts'
+import { type BenchOptions, selectRows, withOptions } from './options.ts'
 import { PeakMemory } from './peak-memory.ts'
 import { median, printTable, short, sum } from './report.ts'
 import { interleave, ratiosOf, spreadOf } from './rounds.ts'
 import { runFlow } from './run-flow.ts'
 import { type LoadPlan, type Measured, runGenerator, runLoad } from './run-load.ts'
 
-const MEMBERS = 3
 const TOPIC = 'bench'
 const PACED_PER_SECOND = 1_500
 const FIELDS = {
@@ -66,15 +63,11 @@ const LOADS: Readonly<Record<string, Load>> = {
 }
 
 await withOptions({ seconds: 3, rounds: 7 }, async (options) => {
-  if (options.baseline === '') throw new Error('--baseline names the directory of the build to compare with')
-  const loads = (options.rows ?? Object.keys(LOADS)).map((name) => {
-    const load = LOADS[name]
-    if (load === undefined) throw new Error(`--rows takes ${Object.keys(LOADS).join(',')}, not ${name}`)
-    return { name, ...load }
-  })
-  const baseline = resolve(options.baseline)
-  if (options.commit !== '') build(options.commit, baseline)
-  if (!existsSync(join(baseline, 'dist'))) throw new Error(`${baseline} has no build: add --commit REF`)
+  const loads = selectRows(
+    Object.entries(LOADS).map(([name, load]) => ({ name, ...load })),
+    options.rows,
+  )
+  const baseline = baselineOf(options)
   for (const load of loads) {
     const folder = join(options.folder, load.name)
     const groups = [
@@ -102,16 +95,7 @@ async function start(
   { profile }: BenchOptions,
 ): Promise<Group> {
   const nodeOptions = (id: number): string[] => (profile === '' ? [] : profilerArguments(folder, id))
-  const ports = await serverPorts(MEMBERS)
-  const clientAddress = (id: number): string => `127.0.0.1:${ports[id - 1]}`
-  const group = await Group.start({
-    count: MEMBERS,
-    folder,
-    program: programOf(root),
-    nodeOptions,
-    clientAddress,
-    memberConfig: (id) => (isClassic === true ? { remoting: { listen: clientAddress(id) } } : {}),
-  })
+  const group = await startBuild(root, { folder, nodeOptions }, isClassic)
   await group.createTopic(TOPIC)
   return group
 }
@@ -177,26 +161,4 @@ function report({ title }: Load, before: readonly Run[], now: readonly Run[]): v
       ['failed calls', ...failed.map(String), ''],
     ],
   )
-}
-
-/** Compiles and bundles a commit as `npm run build` does, with the installed packages. */
-function build(commit: string, folder: string): void {
-  mkdirSync(folder, { recursive: true })
-  if (readdirSync(folder).length > 0)
-    throw new Error(`--commit needs an empty directory, and ${folder} is not`)
-  const root = projectFolder()
-  const run = (program: string, ...args: readonly string[]): void =>
-    void execFileSync(program, args, { cwd: folder, stdio: 'inherit' })
-  run('git', '-C', root, 'archive', '-o', join(folder, 'sources.tar'), commit)
-  run('tar', '-xf', 'sources.tar')
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  run(
-    process.execPath,
-    join('node_modules', 'typescript', 'bin', 'tsc'),
-    '-p',
-    'tsconfig.build.json',
-    '--outDir',
-    'dist',
-  )
-  run(process.execPath, join('scripts', 'bundle.mjs'), 'dist')
 }

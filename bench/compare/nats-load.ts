@@ -1,16 +1,15 @@
 /**
- * `nats-load PORT SUBJECT INFLIGHT WARM SECONDS`: publishes 1 KiB messages to a JetStream stream over four connections, each
- * with INFLIGHT unacknowledged ones. Like the gRPC generator, it writes prebuilt bytes, and it prints the same lines.
+ * `nats-load PORT SUBJECT CONNECTIONS INFLIGHT WARM SECONDS`: publishes 1 KiB messages to a JetStream stream. Each connection
+ * has INFLIGHT unacknowledged ones. Like the gRPC generator, it writes prebuilt bytes, and it prints the same lines.
  */
 import { TimedRun } from '../timed-run.ts'
 import { openNats } from './nats-connection.ts'
 
-const CONNECTIONS = 4
 const BODY = 'x'.repeat(1024)
 
-const [port, subject, inflight, warm, duration] = process.argv.slice(2)
+const [port, subject, connections, inflight, warm, duration] = process.argv.slice(2)
 const run = new TimedRun()
-const sockets = Array.from({ length: CONNECTIONS }, () => {
+const sockets = Array.from({ length: Number(connections) }, () => {
   const sentAt = new Float64Array(Number(inflight))
   const publish = (slot: number, now: number): void => {
     sentAt[slot] = now

@@ -11,6 +11,7 @@ import { openNats } from './nats-connection.ts'
 import { type System, TOPIC } from './system.ts'
 
 const NODES = 3
+const CONNECTIONS = 4
 const INFLIGHT_PER_CONNECTION = 64
 const REQUEST_MS_MAX = 1_000
 
@@ -48,8 +49,9 @@ export async function startNats(program: string, folder: string): Promise<System
     name,
     setup: '3 nodes, fsync',
     nodes: () => pids.map((pid) => [pid]),
-    async send(batch, { seconds, warm }) {
-      const args = [await eventually(leaderPort), TOPIC, batch * INFLIGHT_PER_CONNECTION, warm, seconds]
+    async send(batch, { seconds, warm, isSynchronous }) {
+      const shape = isSynchronous === true ? [1, batch] : [CONNECTIONS, batch * INFLIGHT_PER_CONNECTION]
+      const args = [await eventually(leaderPort), TOPIC, ...shape, warm, seconds]
       return runGenerator([benchProgram('compare/nats-load'), ...args.map(String)], 1, pids)
     },
     close: () => servers.close(),

@@ -1,5 +1,9 @@
-/** What `compare` needs from each system. */
+/** The systems that `compare` and `floor` measure. */
+import { startBuild } from '../builds.ts'
+import { PeakMemory } from '../peak-memory.ts'
+import { sum } from '../report.ts'
 import { type Measured, runLoad } from '../run-load.ts'
+import type { Round } from './results.ts'
 
 export const TOPIC = 'bench'
 
@@ -7,6 +11,8 @@ export const TOPIC = 'bench'
 export interface Timing {
   readonly seconds: number
   readonly warm: number
+  /** One connection with one call in flight. */
+  readonly isSynchronous?: boolean
 }
 
 export interface System {
@@ -27,8 +33,48 @@ export function sendGrpc(
   timing: Timing,
   pids: readonly number[],
 ): Promise<Measured> {
+  const shape = timing.isSynchronous === true ? { connections: 1, inflight: 1 } : {}
   return runLoad(
-    { addresses: [address], topic: TOPIC, batch, seconds: timing.seconds, warmSeconds: timing.warm },
+    {
+      addresses: [address],
+      topic: TOPIC,
+      batch,
+      seconds: timing.seconds,
+      warmSeconds: timing.warm,
+      ...shape,
+    },
     pids,
   )
+}
+
+/** Three members of the build in `root`. */
+export async function startDledger(name: string, root: string, folder: string): Promise<System> {
+  const group = await startBuild(root, { folder })
+  await group.createTopic(TOPIC)
+  return {
+    name,
+    setup: '3 nodes, fsync',
+    nodes: () => group.pids.map((pid) => [pid]),
+    send: async (size, times) => sendGrpc((await group.healthy()).endpoint, size, times, group.pids),
+    close: () => group.close(),
+  }
+}
+
+export async function measure(system: System, size: number, times: Timing): Promise<Round> {
+  const watches = system.nodes().map((pids) => pids.map((pid) => new PeakMemory(() => [pid])))
+  const { load, cpuMicrosPerMessage } = await system.send(size, times)
+  const megabytes = Math.max(...watches.map((node) => sum(node.map((watch) => watch.stop()))))
+  const trouble = load.failed > 0 ? `, ${load.failed} FAILED: ${load.lastError}` : ''
+  console.log(`  ${system.name}: ${load.messagesPerSecond} messages/s${trouble}`)
+  const tenths = (value: number): number => Math.round(10 * value) / 10
+  return {
+    perSecond: load.messagesPerSecond,
+    p50Ms: load.latencyMs.p50,
+    serverCpuMicros: tenths(sum(cpuMicrosPerMessage)),
+    driverCpuMicros: tenths(
+      (load.cpuMicrosPerCall * load.callsPerSecond) / Math.max(1, load.messagesPerSecond),
+    ),
+    megabytes: Math.round(megabytes),
+    failed: load.failed,
+  }
 }

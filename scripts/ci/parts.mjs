@@ -41,6 +41,7 @@ export function partsOf(isFull, seed) {
       part('browser', 1500, `.ci/with-tools browser ${LTS} ${VITEST} browser`),
       part('prometheus', 900, `.ci/with-tools prometheus ${LTS} ${VITEST} prometheus`),
       part('jms', 1200, `${INTEROP} --jms`),
+      part('counts', 900, 'npm run bench -- counts'),
     ]),
     ...(isFull ? campaigns() : samples()),
   ]

@@ -1,0 +1,112 @@
+/** Counts what a message of each protocol costs three members, and checks or rewrites the record (docs/internals/performance.md). */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { Group } from '../harness/group.ts'
+import type { Member } from '../harness/member.ts'
+import { projectFolder } from '../harness/processes.ts'
+import { startBuild } from './builds.ts'
+import { Lockstep, type Metered } from './counts/lockstep.ts'
+import type { Reading } from './counts/meter.ts'
+import { COUNT_NAMES, type CountRecord, type Counts, differences, gatedCounts } from './counts/record.ts'
+import { sourceFileOf } from './counts/source-file.ts'
+import { WORKLOADS } from './counts/workloads.ts'
+import { positive } from './options.ts'
+import { printTable, short, sum } from './report.ts'
+
+const RECORD_FILE = join(projectFolder(), 'bench', 'counts', 'record.json')
+const WARM_STEPS = 4
+const STEPS = 16
+/** The places of each role in a round. */
+const ROLES = { leader: [0], follower: [1, 2] }
+/** Compilers and collectors work when the host has time for them, which would change what is allocated. */
+const NODE_OPTIONS = [
+  `--import=${new URL('./counts/probe.js', import.meta.url).href}`,
+  '--no-opt',
+  '--no-maglev',
+  '--no-sparkplug',
+  '--no-flush-bytecode',
+  '--no-memory-reducer',
+  '--single-threaded-gc',
+  '--expose-gc',
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+]
+
+const { values } = parseArgs({ options: { write: { type: 'boolean' }, files: { type: 'string' } } })
+const filesMax = values.files === undefined ? 0 : positive('files', values.files)
+Group.pollMs = 250
+Group.waitMsMax = 300_000
+const options = { mqtt: true, amqp: true, longElections: true, nodeOptions: () => NODE_OPTIONS }
+const group = await startBuild(projectFolder(), options, true)
+try {
+  const { admin } = await group.healthy()
+  for (const { name } of WORKLOADS) await admin.createTopic(name)
+  const rows = await countAll(await group.healthy())
+  const run = { runtime: `Node ${process.versions.node} ${process.arch}`, rows }
+  printTable(
+    ['per message', ...COUNT_NAMES],
+    Object.entries(rows).map(([row, counts]) => [row, ...COUNT_NAMES.map((name) => String(counts[name]))]),
+  )
+  if (values.write === true) writeFileSync(RECORD_FILE, `${JSON.stringify(run, undefined, 2)}\n`)
+  else check(run)
+} catch (error) {
+  console.error(group.tails())
+  throw error
+} finally {
+  await group.close()
+}
+
+async function countAll(leader: Member): Promise<CountRecord['rows']> {
+  const lockstep = new Lockstep([leader, ...group.others(leader)])
+  await lockstep.measure(WARM_STEPS, () => Promise.resolve())
+  const idle = await lockstep.measure(STEPS, () => Promise.resolve())
+  const rows: Record<string, Counts> = {}
+  for (const { name, messagesPerStep, open } of WORKLOADS) {
+    console.log(`counting ${name}`)
+    const client = await lockstep.finish(open(leader, name, messagesPerStep))
+    await lockstep.repeat(WARM_STEPS, client.step)
+    const busy = await lockstep.measure(STEPS, client.step)
+    client.close()
+    for (const [role, members] of Object.entries(ROLES)) {
+      // The cost of an idle round is that of the instrument.
+      const perMessage = (pick: (reading: Reading) => number): number => {
+        const perRound = ({ readings, rounds }: Metered): number =>
+          sum(readings.filter((_, member) => members.includes(member)).map(pick)) / members.length / rounds
+        const total = (perRound(busy) - perRound(idle)) * busy.rounds
+        return Number((total / STEPS / messagesPerStep).toPrecision(3))
+      }
+      const counts = COUNT_NAMES.map((count) => [count, perMessage((reading) => reading.counts[count])])
+      rows[`${name} ${role}`] = Object.fromEntries(counts) as Counts
+      if (filesMax > 0) printFiles(role, busy, perMessage)
+    }
+  }
+  return rows
+}
+
+function printFiles(
+  role: string,
+  { readings }: Metered,
+  perMessage: (pick: (reading: Reading) => number) => number,
+): void {
+  const files = new Map<string, number>()
+  for (const place of new Set(readings.flatMap(({ callsByFunction }) => Object.keys(callsByFunction)))) {
+    const file = sourceFileOf(place)
+    files.set(file, (files.get(file) ?? 0) + perMessage(({ callsByFunction }) => callsByFunction[place] ?? 0))
+  }
+  for (const [file, calls] of [...files].sort((a, b) => b[1] - a[1]).slice(0, filesMax))
+    console.log(`  ${role} ${short(calls).padStart(6)} ${file}`)
+}
+
+function check(run: CountRecord): void {
+  const record = JSON.parse(readFileSync(RECORD_FILE, 'utf8')) as CountRecord
+  const faults = differences(record, run)
+  console.log(`Checked on ${run.runtime} against ${record.runtime}: ${gatedCounts(record, run).join(', ')}`)
+  for (const fault of faults) console.log(`FAIL ${fault}`)
+  if (faults.length > 0) {
+    console.log('If the change is intended, run `npm run bench -- counts --write` and commit the record.')
+    process.exitCode = 1
+  }
+  const rowCount = Object.keys({ ...record.rows, ...run.rows }).length
+  console.log(`${rowCount - faults.length} passed, ${faults.length} failed`)
+}
