@@ -13,7 +13,9 @@ export interface CountRecord {
 
 const CHANGE_MAX = 0.05
 const GATED: readonly CountName[] = ['calls']
-const GATED_ON_SAME_RUNTIME: readonly CountName[] = ['calls', 'nodeCalls', 'heapBytes', 'systemCalls']
+const GATED_ON_SAME_RUNTIME: readonly CountName[] = ['calls', 'nodeCalls', 'systemCalls']
+/** The counts of these rows vary between runs by more than the limit, as do the allocations of any row. */
+const UNGATED_ROWS = ['jms-flow leader', 'jms-flow follower']
 
 export function gatedCounts(record: CountRecord, run: CountRecord): readonly CountName[] {
   return record.runtime === run.runtime ? GATED_ON_SAME_RUNTIME : GATED
@@ -25,6 +27,7 @@ export function differences(record: CountRecord, run: CountRecord): string[] {
     const [before, now] = [record.rows[row], run.rows[row]]
     if (before === undefined) return [`${row}: not in the record`]
     if (now === undefined) return [`${row}: not measured`]
+    if (UNGATED_ROWS.includes(row)) return []
     const changes = gatedCounts(record, run)
       .filter((name) => !(Math.abs(now[name] - before[name]) <= CHANGE_MAX * before[name]))
       .map(

@@ -10,7 +10,7 @@ function run(changes: Partial<Counts> = {}, runtime = 'a'): CountRecord {
 test('a count may differ from the record by 5% and no more', () => {
   for (const calls of [95, 105]) expect(differences(run(), run({ calls }))).toEqual([])
   expect(differences(run(), run({ calls: 106 }))).toEqual(['send: calls rose from 100 to 106'])
-  expect(differences(run(), run({ heapBytes: 94 }))).toEqual(['send: heapBytes fell from 100 to 94'])
+  expect(differences(run(), run({ nodeCalls: 94 }))).toEqual(['send: nodeCalls fell from 100 to 94'])
   expect(differences(run(), run({ calls: Number.NaN }))).toHaveLength(1)
 })
 
