@@ -251,6 +251,16 @@ describe('sends', () => {
     expect(await sendAll(to('b'), to('f'))).toEqual(['0:1', 'WRONG_BROKER_GROUP'])
   })
 
+  test('concurrent ones with the same queue id are stored in their own topics', async () => {
+    const world = await World.start()
+    await world.propose({ type: 'createTopic', name: 'bills', messageType: 1, queueCount: 1 })
+    const sends = ['orders', 'bills', 'orders'].map((topic, at) =>
+      world.classic.send({ ...message(topic, String(at)), queueId: 0 }),
+    )
+    const results = await world.sim.finish(Promise.all(sends))
+    expect(results.flat().map(({ offset }) => offset)).toEqual([0, 0, 1])
+  })
+
   test('a restored group refuses them until it has rejoined its cluster', async () => {
     const world = await World.start({ clusterId: 'restored' })
     const group = {

@@ -84,6 +84,14 @@ test('frames survive any split of the stream', () => {
   )
 })
 
+test('a JSON header keeps each Latin-1 character in otherwise plain text', () => {
+  for (let code = 0; code <= 0xff; code++) {
+    const value = `a${String.fromCharCode(code)}b`
+    const sent = { code: 0, remark: value, fields: { [value]: value } }
+    expect(read(encodeFrame(sent, 1, 0, 'json'), 1024)).toMatchObject([sent])
+  }
+})
+
 test('a corrupted frame is decoded or refused, and never crashes the reader', () => {
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 })
   fc.assert(

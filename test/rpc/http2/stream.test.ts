@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { InvariantError } from '../../../src/base/assert.ts'
-import { Flag, Http2Code } from '../../../src/rpc/http2/protocol.ts'
+import { Flag, Http2Code, WINDOW_BYTES_DEFAULT } from '../../../src/rpc/http2/protocol.ts'
 import { data, open, request, resetStream } from './support/wire.ts'
 import { okHeaders, okTrailers, settle, World } from './support/world.ts'
 
@@ -125,4 +125,14 @@ test('a queued write keeps a copy of its prefix', async () => {
   expect(stream.write(Buffer.from('d'), prefix)).toBe(false)
   prefix.fill(0)
   expect(String(stream.next(10))).toBe('abd')
+})
+
+test('prefixes count against the window of the connection', async () => {
+  const world = await World.opened()
+  await world.send(open(1))
+  const { stream } = world.lastCall
+  stream.respond(okHeaders)
+  stream.sendWindow = 2 * WINDOW_BYTES_DEFAULT
+  for (let i = 0; i < 70; i++) stream.write(Buffer.alloc(995), Buffer.alloc(5))
+  expect(stream.pendingBytes).toBe(70_000 - WINDOW_BYTES_DEFAULT)
 })
