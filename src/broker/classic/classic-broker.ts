@@ -106,7 +106,7 @@ export class ClassicBroker extends LeaderJob {
    */
   async send(request: ClassicSendRequest): Promise<readonly ClassicSendResult[]> {
     this.#requireReady()
-    return await sendClassic(this.#context, this.#sends, request)
+    return sendClassic(this.#context, this.#sends, request)
   }
 
   /** As `send`, through several entries: all or none, and stored once however often it is retried. Needs level 11. */

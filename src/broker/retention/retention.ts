@@ -108,7 +108,9 @@ export class Retention extends LeaderJob {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
-      await this.keptBytes.measure().finally(() => this.#round())
+      const [measured] = await Promise.allSettled([this.keptBytes.measure()])
+      await this.#round()
+      if (measured.status === 'rejected') throw measured.reason
     } finally {
       this.#logLosses(before)
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore
