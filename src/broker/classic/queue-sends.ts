@@ -4,6 +4,7 @@
  *
  * Rule: sends enter the log in the order of their calls.
  */
+import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { SendRequest } from '../leader-port.ts'
 import type { Reply, TopicId } from '../machine/commands.ts'
@@ -61,16 +62,10 @@ export class QueueSends {
   }
 
   async #propose(run: Run): Promise<void> {
-    const { view, log } = this.#context
     const { topicId, queueId, sends } = run
     try {
       const command = encodeSendToQueue(topicId, queueId, run)
-      // A repeat must get the result of its original even if the new messages beside it are refused.
-      if (sends.length > 1 && keysOf(command)?.some((key) => view.mayBeStored(key)) !== false) {
-        for (const send of sends) void this.#propose(extend(emptyRun(topicId, queueId), send))
-        return
-      }
-      const sent = expectReply((await log.propose(command)).reply, 'sent')
+      const sent = expectReply((await this.#context.log.propose(command)).reply, 'sent')
       let start = 0
       for (const { request, resolve } of sends) {
         const end = start + request.count
@@ -78,8 +73,19 @@ export class QueueSends {
         start = end
       }
     } catch (error) {
-      for (const { reject } of sends) reject(error)
+      const isSharedRefusal = sends.length > 1 && error instanceof BrokerError && error.outcome === 'none'
+      for (const send of sends) {
+        const alone = extend(emptyRun(topicId, queueId), send)
+        // A repeat must get the result of its original, which is applied by now, although new messages are refused.
+        if (isSharedRefusal && this.#mayBeStored(alone)) void this.#propose(alone)
+        else send.reject(error)
+      }
     }
+  }
+
+  #mayBeStored(run: Run): boolean {
+    const keys = keysOf(encodeSendToQueue(run.topicId, run.queueId, run))
+    return keys?.every((key) => this.#context.view.mayBeStored(key)) === true
   }
 }
 

@@ -261,6 +261,22 @@ describe('sends', () => {
     expect(results.flat().map(({ offset }) => offset)).toEqual([0, 0, 1])
   })
 
+  test('the repeat of an unapplied one gets its result although a new one beside it is refused', async () => {
+    const { sim, classic } = await World.start()
+    const send = (body: string, queueId = 0): Promise<unknown> =>
+      classic.send({ ...message('orders', body), queueId }).then(
+        ([sent]) => sent?.offset,
+        (error: { code: string }) => error.code,
+      )
+    const members = [{ id: 1, peer: 'h:1', client: 'h:2' }]
+    const group = { name: 'broker-a', clusterId: 'c', state: 'draining', members } as const
+    // The send to another queue proposes the original before the group starts to drain.
+    const [original] = [send('a'), send('x', 1)]
+    void sim.broker.log.propose(encodeCommand({ type: 'setBrokerGroup', group, isOwn: true }))
+    const results = await sim.finish(Promise.all([original, send('a'), send('b')]))
+    expect(results).toEqual([0, 0, 'WRONG_BROKER_GROUP'])
+  })
+
   test('a restored group refuses them until it has rejoined its cluster', async () => {
     const world = await World.start({ clusterId: 'restored' })
     const group = {
