@@ -29,7 +29,7 @@ export class QueueDraft {
   /** How many more claims fit. */
   room: number
   hasVisible: boolean
-  /** Whether a planned grant redelivers visible claims. `apply` may still skip that grant, and the claims then stay visible. */
+  /** Whether an unapplied grant takes visible claims. `apply` may still skip that grant, and the claims then stay visible. */
   isRedelivering = false
   /** The offsets of the expired messages that the grants drop. */
   readonly expired: number[] = []
@@ -121,11 +121,12 @@ export class QueueDraft {
   }
 
   /** Assumes that `apply` accepts a proposed part, unless the part does not start at the cursor. */
-  #follow({ start, end, again, offsets, passed }: GrantPart, connection: number): void {
-    if (again.length > 0) {
+  #follow({ start, end, again, offsets, passed, expired }: GrantPart, connection: number): void {
+    if (again.length + expired.length > 0) {
       this.isRedelivering = true
-      const redelivered = new Set(again)
+      const [redelivered, dropped] = [new Set(again), new Set(expired)]
       for (const claim of this.claims()) {
+        if (dropped.has(claim.offset)) claim.isVisible = false
         if (!claim.isVisible || !redelivered.has(claim.offset)) continue
         claim.isVisible = false
         claim.connection = connection

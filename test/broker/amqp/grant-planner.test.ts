@@ -142,6 +142,17 @@ test.each(['new', 'returned', 'selected'])(
   },
 )
 
+test('a message that a proposed grant drops is counted once, and does not void the next grant', async () => {
+  const { world, rival, together } = await rivals()
+  await world.send(rival.connection, [{ body: 'brief', ttl: 1_000 }, 'a', 'b'])
+  await world.submit(settleOf(rival, (await world.take(rival, 1)).receipts, 'release'))
+  await world.sim.run(1_100, 100)
+  const dropped = vi.spyOn(world.sim.broker.traffic, 'dropped')
+  const { bodies } = await together([takeOf(rival, 1)])
+  const count = dropped.mock.calls.reduce((sum, [, messages]) => sum + messages, 0)
+  expect({ bodies, count }).toEqual({ bodies: ['b'], count: 1 })
+})
+
 test('a drain ends although another member always has a redelivery proposed', async () => {
   const { world, rival, together } = await rivals()
   await world.send(rival.connection, numbers(3))
