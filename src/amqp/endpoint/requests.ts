@@ -58,19 +58,22 @@ export class Requests {
     this.#count++
     this.#bytes += bytes
     const settle = (result: Result): void => this.#settle(bytes, expectsEnded, result, done)
+    const isDeferred =
+      request?.type === 'settle' && request.settlements.every(({ outcome }) => outcome === 'accept')
     stream.submit({
       operation: request,
       bytes,
       owner: undefined,
       recurs: request?.type === 'send',
-      isDeferred:
-        request?.type === 'settle' && request.settlements.every(({ outcome }) => outcome === 'accept'),
+      isDeferred,
       done: settle,
     })
     if (memory.acquire(bytes)) return
     // The request already occupies memory, so the budget is overdrawn and the connection pauses instead of refusing it.
     memory.overdraw(bytes)
     this.#isShortOfMemory = true
+    // The paused connection waits for the result, so an empty operation ends the deferral.
+    if (isDeferred) stream.submit({ operation: undefined, bytes: 0, owner: undefined, done: () => undefined })
   }
 
   after(done: () => void): void {

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
 import { ByteBudget, ClientBytes } from '../../../src/rpc/limits/byte-budget.ts'
 import { INPUT_WAIT_MS_MAX } from '../../../src/rpc/limits/input-wait.ts'
@@ -52,6 +52,17 @@ test('a delivery waits for memory', async () => {
   expect(receiver.messages).toEqual([])
   budget.release(240 * KIB)
   expect((await receiver.receive(1)).length).toBe(1)
+})
+
+test('an acknowledgement is not deferred if its connection pauses for memory', async () => {
+  const { amqp, budget, session } = await budgeted(256 * KIB)
+  await amqp.fill('q', ['a'])
+  const messages = await (await session.receiver('q')).drain()
+  const submit = vi.spyOn(amqp.sim.broker.amqp, 'submit')
+  budget.overdraw(256 * KIB)
+  for (const { id } of messages) session.settle(id)
+  await amqp.run(3, 1)
+  expect(submit.mock.calls.flatMap(([{ operations }]) => operations)).toMatchObject([{ type: 'settle' }])
 })
 
 test('a backlog that is larger than the budget is delivered', async () => {
