@@ -17,7 +17,7 @@ test.for(Object.entries(PAGES))('%s is current; `npm run generate` updates it', 
   expect(textOf(path)).toBe(update(textOf(path)))
 })
 
-test('the console cannot take backups, free storage, or change members or broker groups', () => {
+test('the console cannot take backups, compact the log, or change members or broker groups', () => {
   const names = ADMIN_METHODS.map(({ path }) => path.slice(1)).filter((name) =>
     /Snapshots|Storage|Members|Cluster/.test(name),
   )
@@ -25,6 +25,7 @@ test('the console cannot take backups, free storage, or change members or broker
     (name) => exposureOf(name, ADMIN_METHODS) !== 'hidden',
   )
   expect(exposed).toEqual([
+    'dledger.v1.Storage/PurgeTopic',
     'dledger.v1.Cluster/List',
     'dledger.v1.Members/List',
     'dledger.v1.Members/Transfer',
