@@ -295,7 +295,7 @@ test('delayed and invisible messages come once and never early though the leader
     expect(messageId).not.toBe('')
     expect(await producer.recallMessage(topic, handle)).toEqual({ messageId })
   }
-  await expect(sendLater('too far', deathMs + 73 * HOUR_MS)).rejects.toThrow('40012')
+  await expect(sendLater('too far', deathMs + 41 * 24 * HOUR_MS)).rejects.toThrow('40012')
   // Each body is the due time of its message.
   const due = [...Array.from({ length: 40 }, (_, n) => 200 - 10 * n), -3_000, -4_000, -20_000].map(
     (ms) => deathMs + ms,
