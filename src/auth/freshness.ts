@@ -45,8 +45,8 @@ export class Freshness {
       try {
         await this.#barrier(signal)
         this.#confirmedMono = startMono
-        // A barrier that waited for an election or a long replay confirms only an old state.
-        if (!this.isCurrent) pauseMs = 0
+        // A barrier that waited for an election or a long replay confirms an old state, which could expire during the pause.
+        if (this.#clock.mono() - startMono > CURRENT_FOR_MS - 2 * PROBE_EVERY_MS) pauseMs = 0
         onConfirmed()
       } catch (error) {
         if (error instanceof InvariantError) throw error

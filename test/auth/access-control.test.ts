@@ -151,3 +151,17 @@ test('a user is barred from a topic only if no address helps, even while disable
   world.put('ann', [], { entries, isEnabled: false })
   expect(['a', 'b', 'c'].map((topic) => world.control.isBarred('ann', topic))).toEqual([false, true, true])
 })
+
+test('a member stays current after a read barrier that took almost as long as its result lasts', async () => {
+  const clock = new ManualClock()
+  const waitsMs = [CURRENT_FOR_MS - 200]
+  const freshness = new Freshness(clock, (signal) => clock.sleep(waitsMs.shift() ?? 1, signal))
+  freshness.start(() => undefined)
+  clock.advance(CURRENT_FOR_MS - 200)
+  for (let ms = 0; ms < PROBE_EVERY_MS; ms += 50) {
+    await settle()
+    expect(freshness.isCurrent).toBe(true)
+    clock.advance(50)
+  }
+  freshness.stop()
+})

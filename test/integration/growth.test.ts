@@ -50,6 +50,8 @@ beforeAll(async () => {
     }
     const started = await Group.start({ count, config, user })
     groups.push(started)
+    // Until a member has the current users, it reports wrong credentials as a passing condition.
+    for (const { admin } of started.members) await vi.waitFor(() => admin.call('ListTopics', {}), SLOW_WAIT)
     return started.member(1)
   }
   ;[a, b, c] = await Promise.all([start('a'), start('b', 2), start('c')])
