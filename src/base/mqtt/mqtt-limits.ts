@@ -21,7 +21,7 @@ export const MQTT_SHARE_WINDOW_MAX = 64
 export const MQTT_RETAINED_MAX = 1 << 18
 /** QoS 2 packet ids that await their PUBREL, in all sessions. */
 export const MQTT_RECEIPTS_MAX = 1 << 20
-/** Unacknowledged publishes of a connection, in each direction. */
+/** Unacknowledged deliveries to a connection, and the QoS 2 receipts that a session may have without memory budget. */
 export const MQTT_IN_FLIGHT_MAX = 256
 /** The server's Receive Maximum. It is large because MQTT.js 5.17 never reads it, and sends a whole burst at once. */
 export const MQTT_RECEIVE_MAX = 2_048
