@@ -88,6 +88,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'startup',
     'time and CPU of commands and of the start of a member against `node -e 0` (--rounds 11 --baseline DIR)',
   ],
+  ['scan', 'CPU of the scan of a send with the WebAssembly kernel against JavaScript alone'],
   ['machine', 'commands that the state machine applies a second'],
 ]
 

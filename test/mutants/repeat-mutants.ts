@@ -21,7 +21,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
   ...mutantsOf('proxy/send/cut-message.ts', 'directed', [
-    ['takes a gRPC message with other attributes for a repeat', 'scan.attributesHash', '0'],
+    ['takes a gRPC message with other attributes for a repeat', 'level >= RESOURCES_LEVEL', 'false'],
   ]),
   ...mutantsOf('mqtt/session/session.ts', 'directed', [
     [

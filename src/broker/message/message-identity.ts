@@ -25,8 +25,7 @@ export class MessageIdentity {
   readonly #fnv: number
 
   constructor(clientId: string, topic: string) {
-    if (lastClient.id !== clientId) lastClient = { id: clientId, hashes: extended(START, clientId) }
-    const hashes = extended(lastClient.hashes, topic)
+    const hashes = extended(clientHashes(clientId), topic)
     this.#crc = hashes.crc
     this.#fnv = hashes.fnv
   }
@@ -40,6 +39,12 @@ export class MessageIdentity {
   second(bytes: Uint8Array, start = 0, end = bytes.length): number {
     return mix(fnv(bytes, start, end, this.#fnv))
   }
+}
+
+/** The state of both hashes after the client id. */
+export function clientHashes(clientId: string): Hashes {
+  if (lastClient.id !== clientId) lastClient = { id: clientId, hashes: extended(START, clientId) }
+  return lastClient.hashes
 }
 
 /** Rule: the NUL after each text keeps ("ab", "c") and ("a", "bc") apart; a topic name contains no NUL. */

@@ -23,6 +23,7 @@ import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
 import { checkMessage } from './check-message.ts'
 import { MessageIdentity } from '../../broker/message/message-identity.ts'
 import { refuse } from '../refusal.ts'
+import { loadScanKernel, type ScanKernel } from './scan-kernel.ts'
 import { MessageScan } from './scan-message.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { statusOf } from '../status.ts'
@@ -45,8 +46,13 @@ export function cutSendRequest(
   checkAfterMs = 0,
   level = NEWEST_LEVEL,
 ): CutRequest {
+  // A leader of an older version must recognize the retry, and it does not hash the attributes.
+  const hashesAttributes = level >= RESOURCES_LEVEL
   try {
-    return cut(request, clientId, { nowMs, delayMsMax, checkAfterMs }, level)
+    return (
+      cutInKernel(request, clientId, nowMs, hashesAttributes) ??
+      cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, hashesAttributes)
+    )
   } catch (error) {
     return refuseMalformed(error)
   }
@@ -70,10 +76,10 @@ const checkedTopics = new Map<number, CheckedTopic>()
 
 /** The checked topic name of a scanned message. */
 export function topicOf(scan: MessageScan): string {
-  return checkedTopicOf(scan).name
+  return checkedTopicOf(scan.bytes, scan.topic.start, scan.topic.end).name
 }
 
-function checkedTopicOf({ bytes, topic: { start, end } }: MessageScan): CheckedTopic {
+function checkedTopicOf(bytes: Uint8Array, start: number, end: number): CheckedTopic {
   const hash = fnv(bytes, start, end, FNV_START) >> 2
   const known = checkedTopics.get(hash)
   if (known !== undefined && rangeEquals(bytes, start, end, known.bytes)) return known
@@ -84,7 +90,32 @@ function checkedTopicOf({ bytes, topic: { start, end } }: MessageScan): CheckedT
   return checked
 }
 
-function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): CutRequest {
+const ONLY_NORMAL: ReadonlySet<number> = new Set([MessageType.NORMAL])
+const ONLY_FIFO: ReadonlySet<number> = new Set([MessageType.FIFO])
+let kernel: ScanKernel | undefined
+
+function cutInKernel(
+  request: Uint8Array,
+  clientId: string,
+  nowMs: number,
+  hashesAttributes: boolean,
+): CutRequest | undefined {
+  kernel ??= loadScanKernel()
+  const accepted = kernel(request, clientId, nowMs, hashesAttributes)
+  if (accepted === undefined) return undefined
+  const { topicStart, topicEnd, count, messages, bytes, idRanges } = accepted
+  const topic = checkedTopicOf(request, topicStart, topicEnd).name
+  const messageTypes = accepted.isFifo ? ONLY_FIFO : ONLY_NORMAL
+  return { topic, count, messageTypes, liteTopics: NO_NAMES, messages, bytes, idRanges }
+}
+
+/** Defines the result for every request. The kernel is a faster way to the same result for the common ones. */
+export function cutInJavaScript(
+  bytes: Uint8Array,
+  clientId: string,
+  times: Times,
+  hashesAttributes: boolean,
+): CutRequest {
   const ranges = messageRanges(bytes)
   const count = ranges.length / 2
   if (count === 0) refuse(Code.MESSAGE_CORRUPTED, 'no message to send')
@@ -113,8 +144,7 @@ function cut(bytes: Uint8Array, clientId: string, times: Times, level: number): 
     }
     const headerBytes = type === MessageType.NORMAL ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES
     const header = smallBytes(headerBytes)
-    // A leader of an older version must recognize the retry, and it does not hash the attributes.
-    const attributes = level >= RESOURCES_LEVEL ? scan.attributesHash : 0
+    const attributes = hashesAttributes ? scan.attributesHash : 0
     const bodyCrc = crc32(
       new Uint8Array(buffer, byteOffset + scan.body.start, scan.body.end - scan.body.start),
     )
@@ -158,7 +188,7 @@ let lastResource: Resource | undefined
 function resourceOf(scan: MessageScan, clientId: string): Resource {
   const { bytes, namespace } = scan
   if (lastResource?.clientId === clientId && sameResource(bytes, scan, lastResource)) return lastResource
-  const { name, bytes: topicBytes } = checkedTopicOf(scan)
+  const { name, bytes: topicBytes } = checkedTopicOf(bytes, scan.topic.start, scan.topic.end)
   lastResource = {
     clientId,
     name,

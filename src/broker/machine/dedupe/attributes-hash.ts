@@ -11,7 +11,10 @@ import { WireReader } from '../../../base/encoding/wire.ts'
 const USER_PROPERTY = 2
 const SYSTEM_PROPERTIES = 3
 /** Tag, keys, body encoding, type, delivery time, message group, time until the first check, lite topic and priority. */
-const HASHED_SYSTEM_FIELDS = [1, 2, 5, 6, 11, 17, 19, 21, 22].reduce((mask, field) => mask | (1 << field), 0)
+export const HASHED_SYSTEM_FIELDS = [1, 2, 5, 6, 11, 17, 19, 21, 22].reduce(
+  (mask, field) => mask | (1 << field),
+  0,
+)
 
 /** For the well-formed `Message` in `[start, end)`. The hash is never 0, so it always changes the identity. */
 export function attributesHash(bytes: Uint8Array, start: number, end: number): number {
