@@ -19,6 +19,8 @@ interface Verified {
   readonly proof: string
   readonly dateTime: string | undefined
   readonly principal: Principal
+  /** The key of the last call that had these headers. Admission, the guard and the handler each authenticate a call. */
+  metadataKey: number | undefined
 }
 
 const verified = new WeakMap<object, Verified>()
@@ -26,15 +28,18 @@ const verified = new WeakMap<object, Verified>()
 /** Who makes the call, or why nobody is recognised. */
 export function authenticateCall(control: AccessControl, context: CallContext): Principal | AccessRefusal {
   if (context.forwarded !== undefined) return control.recognize(context.forwarded)
-  const authorization = context.metadata('authorization')
-  const dateTime = context.metadata('x-mq-date-time')
-  const { connection } = context
+  const { connection, metadataKey } = context
   const { generation } = control
   const nowMono = control.clock.mono()
   const last = connection && verified.get(connection)
   const isUsable = last !== undefined && last.control === control && last.generation === generation
-  if (isUsable && nowMono < last.untilMono && dateTime === last.dateTime) {
-    if (isSame(authorization ?? '', last)) return last.principal
+  const isFresh = isUsable && nowMono < last.untilMono
+  if (isFresh && metadataKey !== undefined && metadataKey === last.metadataKey) return last.principal
+  const authorization = context.metadata('authorization')
+  const dateTime = context.metadata('x-mq-date-time')
+  if (isFresh && dateTime === last.dateTime && isSame(authorization ?? '', last)) {
+    last.metadataKey = metadataKey
+    return last.principal
   }
   const credentials = credentialsOf(authorization, dateTime, context.isTls === true)
   if (credentials instanceof AccessRefusal) return credentials
@@ -48,7 +53,16 @@ export function authenticateCall(control: AccessControl, context: CallContext): 
     const header = authorization ?? ''
     const proofStart = Math.max(0, header.indexOf('Signature='))
     const [claim, proof] = [header.slice(0, proofStart), header.slice(proofStart)]
-    verified.set(connection, { control, generation, untilMono, claim, proof, dateTime, principal })
+    verified.set(connection, {
+      control,
+      generation,
+      untilMono,
+      claim,
+      proof,
+      dateTime,
+      principal,
+      metadataKey,
+    })
   }
   return principal
 }

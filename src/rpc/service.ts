@@ -67,6 +67,8 @@ export interface CallConnection {
 export interface CallContext {
   /** The value of a metadata entry by its lower-case name; the first one when there are several. */
   metadata(name: string): string | undefined
+  /** Calls with the same key have the same metadata, so a result that depends only on the metadata can be reused. */
+  readonly metadataKey?: number
   /** The client's address, `host:port`. */
   readonly peer: string
   /** The address of this server that the client connected to, `host:port`. */

@@ -64,6 +64,25 @@ test('the connection cache serves only the same headers, and only until a user c
   expect(verdict(world, world.call('bob', undefined, on))).toBe('unauthenticated')
 })
 
+test('the same metadata is read once, until a user changes or the cache expires', () => {
+  const world = new World()
+  world.put('ann', [], { previousSecret: { secret: 'old', expiresAtMs: world.clock.wall() + 500 } })
+  const connection = {}
+  const call = (metadataKey: number, secret?: string): CallContext =>
+    world.call('ann', secret, { connection, metadataKey })
+  for (const key of [1, 2]) {
+    expect(verdict(world, call(key, 'old'))).toBe('ann')
+    expect(verdict(world, { ...call(key, 'old'), metadata: () => expect.unreachable() })).toBe('ann')
+  }
+  const wrong = call(3, 'wrong')
+  expect([verdict(world, wrong), verdict(world, wrong)]).toEqual(['unauthenticated', 'unauthenticated'])
+  world.clock.advance(1_000)
+  expect(verdict(world, call(2, 'old'))).toBe('unauthenticated')
+  expect(verdict(world, call(4))).toBe('ann')
+  world.delete('ann')
+  expect(verdict(world, call(4))).toBe('unauthenticated')
+})
+
 test('entries apply by the source address of the call, and a principal shows no secret', () => {
   const world = new World()
   world.put('ann', ['Pub Topic:a 10.0.0.0/8', '!Pub * 10.9.0.0/16'])

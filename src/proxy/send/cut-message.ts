@@ -75,7 +75,7 @@ const CHECKED_TOPICS_MAX = 4_096
 const checkedTopics = new Map<number, CheckedTopic>()
 
 /** The checked topic name of a scanned message. */
-export function topicOf(scan: MessageScan): string {
+export function topicOf(scan: Pick<MessageScan, 'bytes' | 'topic'>): string {
   return checkedTopicOf(scan.bytes, scan.topic.start, scan.topic.end).name
 }
 

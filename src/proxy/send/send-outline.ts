@@ -8,8 +8,10 @@ import { WIRE_BYTES, WireReader } from '../../base/encoding/wire.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import { messageRanges, refuseMalformed, topicOf } from './cut-message.ts'
-import { MessageScan } from './scan-message.ts'
+import { MessageScan, type Range } from './scan-message.ts'
 
+const TOPIC = 1
+const RESOURCE_NAME = 2
 const SYSTEM_PROPERTIES = 3
 const MESSAGE_GROUP = 17
 const LITE_TOPIC = 21
@@ -32,7 +34,7 @@ export function outlineOf(request: Uint8Array): SendOutline {
  */
 export function sendTopicOf(request: Uint8Array): string {
   try {
-    return topicOf(outlineOf(request).first)
+    return outlineOf(request).topic
   } catch (error) {
     return refuseMalformed(error)
   }
@@ -41,6 +43,7 @@ export function sendTopicOf(request: Uint8Array): string {
 class SendOutline {
   readonly request: Uint8Array
   readonly #ranges: readonly number[]
+  #topic: string | undefined
   #first: MessageScan | undefined
   #keyed: readonly MessageScan[] | undefined
 
@@ -51,6 +54,19 @@ class SendOutline {
 
   get count(): number {
     return this.#ranges.length / 2
+  }
+
+  /** The checked topic name of the first message. */
+  get topic(): string {
+    if (this.#topic !== undefined) return this.#topic
+    const reader = new WireReader(this.request)
+    reader.reset(this.#ranges[0] ?? 0, this.#ranges[1] ?? 0)
+    try {
+      return (this.#topic = topicOf({ bytes: this.request, topic: topicNameIn(reader) }))
+    } catch {
+      // The scan throws the error that the leader would report.
+      return topicOf(this.first)
+    }
   }
 
   get first(): MessageScan {
@@ -78,17 +94,31 @@ class SendOutline {
   }
 }
 
+/** As in `MessageScan`, the last name counts. Reads only the first topic, because the leader refuses a second one. */
+function topicNameIn(reader: WireReader): Range {
+  const name = { start: 0, end: 0 }
+  if (!enter(reader, TOPIC)) return name
+  while (reader.next()) {
+    if (reader.field !== RESOURCE_NAME || reader.wireType !== WIRE_BYTES) continue
+    name.start = reader.valueStart
+    name.end = reader.valueEnd
+  }
+  return name
+}
+
 /** Reads only the first system properties of a message, because the leader refuses a message that has more. */
 function isKeyed(reader: WireReader): boolean {
-  while (reader.next()) {
-    if (reader.field !== SYSTEM_PROPERTIES || reader.wireType !== WIRE_BYTES) continue
-    reader.reset(reader.valueStart, reader.valueEnd)
-    return hasKeyField(reader)
-  }
+  if (!enter(reader, SYSTEM_PROPERTIES)) return false
+  while (reader.next()) if (reader.field === MESSAGE_GROUP || reader.field === LITE_TOPIC) return true
   return false
 }
 
-function hasKeyField(system: WireReader): boolean {
-  while (system.next()) if (system.field === MESSAGE_GROUP || system.field === LITE_TOPIC) return true
+/** Confines the reader to the first nested message in `field`. Returns false if there is none. */
+function enter(reader: WireReader, field: number): boolean {
+  while (reader.next()) {
+    if (reader.field !== field || reader.wireType !== WIRE_BYTES) continue
+    reader.reset(reader.valueStart, reader.valueEnd)
+    return true
+  }
   return false
 }

@@ -52,6 +52,9 @@ function fieldOf(name: string, value: string, nameKind: FieldKind): HeaderField 
 
 /** The fields of one header block, in the order of their arrival. */
 export class HeaderList {
+  static #count = 0
+  /** Identifies the list to a cache without keeping its fields in memory. */
+  readonly id = HeaderList.#count++
   readonly #fields: readonly HeaderField[]
   /** Whether the fields exceeded the limit. The list is then truncated at the limit. */
   readonly tooLarge: boolean

@@ -85,6 +85,10 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     return this.#headers.get(name)
   }
 
+  get metadataKey(): number {
+    return this.#headers.id
+  }
+
   get peer(): string {
     return this.#ends.peer
   }

@@ -20,3 +20,11 @@ test('a request in recycled memory has its own topic', () => {
     expect(sendTopicOf(memory.subarray(0, request.length))).toBe(name)
   }
 })
+
+test('the topic is found without a scan of the message', () => {
+  const topic = { resourceNamespace: '', name: 'orders' }
+  const systemProperties = systemOf({ bornTimestamp: { seconds: 1, nanos: -1 } })
+  const request = sendBytes(draftMessage({ topic, systemProperties }))
+  expect(sendTopicOf(request)).toBe('orders')
+  expect(() => outlineOf(request).first).toThrow('out of range')
+})

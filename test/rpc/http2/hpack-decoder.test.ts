@@ -253,3 +253,9 @@ describe('a repeated block', () => {
     expect(decoder.decode(hex('c0')).get('a')).toBe('1')
   })
 })
+
+test('a list with another value has another id', () => {
+  const decoder = new HpackDecoder(LIST_BYTES_MAX)
+  const idOf = (value: string): number => decoder.decode(headerBlock([['authorization', value]])).id
+  expect(['a', 'a', 'a'].map(idOf)).not.toContain(idOf('b'))
+})
