@@ -157,3 +157,16 @@ test('a call that the server does not have did not happen', async () => {
     outcome: 'none',
   })
 })
+
+test('calls with different metadata on one connection have different metadata keys', async () => {
+  const keys = new Set<number | undefined>()
+  const heartbeat = unaryMethod('Heartbeat', (context) => {
+    keys.add(context.metadataKey)
+    return Promise.resolve(Buffer.alloc(0))
+  })
+  await using server = await serve([heartbeat])
+  await using client = open(server.port)
+  for (const authorization of ['a', 'b'])
+    await client.call('Heartbeat', {}, { timeoutMs: 60_000, metadata: { authorization } })
+  expect(keys.size).toBe(2)
+})

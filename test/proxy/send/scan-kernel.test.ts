@@ -185,3 +185,36 @@ test('without WebAssembly, the kernel declines', () => {
   onTestFinished(() => void vi.unstubAllGlobals())
   expect(loadScanKernel()(ORDINARY, 'client', 1, true)).toBeUndefined()
 })
+
+test('JavaScript agrees on padded tags and lengths', () => {
+  for (let zeros = 0; zeros < 10; zeros++) {
+    const padded = (byte: number): number[] => [byte | 0x80, ...Buffer.alloc(zeros, 0x80), 0]
+    for (const key of [
+      [...padded(0x12), 1, 0x61],
+      [0x12, ...padded(1), 0x61],
+    ])
+      accepts(wire([1, wire(TOPIC, [3, Uint8Array.of(...wire([3, 'id']), ...key)], [4, 'body'])]))
+  }
+})
+
+test('a topic has one name, also in a later message of a batch', () => {
+  const named = (...names: string[]): Field => [
+    1,
+    wire([1, wire(...names.map((name): Field => [2, name]))], [3, wire([3, 'id'])], [4, 'body']),
+  ]
+  expect(accepts(wire(named('a'), named('a')))).toBe(true)
+  expect(accepts(wire(named('a'), named('a', 'b')))).toBe(false)
+  expect(accepts(wire(named()))).toBe(false)
+})
+
+test('a request that fills the memory is cut correctly', () => {
+  const filler = wire(message([], [], 4096))
+  const fits = (request: Uint8Array): boolean => kernel(request, 'client', 1, true) !== undefined
+  let full: Uint8Array = filler
+  while (fits(Buffer.concat([full, filler, filler]))) full = Buffer.concat([full, filler])
+  const ending = (bytes: number): Uint8Array =>
+    Buffer.concat([full, wire([1, wire(TOPIC, [4, 'b'.repeat(bytes)], [3, wire([3, 'id'])])])])
+  let bytes = 0
+  for (let step = 8192; step >= 1; step /= 2) if (fits(ending(bytes + step))) bytes += step
+  expect([accepts(ending(bytes)), accepts(ending(bytes + 1))]).toEqual([true, false])
+})
