@@ -84,7 +84,7 @@ test('a named topic must exist, and a lasting refusal ends the run with its reas
 test('bench and verify outlast the leader, report on SIGINT and leave nothing behind', async () => {
   const leader = await group.healthy()
   const both = start('bench', 'both', '--rate', '50', '--warmup', '0', ...LITTLE)
-  const verify = start('verify', '--rate', '50')
+  const verify = start('verify', '--rate', '50', '--max-outage', '1h')
   await expect.poll(both.progress, WAIT).toMatch(/consumed [1-9]/)
   await expect.poll(verify.progress, WAIT).toMatch(/sending: [1-9]\d* acknowledged/)
   await leader.signal('SIGKILL')

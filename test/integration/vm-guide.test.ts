@@ -38,7 +38,7 @@ test.runIf(why === '')(
     await reload(machines, run)
 
     const [command = ''] = blocksUnder(GUIDE, '4. Test it under faults')
-    const verify = machines.start(WORKSTATION, `${environment}exec ${command.trim()} --json`)
+    const verify = machines.start(WORKSTATION, `${environment}exec ${command.trim()} --max-outage 1h --json`)
     await vi.waitFor(() => expect(verify.output()).toContain('Inject faults now'), WAIT)
     await partitionLeader(run)
     await replaceDisk(machines, run)

@@ -23,6 +23,7 @@ const COMMANDS = [
   'client',
   'import',
   'migrate',
+  'verify',
 ]
 
 export interface ScopeOptions extends CommonOptions {

@@ -25,10 +25,14 @@ export interface VerifyReport {
   readonly redelivered: number
   /** Acknowledged and not received, in a run that could not drain. */
   readonly unverified: number
-  /** The longest time without an acknowledged send, and without a delivery. */
+  /** The longest time without an acknowledged send, and without a delivery, in all lanes or in one that waited. */
   readonly longestOutageMs: number
   readonly longestDeliveryGapMs: number
-  /** The first few keys of each kind of violation; offsets for `unexpected`. */
+  /** A longer outage or delivery gap fails a run that drained. `null`: no limit. */
+  readonly outageMsMax: number | null
+  /** The broker groups of a cluster that delivered messages. */
+  readonly brokerGroups: readonly string[]
+  /** The first few keys of each kind of violation; positions for `unexpected`. */
   readonly examples: Readonly<Record<Violation, readonly string[]>>
   /** The last error of any call; empty if there was none. */
   readonly lastError: string
@@ -38,8 +42,8 @@ export interface VerifyReport {
 export type Violation = 'lost' | 'duplicated' | 'reordered' | 'unexpected'
 
 /** Runs the checkers. A violation fails the run even if it did not drain. */
-export function reportOf(observed: Observations): VerifyReport {
-  const { history, drained, startMs, trafficEndMs } = observed
+export function reportOf(observed: Observations, outageMsMax: number | null = null): VerifyReport {
+  const { history, drained, startMs, trafficEndMs, unexpected } = observed
   const queue = checkQueue(history, {
     invisibleMs: INVISIBLE_MS_MIN,
     acknowledgedMin: 1,
@@ -49,19 +53,25 @@ export function reportOf(observed: Observations): VerifyReport {
   const order = orderViolations(history)
   const keysOf = (type: 'overtaken' | 'repeated'): string[] =>
     order.filter((one) => one.type === type).map(({ key }) => key)
-  const lost = new Set([...(drained ? queue.lost : []), ...truncatedSends(history)])
+  // The result of a send does not name its broker group, but the delivery does.
+  const truncated = truncatedSends(history, (key) => observed.brokerGroups.get(key))
+  const lost = new Set([...(drained ? queue.lost : []), ...truncated])
   const deliveredTwice = new Set([...queue.doubled, ...keysOf('repeated')])
   const duplicated = new Set([...deliveredTwice, ...observed.storedTwice])
   const reordered = new Set(keysOf('overtaken').filter((key) => !lost.has(key)))
-  const unexpected = observed.unexpected.map((offset) => `offset ${offset}`)
   const violations = lost.size + duplicated.size + reordered.size + unexpected.length
   const deliveryTimes = history
     .filter((event) => event.t === 'ok' && (event.seen?.length ?? 0) > 0)
     .map(({ ts }) => ts)
   const measuredEndMs = drained ? trafficEndMs : observed.endMs
+  const longest = (times: readonly number[], laneWaitMs: number): number =>
+    Math.max(longestPause(times, startMs, measuredEndMs), Math.round(laneWaitMs))
+  const longestOutageMs = longest(ackTimes(history), observed.sendWaitMsMax)
+  const longestDeliveryGapMs = longest(deliveryTimes, observed.deliveryWaitMsMax)
+  const wasUnavailable = outageMsMax !== null && Math.max(longestOutageMs, longestDeliveryGapMs) > outageMsMax
   const first = (keys: Iterable<string>): string[] => [...keys].slice(0, EXAMPLES_MAX)
   return {
-    verdict: violations > 0 ? 'fail' : drained ? 'pass' : 'inconclusive',
+    verdict: violations > 0 || (drained && wasUnavailable) ? 'fail' : drained ? 'pass' : 'inconclusive',
     drained,
     durationMs: Math.round(trafficEndMs - startMs),
     sent: observed.sent,
@@ -73,8 +83,10 @@ export function reportOf(observed: Observations): VerifyReport {
     unexpected: unexpected.length,
     redelivered: observed.redelivered - deliveredTwice.size + observed.storedTwiceLate.length,
     unverified: queue.lost.filter((key) => !lost.has(key)).length,
-    longestOutageMs: longestPause(ackTimes(history), startMs, measuredEndMs),
-    longestDeliveryGapMs: longestPause(deliveryTimes, startMs, measuredEndMs),
+    longestOutageMs,
+    longestDeliveryGapMs,
+    outageMsMax,
+    brokerGroups: [...new Set(observed.brokerGroups.values())].filter((name) => name !== '').sort(),
     examples: {
       lost: first(lost),
       duplicated: first(duplicated),

@@ -7,13 +7,13 @@ import type { AdminClient } from '../clients/admin-client.ts'
 
 /**
  * Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. Without
- * `brokerGroups`, the topic is on all groups of a cluster.
+ * `brokerGroups`, the topic is on all groups of a cluster. Returns the groups that share it; none outside a cluster.
  */
 export async function createResources(
   admin: AdminClient,
   name: string,
   brokerGroups: readonly string[],
-): Promise<void> {
+): Promise<readonly string[]> {
   await unless(
     ['TOPIC_EXISTS'],
     admin.call('CreateTopic', { name, messageType: MessageType.FIFO, queueCount: 1, brokerGroups }),
@@ -23,6 +23,7 @@ export async function createResources(
     ['GROUP_EXISTS'],
     admin.call('CreateGroup', { name, fifo: true, start: 'earliest', attemptsMax: ATTEMPTS_MAX }),
   )
+  return (await admin.call('DescribeTopic', { name, brokerGroups })).placement?.brokerGroups ?? []
 }
 
 /** Returns whether both are gone. The topic goes first, so that a late receive cannot create the group again. */

@@ -3,15 +3,17 @@
  * A lane repeats a send under the same message id until it is acknowledged, so its numbers have no gaps.
  */
 import { setMaxListeners } from 'node:events'
+import { groupOfHandle } from '../../base/cluster/group-handle.ts'
+import { ownerOf } from '../../base/cluster/placement.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { DEDUPE_MS, INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Delivery, MessagingClient } from '../../client/messaging.ts'
 import { History, type HistoryEvent, type SeenMessage } from './checkers/history.ts'
 
-const LANES = 16
-/** The consumer's process number in the history. The lanes have those below it. */
-const CONSUMER = LANES
+const LANES_MIN = 16
+/** The consumer's process number in the history. The lanes count from 0, and faults have -1. */
+const CONSUMER = -2
 const RETRY_MS = 100
 const DRAIN_POLL_MS = 50
 /** While draining, a lane whose last message has not arrived sends another one after this time. */
@@ -22,7 +24,7 @@ const SKIPPED_GRACE_MS = INVISIBLE_MS_MIN + 2_000
 /** The calls that the traffic makes. */
 export type Messaging = Pick<MessagingClient, 'newMessageId' | 'send' | 'receive' | 'acknowledge'>
 
-/** `name` is that of a FIFO topic with one queue and of a FIFO consumer group. `rate` is in messages per second. */
+/** `name` is that of a FIFO topic with one queue per broker group and of a FIFO consumer group. `rate` is in messages per second. */
 export interface TrafficPlan {
   readonly name: string
   readonly rate: number
@@ -53,11 +55,16 @@ export interface Observations {
   readonly received: number
   /** Deliveries of a stored message after its first. */
   readonly redelivered: number
-  /** Keys that were delivered from a second offset within the deduplication window, and after it. */
+  /** Keys that were delivered from a second position within the deduplication window, and after it. */
   readonly storedTwice: readonly string[]
   readonly storedTwiceLate: readonly string[]
-  /** Offsets of deliveries whose id or body matches no send. */
-  readonly unexpected: readonly number[]
+  /** By key, the broker group that delivered the message first. A group outside a cluster has the empty name. */
+  readonly brokerGroups: ReadonlyMap<string, string>
+  /** The longest wait of one lane for a send and for a delivery. Other broker groups may have served meanwhile. */
+  readonly sendWaitMsMax: number
+  readonly deliveryWaitMsMax: number
+  /** Positions of deliveries whose id or body matches no send. */
+  readonly unexpected: readonly string[]
   readonly lastError: string
 }
 
@@ -68,6 +75,8 @@ interface Lane {
   receivedEnd: number
   /** When the send that is in progress began. */
   pendingSinceMs: number | undefined
+  /** Since when the lane has had an acknowledged message to deliver, and has delivered none. */
+  undeliveredSinceMs: number | undefined
 }
 
 interface SentMessage {
@@ -90,24 +99,29 @@ export class Traffic {
   readonly #messages = new Map<string, SentMessage>()
   readonly #storedTwice = new Set<string>()
   readonly #storedTwiceLate = new Set<string>()
-  readonly #unexpected = new Set<number>()
+  readonly #unexpected = new Set<string>()
+  readonly #brokerGroups = new Map<string, string>()
+  #sendWaitMsMax = 0
+  #deliveryWaitMsMax = 0
   #trafficEndMs: number | undefined
   #nextSendMs = 0
   #received = 0
   #redelivered = 0
   #lastError = ''
 
-  constructor(client: Messaging, clock: Clock, plan: TrafficPlan) {
+  /** `placement` lists the broker groups that share the topic. It is empty outside a cluster. */
+  constructor(client: Messaging, clock: Clock, plan: TrafficPlan, placement: readonly string[]) {
     this.#client = client
     this.#clock = clock
     this.#plan = plan
     this.#history = new History(() => clock.mono())
     this.#startMs = clock.mono()
-    this.#lanes = Array.from({ length: LANES }, (_, process) => ({
+    this.#lanes = laneNumbers(placement).map((process) => ({
       process,
       acknowledged: 0,
       receivedEnd: 0,
       pendingSinceMs: undefined,
+      undeliveredSinceMs: undefined,
     }))
   }
 
@@ -126,7 +140,7 @@ export class Traffic {
   /** Sends for the planned time or until `stop`, then drains until the drain timeout or `abandon`. */
   async run(stop: AbortSignal, abandon: AbortSignal): Promise<Observations> {
     const [trafficOver, runOver] = [new AbortController(), new AbortController()]
-    setMaxListeners(2 * LANES, trafficOver.signal, runOver.signal)
+    setMaxListeners(2 * this.#lanes.length, trafficOver.signal, runOver.signal)
     const end = (): void => {
       trafficOver.abort()
       runOver.abort()
@@ -146,6 +160,7 @@ export class Traffic {
       this.#consume(runOver.signal),
     ]).finally(end)
     const endMs = this.#clock.mono()
+    for (const lane of this.#lanes) this.#endDeliveryWait(lane)
     return {
       history: this.#history.events,
       startMs: this.#startMs,
@@ -157,6 +172,9 @@ export class Traffic {
       redelivered: this.#redelivered,
       storedTwice: [...this.#storedTwice],
       storedTwiceLate: [...this.#storedTwiceLate],
+      brokerGroups: this.#brokerGroups,
+      sendWaitMsMax: this.#sendWaitMsMax,
+      deliveryWaitMsMax: this.#deliveryWaitMsMax,
       unexpected: [...this.#unexpected],
       lastError: this.#lastError,
     }
@@ -203,15 +221,23 @@ export class Traffic {
     }
     const key = keyOf(message)
     const messageId = this.#client.newMessageId()
-    const outgoing = { messageId, messageGroup: `lane${lane.process}`, body: Buffer.from(key) }
+    const outgoing = { messageId, messageGroup: laneName(lane.process), body: Buffer.from(key) }
     this.#messages.set(messageId, message)
     lane.pendingSinceMs = message.sentMs
     const ref = this.#history.invoke(lane.process, { f: 'send', key })
     const [sent] = (await this.#retry(() => this.#client.send(this.#plan.name, [outgoing]), signal)) ?? []
+    this.#sendWaitMsMax = Math.max(this.#sendWaitMsMax, this.#clock.mono() - message.sentMs)
     if (sent === undefined) return this.#history.info(lane.process, ref, this.#lastError)
     this.#history.ok(lane.process, ref, { value: sent.offset })
     lane.acknowledged++
     lane.pendingSinceMs = undefined
+    if (lane.receivedEnd < lane.acknowledged) lane.undeliveredSinceMs ??= this.#clock.mono()
+  }
+
+  #endDeliveryWait(lane: Lane): void {
+    const now = this.#clock.mono()
+    this.#deliveryWaitMsMax = Math.max(this.#deliveryWaitMsMax, now - (lane.undeliveredSinceMs ?? now))
+    lane.undeliveredSinceMs = lane.receivedEnd < lane.acknowledged ? now : undefined
   }
 
   async #consume(signal: AbortSignal): Promise<void> {
@@ -236,18 +262,21 @@ export class Traffic {
   }
 
   /** Counts a delivery. Returns it for the history, unless it is unexpected or a second stored copy. */
-  #identify({ messageId, body, offset, attempt }: Delivery): SeenMessage | undefined {
+  #identify({ messageId, body, offset, attempt, receiptHandle }: Delivery): SeenMessage | undefined {
+    const group = groupOfHandle(receiptHandle) ?? ''
     const message = this.#messages.get(messageId)
     if (message === undefined || !Buffer.from(keyOf(message)).equals(body)) {
-      this.#unexpected.add(offset)
+      this.#unexpected.add(group === '' ? `offset ${offset}` : `offset ${offset} of ${group}`)
       return undefined
     }
     const key = keyOf(message)
     if (message.offset === undefined) {
       message.offset = offset
       message.lane.receivedEnd = Math.max(message.lane.receivedEnd, message.number + 1)
+      this.#brokerGroups.set(key, group)
+      this.#endDeliveryWait(message.lane)
       this.#received++
-    } else if (message.offset === offset) {
+    } else if (message.offset === offset && mayBeSameGroup(this.#brokerGroups.get(key) ?? '', group)) {
       this.#redelivered++
     } else {
       const isLate = this.#clock.mono() - message.sentMs >= DEDUPE_MS
@@ -302,5 +331,24 @@ export class Traffic {
 }
 
 function keyOf({ lane, number }: SentMessage): string {
-  return `lane${lane.process}:${number}`
+  return `${laneName(lane.process)}:${number}`
+}
+
+function laneName(number: number): string {
+  return `lane${number}`
+}
+
+/** Selects lanes whose message groups belong to the broker groups in turn, so that no group goes unchecked. */
+function laneNumbers(placement: readonly string[]): number[] {
+  const numbers: number[] = []
+  for (let number = 0; numbers.length < Math.max(LANES_MIN, placement.length); number++) {
+    const wanted = placement[numbers.length % placement.length]
+    if (wanted === undefined || ownerOf(laneName(number), placement) === wanted) numbers.push(number)
+  }
+  return numbers
+}
+
+/** A group that joins a cluster during the run names itself only from then on. */
+function mayBeSameGroup(one: string, other: string): boolean {
+  return one === other || one === '' || other === ''
 }

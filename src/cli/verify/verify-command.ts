@@ -1,13 +1,13 @@
 /** `verify`: sends numbered traffic while the operator injects faults, then checks what was delivered. */
 import type { Command } from 'commander'
+import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
 import { UsageError } from '../exit-codes.ts'
-import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { durationText } from '../output/format.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../program-path.ts'
-import type { TrafficPlan } from './traffic.ts'
 import {
   DRAIN_MS_DEFAULT,
   DURATION_MS_MAX,
@@ -16,15 +16,19 @@ import {
   newRunName,
   RATE_MAX,
   runVerify,
+  type VerifyPlan,
   watchSignals,
 } from './verify-run.ts'
 import { progressText, reportText } from './verify-text.ts'
 
 const DURATION_MS_DEFAULT = 60_000
+/** Covers an election and two lost receive responses, each of which hides its messages for 10 s. */
+const OUTAGE_MS_MAX_DEFAULT = 30_000
 const RATE_DEFAULT = 100
 const PROGRESS_MS = 2_000
 
-interface VerifyOptions extends CommonOptions {
+interface VerifyOptions extends ScopeOptions {
+  readonly maxOutage?: number
   readonly duration?: number
   readonly drainTimeout?: number
   readonly rate: number
@@ -36,7 +40,7 @@ export function addVerifyCommand(program: Command): void {
   ${cliCommand()} verify -e vm1:8081,vm2:8081,vm3:8081   run for a minute while you inject faults
   ${cliCommand()} verify --duration 20m                  Ctrl-C ends the traffic early and still checks it
 
-Exit codes: 0 pass, 1 a violation was found, 2 inconclusive (the run could not start or drain).
+Exit codes: 0 pass, 1 a violation or too long an outage, 2 inconclusive (the run could not start or drain).
 `
   withCommonOptions(program.command('verify'))
     .description('send numbered messages, then report loss, duplicates, reordering and outages')
@@ -47,12 +51,17 @@ Exit codes: 0 pass, 1 a violation was found, 2 inconclusive (the run could not s
       'how long to wait for outstanding messages (default: 60s)',
       (text) => durationMs(text),
     )
+    .option(
+      '--max-outage <DURATION>',
+      'fail if sends or deliveries pause for longer in any broker group (default: 30s)',
+      (text) => durationMs(text),
+    )
     .addHelpText('before', examples)
     .action(verify)
 }
 
 /** Throws `UsageError` for a run that exceeds a limit. */
-export function planOf(options: VerifyOptions): TrafficPlan {
+export function planOf(options: VerifyOptions): VerifyPlan {
   const { rate, duration = DURATION_MS_DEFAULT, drainTimeout = DRAIN_MS_DEFAULT } = options
   if (Math.max(duration, drainTimeout) > DURATION_MS_MAX) {
     throw new UsageError(
@@ -68,7 +77,14 @@ export function planOf(options: VerifyOptions): TrafficPlan {
   if (options.timeout !== undefined && options.timeout <= duration) {
     throw new UsageError('--timeout would end the run before it is checked: raise it, or lower --duration')
   }
-  return { name: newRunName(), rate, durationMs: duration, drainMsMax: drainTimeout }
+  return {
+    name: newRunName(),
+    rate,
+    durationMs: duration,
+    drainMsMax: drainTimeout,
+    outageMsMax: options.maxOutage ?? OUTAGE_MS_MAX_DEFAULT,
+    ...scopeOf(options),
+  }
 }
 
 async function verify(options: VerifyOptions): Promise<void> {

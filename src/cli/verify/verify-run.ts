@@ -33,16 +33,24 @@ export type VerifyResult = (VerifyReport | Pick<VerifyReport, 'verdict' | 'drain
   readonly cleanedUp: boolean
 }
 
+export interface VerifyPlan extends TrafficPlan {
+  /** Default: all groups of a cluster. */
+  readonly brokerGroups?: readonly string[]
+  /** Default: no limit, because a drill judges availability for each fault. */
+  readonly outageMsMax?: number
+}
+
 /** Creates the topic and consumer group, has `drive` run the traffic, checks it, and deletes both. */
 export async function runVerify(
   addresses: readonly string[],
-  plan: TrafficPlan & { readonly brokerGroups?: readonly string[] },
+  plan: VerifyPlan,
   drive: (traffic: Traffic) => Promise<Observations>,
 ): Promise<VerifyResult> {
   const { name, brokerGroups = [] } = plan
   using admin = new AdminClient(addresses)
-  const refusal = await setUp(admin, name, brokerGroups)
-  if (refusal !== undefined) {
+  const placement = await setUp(admin, name, brokerGroups)
+  if (placement instanceof BrokerError) {
+    const refusal = placement
     note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
     // Without a login or a handshake, the first call has created nothing.
     const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
@@ -50,7 +58,7 @@ export async function runVerify(
     const lastError = refusal.message
     return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
   }
-  const report = reportOf(await runTraffic(addresses, plan, drive))
+  const report = reportOf(await runTraffic(addresses, plan, placement, drive), plan.outageMsMax)
   const advice = 'The topic and consumer group could not be deleted. Delete them'
   return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
 }
@@ -77,15 +85,14 @@ export function watchSignals(message: string): { readonly stop: AbortSignal; rea
   return { stop: stop.signal, abandon: abandon.signal }
 }
 
-/** Returns why the setup failed, if it did. */
+/** Returns the placement of the topic, or why the setup failed. */
 async function setUp(
   admin: AdminClient,
   name: string,
   brokerGroups: readonly string[],
-): Promise<BrokerError | undefined> {
+): Promise<BrokerError | readonly string[]> {
   try {
-    await createResources(admin, name, brokerGroups)
-    return undefined
+    return await createResources(admin, name, brokerGroups)
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     return error
@@ -95,11 +102,12 @@ async function setUp(
 async function runTraffic(
   addresses: readonly string[],
   plan: TrafficPlan,
+  placement: readonly string[],
   drive: (traffic: Traffic) => Promise<Observations>,
 ): Promise<Observations> {
   const client = new MessagingClient(addresses, openMessaging, CALL_MS)
   try {
-    return await drive(new Traffic(client, new RealClock(), plan))
+    return await drive(new Traffic(client, new RealClock(), plan, placement))
   } finally {
     await client.close(plan.name)
   }

@@ -31,6 +31,7 @@ export function figuresText(report: VerifyReport): string {
     return [kind, examples.length === 0 ? '0' : `${report[kind]} (${examples.join(', ')}${more})`]
   }
   const rows: readonly (readonly [string, string])[] = [
+    ...(report.brokerGroups.length === 0 ? [] : [['broker groups', report.brokerGroups.join(', ')] as const]),
     ['acknowledged', `${report.acknowledged} of ${report.sent} sent in ${seconds(report.durationMs)}`],
     ['received', String(report.received)],
     violation('lost'),
@@ -46,11 +47,16 @@ export function figuresText(report: VerifyReport): string {
   return rows.map(([name, value]) => `${name.padEnd(16)}${value}`).join('\n')
 }
 
-export function verdictText({ verdict, drained, unverified, lastError }: VerifyReport): string {
+export function verdictText(report: VerifyReport): string {
+  const { verdict, drained, unverified, lastError, outageMsMax } = report
   if (verdict === 'pass') return 'PASS: every acknowledged message was delivered, in order.'
   const cause = lastError === '' ? '' : ` Last error: ${lastError}`
   const undrained = `The run could not drain, so loss cannot be ruled out; ${unverified} acknowledged messages were not received.${cause}`
   if (verdict === 'inconclusive') return `INCONCLUSIVE: ${undrained}`
+  if (outageMsMax !== null && Object.values(report.examples).every((keys) => keys.length === 0)) {
+    const outage = seconds(Math.max(report.longestOutageMs, report.longestDeliveryGapMs))
+    return `FAIL: an outage of ${outage} exceeded --max-outage (${seconds(outageMsMax)}). Every acknowledged message was delivered, in order.${cause}`
+  }
   return `FAIL: the cluster violated its delivery guarantees.${drained ? '' : ` ${undrained}`}`
 }
 

@@ -1,5 +1,6 @@
 /** `verify` against a model broker with deliberate faults, on a manual clock. */
 import { expect, test } from 'vitest'
+import { ownerOf } from '../../../src/base/cluster/placement.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { reportOf, type VerifyReport } from '../../../src/cli/verify/report.ts'
 import { type Messaging, Traffic } from '../../../src/cli/verify/traffic.ts'
@@ -17,6 +18,7 @@ class ModelBroker implements Messaging {
   readonly clock = new ManualClock()
   queue: Delivery[] = []
   nextOffset = 0
+  placement: string[] = []
   invisibleUntilMs = 0
   /** What is stored for a send. */
   store = (message: Delivery): Delivery[] => [message]
@@ -54,19 +56,40 @@ class ModelBroker implements Messaging {
   }
 }
 
+/** Broker groups with offsets of their own. */
+class ModelCluster extends ModelBroker {
+  override placement = ['a', 'b']
+  readonly offsets = new Map<string, number>()
+  isDown = (_group: string): boolean => false
+
+  override async send(topic: string, messages: readonly OutgoingMessage[]): Promise<Sent[]> {
+    const group = ownerOf(messages[0]?.messageGroup ?? '', this.placement)
+    if (this.isDown(group)) throw unavailable()
+    this.nextOffset = this.offsets.get(group) ?? 0
+    this.offsets.set(group, this.nextOffset + 1)
+    this.store = (message) => [{ ...message, receiptHandle: `handle.${group}` }]
+    return super.send(topic, messages)
+  }
+}
+
 async function run(
   broker: ModelBroker,
   durationMs = 10_000,
   stop = new AbortController().signal,
 ): Promise<VerifyReport> {
-  const traffic = new Traffic(broker, broker.clock, { name: 't', rate: 10, durationMs, drainMsMax: 30_000 })
+  const traffic = new Traffic(
+    broker,
+    broker.clock,
+    { name: 't', rate: 10, durationMs, drainMsMax: 30_000 },
+    broker.placement,
+  )
   const state = { isOver: false }
   const running = traffic.run(stop, new AbortController().signal).finally(() => (state.isOver = true))
   while (!state.isOver) {
     await settle()
     broker.clock.advance(100)
   }
-  return reportOf(await running)
+  return reportOf(await running, planOf({ rate: 10 }).outageMsMax)
 }
 
 /** A broker that stores `copy(victim)` behind the first message that it gets `delayMs` after the victim. */
@@ -187,4 +210,57 @@ test('a run beyond the limits is refused', () => {
   expect(() => planOf({ rate: 1_000, duration: 3_600_000 })).toThrow('120000 messages, which is 2m at 1000')
   expect(() => planOf({ rate: 1, duration: 7 * 3_600_000 })).toThrow('limited to 6h')
   expect(() => planOf({ rate: 1, timeout: 30_000 })).toThrow('--timeout would end the run')
+})
+
+test.each([2, 20])('a healthy cluster of %i groups passes, and each group gets traffic', async (length) => {
+  const cluster = new ModelCluster()
+  cluster.placement = Array.from({ length }, (_, index) => `broker-${index}`)
+  expect(await run(cluster)).toMatchObject({
+    ...CLEAN,
+    verdict: 'pass',
+    brokerGroups: cluster.placement.toSorted(),
+  })
+})
+
+test('messages that one group of a cluster drops after they were consumed are lost', async () => {
+  const cluster = new ModelCluster()
+  cluster.clock.timer(9_950, () => cluster.offsets.set('b', (cluster.offsets.get('b') ?? 0) - 5))
+  expect(await run(cluster)).toMatchObject({ verdict: 'fail', lost: 5 })
+})
+
+test('a long outage of one group fails the run, although the other group serves', async () => {
+  const cluster = new ModelCluster()
+  cluster.isDown = (group) => group === 'b' && cluster.clock.mono() < 80_000
+  const report = await run(cluster, 90_000)
+  expect(report).toMatchObject({ ...CLEAN, verdict: 'fail' })
+  expect(reportText(report)).toMatch(/FAIL: an outage of (79|80)\.\d s exceeded --max-outage \(30.0 s\)/)
+})
+
+test('a long pause in the deliveries of one lane fails the run', async () => {
+  const broker = new ModelBroker()
+  const held: Delivery[] = []
+  broker.store = (message) => {
+    if (!keyOf(message).startsWith('lane3:')) return [message]
+    held.push(message)
+    return broker.clock.mono() < 40_000 ? [] : held.splice(0)
+  }
+  expect(await run(broker, 45_000)).toMatchObject({ ...CLEAN, verdict: 'fail' })
+})
+
+test('a copy at the same offset of another group is a duplicate, but a group may join a cluster', async () => {
+  const copied = new ModelBroker()
+  copied.store = (message) =>
+    (keyOf(message) === VICTIM ? ['h.a', 'h.b'] : ['h.a']).map((receiptHandle) => ({
+      ...message,
+      receiptHandle,
+    }))
+  expect(await run(copied)).toMatchObject({ ...CLEAN, verdict: 'fail', duplicated: 1 })
+
+  const joining = new ModelBroker()
+  joining.failsAck = (batch) => batch.some((message) => keyOf(message) === VICTIM && message.attempt === 1)
+  joining.clock.timer(8_000, () => {
+    joining.store = (message) => [{ ...message, receiptHandle: 'h.a' }]
+    joining.queue = joining.queue.flatMap(joining.store)
+  })
+  expect(await run(joining)).toMatchObject({ ...CLEAN, verdict: 'pass' })
 })
