@@ -160,6 +160,8 @@ class NodeFile implements DiskFile {
 
   async discard(): Promise<void> {
     try {
+      // Truncation would also cut a hard-linked copy, such as one made with `cp -al`.
+      if ((await this.#handle.stat()).nlink > 0) return
       for (let size = await this.size(); size > DISCARD_BYTES; size -= DISCARD_BYTES) {
         await this.#handle.truncate(size - DISCARD_BYTES)
         // The timer does not keep the process alive.

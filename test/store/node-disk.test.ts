@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { link, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -62,6 +62,16 @@ describe('a file', () => {
     await file.discard()
     await expect(file.size()).rejects.toThrow('closed')
     expect(await disk.list('.')).toEqual([])
+  })
+
+  test('is discarded without cutting a hard-linked copy', async () => {
+    const size = 20 * 1024 * 1024
+    const file = await disk.open('log', { create: true })
+    await file.write([Buffer.from('x')], size - 1)
+    await link(join(root, 'log'), join(root, 'copy'))
+    await disk.remove('log')
+    await file.discard()
+    expect((await stat(join(root, 'copy'))).size).toBe(size)
   })
 
   test('that is missing is not made unless asked for', async () => {
