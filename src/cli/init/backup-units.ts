@@ -11,9 +11,9 @@ import {
 } from './deployment.ts'
 import { SANDBOX } from './systemd-units.ts'
 
-/** Below /var/lib. systemd creates it for the service user. */
-const STATE_DIRECTORY = 'dledger-backups'
-export const BACKUP_DIRECTORY = `/var/lib/${STATE_DIRECTORY}`
+export const BACKUP_DIRECTORY = '/var/lib/dledger-backups'
+/** Gives a new directory or disk to the service user. `StateDirectory` would fail where NFS refuses root's `chown`. */
+const PREPARE = `mkdir -p ${BACKUP_DIRECTORY} && cd ${BACKUP_DIRECTORY} && [ -O . ] && chown -R ${SERVICE_USER}: . && chmod 700 .`
 
 export const BACKUP_TIMER = `[Unit]
 Description=dledger backup every 15 minutes
@@ -43,9 +43,11 @@ export function backupUnit(deployment: Deployment): string {
     `Environment=DLEDGER_ENDPOINTS=${endpoints.join(',')}`,
     ...accessLines(deployment),
     'Environment=KEEP=7d',
+    `ExecStartPre=-+sh -c '${PREPARE}'`,
     `ExecStart=dledger-cli snapshot backup ${BACKUP_DIRECTORY} --keep \${KEEP}`,
-    `StateDirectory=${STATE_DIRECTORY}`,
-    'StateDirectoryMode=0700',
+    `ReadWritePaths=-${BACKUP_DIRECTORY}`,
+    '# The timer starts no backup while one runs, so a hung backup must end.',
+    'TimeoutStartSec=12h',
     'Nice=10',
     '',
     SANDBOX,
