@@ -1,5 +1,5 @@
 /**
- * A workstation and three servers, each with systemd as PID 1, sshd, sudo and an ext4 data disk at /var/lib/dledger.
+ * A workstation and its servers, each with systemd as PID 1, sshd, sudo and an ext4 data disk at /var/lib/dledger.
  * Needs root, cgroup v2 and debootstrap. DLEDGER_LAB_ROOT names a directory that keeps the Debian root between runs.
  */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
@@ -13,8 +13,6 @@ import { CHECKOUT, installPackage, publicDirectory } from '../integration/instal
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
 export const SERVERS = ['vm1', 'vm2', 'vm3'] as const
-const HOSTS = [...SERVERS, 'workstation'] as const
-export type Host = (typeof HOSTS)[number]
 
 /** Read-only on every host: `Lab.share`, and the checkout. */
 const SHARE_PATH = '/opt/share'
@@ -30,7 +28,19 @@ const execute = promisify(execFile)
 export class Lab {
   readonly #directory = publicDirectory()
   readonly #cgroup = join(cgroupRoot(), `lab-${basename(this.#directory)}`)
+  readonly #servers: readonly string[]
+  readonly #hosts: readonly string[]
   #process: ChildProcess | undefined
+
+  /** A server's name has at most 12 characters, because it is part of the name of a network interface. */
+  constructor(servers: readonly string[] = SERVERS) {
+    this.#servers = servers
+    this.#hosts = [...servers, 'workstation']
+  }
+
+  addressOf(host: string): string {
+    return `198.18.1.${this.#hosts.indexOf(host) + 1}`
+  }
 
   /** A directory whose files the hosts can read at `SHARE_PATH`. */
   get share(): string {
@@ -42,27 +52,30 @@ export class Lab {
     const root = resolve(process.env['DLEDGER_LAB_ROOT'] || join(this.#directory, 'debian'))
     if (!existsSync(root)) await createRoot(root)
     mkdirSync(this.share)
-    for (const host of HOSTS) {
+    for (const host of this.#hosts) {
       // Debian maps a machine's own name to 127.0.1.1.
-      const names = HOSTS.map((other) => `${other === host ? '127.0.1.1' : addressOf(other)} ${other}\n`)
+      const names = this.#hosts.map(
+        (other) => `${other === host ? '127.0.1.1' : this.addressOf(other)} ${other}\n`,
+      )
       mkdirSync(join(this.#directory, host))
       writeFileSync(join(this.#directory, host, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`)
     }
-    const args = ['run', this.#directory, this.#cgroup, root, CHECKOUT, ...HOSTS]
+    const args = ['run', this.#directory, this.#cgroup, root, CHECKOUT, ...this.#hosts]
     // Ctrl-C does not reach it, so it can clean up when the end of this process closes its input.
     const child = spawn(join(import.meta.dirname, 'lab.sh'), args, { detached: true, env: { PATH } })
     this.#process = child
     await Promise.race([jobOf(child).done, once(child.stdout, 'data')])
-    await Promise.all(HOSTS.map((host) => this.boot(host)))
+    await Promise.all(this.#hosts.map((host) => this.boot(host)))
   }
 
-  /** The hosts have no registry, so they get a copy of an installation, with Node. */
-  async install(): Promise<void> {
-    const installed = await installPackage()
+  /** The hosts have no registry, so they get a copy of an installation, with Node. The default is the built checkout. */
+  async install(hosts: readonly string[] = this.#hosts, tarball?: string): Promise<void> {
+    const installed = await installPackage(tarball)
     const archive = ['--owner=0', '--group=0', '-cf', join(this.share, 'dledger.tar'), 'bin', 'lib']
     await execute('tar', ['-C', join(installed.bin, '..'), ...archive]).finally(() => installed.remove())
-    for (const host of HOSTS)
-      await this.run(host, `sudo tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`)
+    const script = `rm -rf /usr/local/lib/node_modules/dledger
+tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`
+    for (const host of hosts) await this.asRoot(host, script)
   }
 
   /** Kills every process of the lab and deletes its files. */
@@ -74,8 +87,8 @@ export class Lab {
   }
 
   /** Starts a host that is off, and waits for its sshd. An `offline` host has no address until `connect`. */
-  async boot(host: Host, state: 'online' | 'offline' = 'online'): Promise<void> {
-    this.#process?.stdin?.write(`${host} ${addressOf(host)} ${state}\n`)
+  async boot(host: string, state: 'online' | 'offline' = 'online'): Promise<void> {
+    this.#process?.stdin?.write(`${host} ${this.addressOf(host)} ${state}\n`)
     await vi
       .waitFor(() => this.asRoot(host, 'systemctl is-active ssh'), WAIT)
       .catch((cause: unknown) => {
@@ -84,42 +97,42 @@ export class Lab {
       })
   }
 
-  async connect(host: Host): Promise<void> {
-    await this.asRoot(host, `ip address add ${addressOf(host)}/24 dev eth0`)
+  async connect(host: string): Promise<void> {
+    await this.asRoot(host, `ip address add ${this.addressOf(host)}/24 dev eth0`)
   }
 
   /** Kills all processes of a host at once. The page cache survives, so unsynced writes are not lost. */
-  async powerOff(host: Host): Promise<void> {
+  async powerOff(host: string): Promise<void> {
     const cgroup = join(this.#cgroup, host)
     writeFileSync(join(cgroup, 'cgroup.kill'), '1')
     await vi.waitFor(() => execute('find', [cgroup, '-depth', '-type', 'd', '-delete']), WAIT)
   }
 
   /** Starts a script in the home directory of the user admin. It ends at the first command that fails. */
-  start(host: Host, script: string): Job {
+  start(host: string, script: string): Job {
     const user = ['setpriv', '--reuid=admin', '--regid=admin', '--init-groups', '--reset-env']
     return this.#enter(host, script, [...user, 'bash', '-ec', `cd; export NO_COLOR=1\n${script}`])
   }
 
   /** Runs a script as `start` does. Resolves with its standard output, or rejects with all output. */
-  run(host: Host, script: string): Promise<string> {
+  run(host: string, script: string): Promise<string> {
     return this.start(host, script).done
   }
 
   /** For what happens to a host rather than what its operator does. */
-  asRoot(host: Host, script: string): Promise<string> {
+  asRoot(host: string, script: string): Promise<string> {
     return this.#enter(host, script, ['sh', '-ec', script]).done
   }
 
   /** The end of each server's journal for the dledger units. */
   async logs(): Promise<string> {
     const journal = `journalctl --unit 'dledger-*' --lines ${LOG_LINES} | cut -c 1-400`
-    const results = await Promise.allSettled(SERVERS.map(async (host) => this.asRoot(host, journal)))
+    const results = await Promise.allSettled(this.#servers.map(async (host) => this.asRoot(host, journal)))
     return results.map((result) => (result.status === 'fulfilled' ? result.value : '')).join('\n')
   }
 
   /** Throws until systemd has created its scope, which it does after the host has its own root directory. */
-  #enter(host: Host, title: string, command: readonly string[]): Job {
+  #enter(host: string, title: string, command: readonly string[]): Job {
     const pids = readFileSync(join(this.#cgroup, host, 'init.scope', 'cgroup.procs'), 'utf8').split('\n')
     const init = pids.find((pid) => /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')))
     if (init === undefined) throw new Error(`${host} is not running`)
@@ -130,10 +143,6 @@ export class Lab {
     })
     return jobOf(child, `${host}: ${title}`)
   }
-}
-
-export function addressOf(host: Host): string {
-  return `198.18.1.${HOSTS.indexOf(host) + 1}`
 }
 
 function cgroupRoot(): string {

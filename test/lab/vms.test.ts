@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { CHECKOUT } from '../integration/installed-package.ts'
 import { blocksUnder } from '../integration/machines/manual.ts'
-import { addressOf, CHECKOUT_PATH, Lab, SERVERS } from './lab.ts'
+import { CHECKOUT_PATH, Lab, SERVERS } from './lab.ts'
 
 const GUIDE = 'docs/operating/vm-guide.md'
 const DRILLS = 'docs/operating/drills.md'
@@ -97,7 +97,8 @@ test('the chaos tests take the directory of init', async () => {
 test('the group returns after a power cut, although the network comes up late', async () => {
   await operate('dledger-cli topic create power\ndledger-cli produce power "before the power cut"')
   // With its own name on a real address, a server cannot listen until it has that address.
-  for (const host of SERVERS) await lab.asRoot(host, `sed -i 's/^127.0.1.1/${addressOf(host)}/' /etc/hosts`)
+  for (const host of SERVERS)
+    await lab.asRoot(host, `sed -i 's/^127.0.1.1/${lab.addressOf(host)}/' /etc/hosts`)
   await Promise.all(SERVERS.map((host) => lab.powerOff(host)))
   await Promise.all(SERVERS.map((host) => lab.boot(host, 'offline')))
   for (const host of SERVERS) {
