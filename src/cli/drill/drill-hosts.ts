@@ -32,11 +32,7 @@ export function groupAt(
  * member answers, which still suffices to heal. Throws `UsageError` unless each member has a host of its own.
  */
 export function hostsText({ members }: GroupVerdict, ssh: string): string {
-  if (!ssh.includes(HOST_PLACEHOLDER) || ssh.includes('\n')) {
-    throw new UsageError(
-      `--ssh or DLEDGER_SSH must be one line with ${HOST_PLACEHOLDER}, such as "ssh root@${HOST_PLACEHOLDER}"`,
-    )
-  }
+  checkSshTemplate(ssh)
   const listed = members.flatMap(({ status }) => status?.members ?? [])
   const owners = new Map<string, string>()
   const lines = members.map(({ id, endpoint }) => {
@@ -51,6 +47,15 @@ export function hostsText({ members }: GroupVerdict, ssh: string): string {
     return `${addresses.join(',')} ${ssh.replaceAll(HOST_PLACEHOLDER, hostOf(endpoint))}`
   })
   return lines.join('\n')
+}
+
+/** Throws `UsageError` for a malformed value of `--ssh`. */
+export function checkSshTemplate(ssh: string): void {
+  if (!ssh.includes(HOST_PLACEHOLDER) || ssh.includes('\n')) {
+    throw new UsageError(
+      `--ssh or DLEDGER_SSH must be one line with ${HOST_PLACEHOLDER}, such as "ssh root@${HOST_PLACEHOLDER}"`,
+    )
+  }
 }
 
 /** Throws `UsageError` for an address that a shell could misread. */

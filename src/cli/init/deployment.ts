@@ -1,12 +1,15 @@
 /** What `dledger init` deploys, and the paths and names that its files agree on. */
 import type { FailoverConfig } from '../../config/config.ts'
 
-/** One or several broker groups on the same hosts, validated. Member ids are the positions in `hosts`, from 1. */
+/** One or several broker groups on the same hosts, validated. */
 export interface Deployment {
   /** Host names and IP addresses; IPv6 addresses have no brackets. */
   readonly hosts: readonly string[]
   readonly cluster: string
   readonly groups: readonly [Group, ...Group[]]
+  /** The group that was founded alone on the hosts. Its files, unit and data directory never carry its name. */
+  readonly singleGroup?: string | undefined
+  readonly nameServerSettings?: Settings | undefined
   /** The bind address of every listener. `undefined`: the host's own name. */
   readonly listen: string | undefined
   /** With several groups, the parent of the members' directories. */
@@ -28,7 +31,14 @@ export interface Group {
   readonly ports: Ports
   /** How broker id 0 outlives a member, for classic clients. Rule: all groups use the same kind. */
   readonly failover?: Pick<FailoverConfig, 'name' | 'address'> | undefined
+  /** The id of the member on each host, in the order of `hosts`. Default: 1, 2 and so on, as at the founding. */
+  readonly memberIds?: readonly number[] | undefined
+  /** By host, the settings that override the generated configuration, in rising precedence. */
+  readonly settings?: Readonly<Record<string, readonly Settings[]>> | undefined
 }
+
+/** Keys of a server's configuration. `null` removes a generated key. */
+export type Settings = Readonly<Record<string, unknown>>
 
 /** The ports of a group, which are the same on every host. */
 export interface Ports {
@@ -87,27 +97,34 @@ export const INSTALL_SCRIPT = 'install.sh'
 /** Stands for the group in a template unit. */
 export const INSTANCE = '%i'
 
-/** Whether several groups share the hosts. The files and the unit of a member then carry the name of its group. */
-export function isShared({ groups }: Deployment): boolean {
-  return groups.length > 1
+/** Whether the hosts are laid out for several groups, with a template unit and a target. */
+export function isShared({ groups, singleGroup }: Deployment): boolean {
+  return groups.some(({ name }) => name !== singleGroup)
 }
 
 /** The base name of a member's configuration, certificate and key. */
 export function memberStemOf(deployment: Deployment, group: string): string {
-  return isShared(deployment) ? `member-${group}` : 'member'
+  return isNamed(deployment, group) ? `member-${group}` : 'member'
 }
 
 export function memberConfigPathOf(deployment: Deployment, group: string): string {
   return `/etc/dledger/${memberStemOf(deployment, group)}.yaml`
 }
 
+/** Rule: no data directory contains another, so that emptying one never harms a second group. */
 export function dataDirectoryOf(deployment: Deployment, group: string): string {
-  return isShared(deployment) ? `${deployment.dataDirectory}/${group}` : deployment.dataDirectory
+  const { dataDirectory, singleGroup } = deployment
+  if (!isNamed(deployment, group)) return dataDirectory
+  return `${dataDirectory}${singleGroup === undefined ? '' : '-groups'}/${group}`
 }
 
 /** An empty `group` gives the name of the template. */
 export function brokerUnitOf(deployment: Deployment, group: string): string {
-  return isShared(deployment) ? `${BROKER_UNIT}@${group}` : BROKER_UNIT
+  return isNamed(deployment, group) ? `${BROKER_UNIT}@${group}` : BROKER_UNIT
+}
+
+function isNamed(deployment: Deployment, group: string): boolean {
+  return isShared(deployment) && group !== deployment.singleGroup
 }
 
 /** The client addresses of a group. */

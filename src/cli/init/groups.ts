@@ -1,4 +1,5 @@
 /** The names, ports and preferred leaders of the broker groups that share the hosts of a deployment. */
+import { randomBytes } from 'node:crypto'
 import { REMOTING_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Group, Ports } from './deployment.ts'
@@ -6,7 +7,14 @@ import type { Group, Ports } from './deployment.ts'
 export const GROUPS_MAX = 16
 /** Every port of a group is this much above that of the group before it. */
 export const PORT_STEP = 10
-const PORT_MAX = 65_535
+export const METRICS_PORT = 5557
+/** The DNS port of the first of several groups. */
+export const SHARED_DNS_PORT = 8053
+/** The units grant no capability to bind a lower port. */
+export const PORT_MIN = 1024
+/** Leaves room in a cluster id for the random part, and for the suffix that `member recover` adds. */
+const CLUSTER_ID_PREFIX_LENGTH_MAX = 40
+export const PORT_MAX = 65_535
 const NAME_LENGTH_MAX = 100
 
 /** `count` names that start with `first` if it ends in a dash and a number, and otherwise with `first-0`. */
@@ -20,6 +28,11 @@ export function groupNames(first: string, count: number): string[] {
 export function checkedName(flag: string, name: string): string {
   if (name.length <= NAME_LENGTH_MAX) return name
   throw new UsageError(`${name} has more than ${NAME_LENGTH_MAX} characters: give a shorter ${flag}`)
+}
+
+/** A cluster id that was never used. */
+export function newClusterId(group: string): string {
+  return `${group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)}-${randomBytes(4).toString('hex')}`
 }
 
 /** The ports of the group at `index`. */
@@ -42,7 +55,11 @@ export function portsAt(
 }
 
 /** Throws `UsageError` unless the ports of a host are valid and differ. `namesrvPort`: if it runs a name server. */
-export function checkPorts(groups: readonly Group[], namesrvPort: number | undefined): void {
+export function checkPorts(
+  groups: readonly Group[],
+  namesrvPort: number | undefined,
+  naming: 'flags' | 'keys' = 'flags',
+): void {
   const uses = groups.flatMap(
     (
       { name, ports: { client, peer, metrics, remoting, dns, mqtt, mqttPlaintext, amqp, amqpPlaintext } },
@@ -63,7 +80,9 @@ export function checkPorts(groups: readonly Group[], namesrvPort: number | undef
       }
       const owner = at === 0 ? '' : ` of ${name} (plus ${PORT_STEP * at})`
       return Object.entries(ports).flatMap(([flag, port]) =>
-        port === undefined ? [] : { use: flag + owner, port },
+        port === undefined
+          ? []
+          : { use: naming === 'flags' ? flag + owner : `${portName(flag)} of ${name}`, port },
       )
     },
   )
@@ -73,6 +92,10 @@ export function checkPorts(groups: readonly Group[], namesrvPort: number | undef
     if (other !== undefined)
       throw new UsageError(`${other.use} and ${use} are both ${port}: give different ports`)
   }
+}
+
+function portName(flag: string): string {
+  return flag === '--port' ? 'the client port' : flag.replace(/^(?:--|its )/, 'the ').replaceAll('-', ' ')
 }
 
 /**

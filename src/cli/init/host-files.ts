@@ -4,13 +4,14 @@ import { isWildcard } from '../../config/config.ts'
 import { BACKUP_TIMER, backupUnit } from './backup-units.ts'
 import {
   BACKUP_UNIT,
-  brokerUnitOf,
+  BROKER_UNIT,
   dataDirectoryOf,
   type Deployment,
   endpointOf,
   type GeneratedFile,
   type Group,
   type HostFile,
+  INSTANCE,
   isShared,
   JOIN_UNIT,
   memberConfigPathOf,
@@ -24,6 +25,7 @@ import {
 import { joinUnit, targetUnit } from './group-units.ts'
 import { preferredHosts } from './groups.ts'
 import type { Secrets } from './secrets.ts'
+import { withSettings } from './settings.ts'
 import { brokerUnit, namesrvUnit } from './systemd-units.ts'
 
 /** The configurations, systemd units and secrets of `host`, which is one of `deployment.hosts`. */
@@ -32,6 +34,16 @@ export async function hostFiles(
   host: string,
   secrets: Secrets | undefined,
 ): Promise<HostFile[]> {
+  return [
+    ...configurationFiles(deployment, host),
+    ...installed(await secrets?.memberFiles([host])),
+    ...(deployment.nameServers === undefined ? installed(await secrets?.nameServerFiles(host)) : []),
+  ]
+}
+
+/** The configurations and systemd units of `host`. Pure. */
+export function configurationFiles(deployment: Deployment, host: string): HostFile[] {
+  const { singleGroup } = deployment
   const broker: HostFile[] = [
     ...deployment.groups.map(
       (group): HostFile => ({
@@ -40,22 +52,27 @@ export async function hostFiles(
         access: 'private',
       }),
     ),
-    unitFile(`${brokerUnitOf(deployment, '')}.service`, brokerUnit(deployment)),
-    ...(isShared(deployment) ? [unitFile(TARGET_UNIT, targetUnit(deployment))] : []),
+    ...(singleGroup === undefined
+      ? []
+      : [unitFile(`${BROKER_UNIT}.service`, brokerUnit(deployment, singleGroup))]),
+    ...(isShared(deployment)
+      ? [
+          unitFile(`${BROKER_UNIT}@.service`, brokerUnit(deployment, INSTANCE)),
+          unitFile(TARGET_UNIT, targetUnit(deployment)),
+        ]
+      : []),
     // The operator decides when the groups enter a running cluster.
     ...(isShared(deployment) && deployment.joins === undefined
       ? [unitFile(`${JOIN_UNIT}.service`, joinUnit(deployment, host))]
       : []),
     unitFile(`${BACKUP_UNIT}.service`, backupUnit(deployment)),
     unitFile(`${BACKUP_UNIT}.timer`, BACKUP_TIMER),
-    ...installed(await secrets?.memberFiles([host])),
   ]
   if (deployment.nameServers !== undefined) return broker
   return [
     ...broker,
     { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(deployment, host), access: 'private' },
     unitFile(`${NAMESRV_UNIT}.service`, namesrvUnit(deployment)),
-    ...installed(await secrets?.nameServerFiles(host)),
   ]
 }
 
@@ -63,7 +80,7 @@ function installed(files: readonly GeneratedFile[] = []): HostFile[] {
   return files.map(({ name, ...file }) => ({ ...file, path: secretPath(name) }))
 }
 
-function secretPath(name: string): string {
+export function secretPath(name: string): string {
   return `${SECRETS_DIRECTORY}/${name}`
 }
 
@@ -96,7 +113,7 @@ function sharingKeys({ hosts, groups }: Deployment, group: Group): Record<string
   }
 }
 
-function memberConfig(deployment: Deployment, group: Group, host: string): string {
+export function memberConfig(deployment: Deployment, group: Group, host: string): string {
   const { hosts, listen } = deployment
   const { name, ports, failover } = group
   // Only a wildcard listener gets the connections to an address that arrives later.
@@ -113,12 +130,13 @@ function memberConfig(deployment: Deployment, group: Group, host: string): strin
     client: endpointOf(at, ports.client),
     peer: endpointOf(at, ports.peer),
   })
-  const document = new Document({
+  const idAt = (index: number): number => group.memberIds?.[index] ?? index + 1
+  const generated = {
     cluster: deployment.cluster,
     group: name,
-    id: hosts.indexOf(host) + 1,
+    id: idAt(hosts.indexOf(host)),
     data: dataDirectoryOf(deployment, name),
-    members: hosts.map((one, at) => ({ id: at + 1, ...addresses(one) })),
+    members: hosts.map((one, at) => ({ id: idAt(at), ...addresses(one) })).sort((a, b) => a.id - b.id),
     listen: {
       ...(listen === undefined ? {} : addresses(listen)),
       ...(isOnePort && failover?.address !== undefined ? { client: remotingListen } : {}),
@@ -148,7 +166,8 @@ function memberConfig(deployment: Deployment, group: Group, host: string): strin
     }),
     ...(isShared(deployment) && sharingKeys(deployment, group)),
     ...memberSecurity(deployment, group),
-  })
+  }
+  const document = new Document((group.settings?.[host] ?? []).reduce(withSettings, generated))
   document.commentBefore = ` List all settings: dledger broker -c ${memberConfigPathOf(deployment, name)} --print-config
  Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
   const members = document.get('members')
@@ -156,12 +175,13 @@ function memberConfig(deployment: Deployment, group: Group, host: string): strin
   return document.toString({ lineWidth: 0 })
 }
 
-function namesrvConfig(deployment: Deployment, host: string): string {
+export function namesrvConfig(deployment: Deployment, host: string): string {
   const { listen, namesrvPort, security } = deployment
-  return new Document({
+  const generated = {
     listen: endpointOf(listen ?? host, namesrvPort),
     ...(security === 'open' ? {} : { tls: tlsPaths(deployment, 'namesrv'), peerTls: { mode: 'required' } }),
-  }).toString()
+  }
+  return new Document(withSettings(generated, deployment.nameServerSettings ?? {})).toString()
 }
 
 function unitFile(name: string, text: string): HostFile {

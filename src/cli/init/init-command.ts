@@ -1,5 +1,4 @@
 /** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the remaining steps. */
-import { randomBytes } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { broken } from '../../base/assert.ts'
 import {
@@ -15,8 +14,20 @@ import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand, serverCommand } from '../program-path.ts'
 import { type Deployment, endpointOf, type Group, isShared, SECRET_FILES } from './deployment.ts'
+import { DEPLOYMENT_FILE, deploymentText, fileOf } from './deployment-file.ts'
 import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
-import { checkedName, checkPorts, groupNames, GROUPS_MAX, PORT_STEP, portsAt } from './groups.ts'
+import {
+  checkedName,
+  checkPorts,
+  groupNames,
+  GROUPS_MAX,
+  METRICS_PORT,
+  newClusterId,
+  PORT_MIN,
+  PORT_STEP,
+  portsAt,
+  SHARED_DNS_PORT,
+} from './groups.ts'
 import {
   classicAddressesOption,
   classicNamesOption,
@@ -30,14 +41,7 @@ import {
 import { deploymentFiles, secretFiles, STEPS_FILE, writeFiles } from './output-directory.ts'
 import { remainingSteps } from './remaining-steps.ts'
 import { Secrets } from './secrets.ts'
-
-const METRICS_PORT = 5557
-/** The DNS port of the first of several groups. */
-const SHARED_DNS_PORT = 8053
-/** The units grant no capability to bind a lower port. */
-const PORT_MIN = 1024
-/** Leaves room in a cluster id for the random part, and for the suffix that `member recover` adds. */
-const CLUSTER_ID_PREFIX_LENGTH_MAX = 40
+import { parseSite } from './site.ts'
 
 interface InitOptions {
   readonly hosts: readonly string[]
@@ -243,7 +247,13 @@ async function init(given: InitOptions): Promise<void> {
     return
   }
   const steps = remainingSteps(deployment, options.out, cliCommand())
-  writeFiles(options.out, await deploymentFiles(deployment, secrets, steps))
+  const text = deploymentText(fileOf(deployment, options.tlsNames ?? [], options.clusterId !== undefined))
+  // The hosts' files come from the text, so that `deploy` finds nothing to change in them.
+  const [described] = parseSite(text, DEPLOYMENT_FILE).sets
+  writeFiles(options.out, [
+    ...(await deploymentFiles(described, secrets, steps)),
+    { name: DEPLOYMENT_FILE, text, access: 'public' },
+  ])
   say(
     `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}`,
   )
@@ -370,6 +380,7 @@ function deploymentOf(options: InitOptions): Deployment {
     hosts,
     cluster,
     groups: [first, ...others],
+    singleGroup: others.length === 0 ? first.name : undefined,
     listen,
     dataDirectory: options.data,
     nameServers,
@@ -379,8 +390,7 @@ function deploymentOf(options: InitOptions): Deployment {
 }
 
 function clusterIdOf(group: string, { clusterId, groups }: InitOptions): string {
-  if (clusterId === undefined)
-    return `${group.slice(0, CLUSTER_ID_PREFIX_LENGTH_MAX)}-${randomBytes(4).toString('hex')}`
+  if (clusterId === undefined) return newClusterId(group)
   return groups === 1 ? clusterId : checkedName('--cluster-id', `${clusterId}-${group}`)
 }
 

@@ -1,14 +1,36 @@
 /** The script that installs a host's files. It checks everything before it changes anything, and can be repeated. */
 import { posix } from 'node:path'
-import { type Deployment, type HostFile, isShared, MEMBER_CONFIG_PATH, SERVICE_USER } from './deployment.ts'
+import {
+  dataDirectoryOf,
+  type Deployment,
+  type HostFile,
+  MEMBER_CONFIG_PATH,
+  SERVICE_USER,
+} from './deployment.ts'
 
+/** Needs the shell variable `data`. */
+export const CREATE_USER = `id ${SERVICE_USER} >/dev/null 2>&1 || useradd --system --no-log-init --user-group --no-create-home --home-dir $data --shell /usr/sbin/nologin ${SERVICE_USER}`
+export const INSTALL_OPTIONS = {
+  public: '-m 0644',
+  private: `-m 0640 -g ${SERVICE_USER}`,
+  secret: `-m 0600 -o ${SERVICE_USER} -g ${SERVICE_USER}`,
+} as const
 const SINGLE_MEMBER_CHECK = `[ ! -e ${MEMBER_CONFIG_PATH} ] || fail "${MEMBER_CONFIG_PATH} exists: this host belongs to a group that does not share it"`
 
 /** The text of a POSIX shell script that runs from the directory that holds `files` under their base names. */
-export function installScript(deployment: Deployment, host: string, files: readonly HostFile[]): string {
+export function installScript(
+  deployment: Deployment,
+  host: string,
+  files: readonly Omit<HostFile, 'text'>[],
+): string {
   const { dataDirectory, groups } = deployment
-  const dataPaths = isShared(deployment) ? groups.map(({ name }) => `$data/${name}`) : ['$data']
-  const checks = [...(isShared(deployment) ? [SINGLE_MEMBER_CHECK] : []), ...dataPaths.map(ownerCheck)]
+  const dataPaths = groups.map(
+    ({ name }) => `$data${dataDirectoryOf(deployment, name).slice(dataDirectory.length)}`,
+  )
+  const checks = [
+    ...(deployment.singleGroup === undefined ? [SINGLE_MEMBER_CHECK] : []),
+    ...dataPaths.map(ownerCheck),
+  ]
   const paths = files.map(({ path }) => path)
   const directories = [...new Set(paths.map((path) => posix.dirname(path)))]
   return `#!/bin/sh
@@ -37,7 +59,7 @@ for path in ${paths.join(' ')}; do
 done
 ${checks.join('\n')}
 
-id ${SERVICE_USER} >/dev/null 2>&1 || useradd --system --no-log-init --user-group --no-create-home --home-dir $data --shell /usr/sbin/nologin ${SERVICE_USER}
+${CREATE_USER}
 install -d -m 0700 -o ${SERVICE_USER} -g ${SERVICE_USER} ${dataPaths.join(' ')}
 install -d -m 0755 ${directories.join(' ')}
 ${files.map(installCommand).join('\n')}
@@ -46,17 +68,13 @@ echo 'Installed the files of ${host}.'
 `
 }
 
-function ownerCheck(path: string): string {
+/** Needs the shell function `fail`. */
+export function ownerCheck(path: string): string {
   return `if [ -d ${path} ] && [ "$(stat -L -c %U ${path})" != ${SERVICE_USER} ] && ls -A ${path} | grep -qvx lost+found; then
   fail "${path} is not empty and does not belong to the user ${SERVICE_USER}"
 fi`
 }
 
-function installCommand({ path, access }: HostFile): string {
-  const options = {
-    public: '-m 0644',
-    private: `-m 0640 -g ${SERVICE_USER}`,
-    secret: `-m 0600 -o ${SERVICE_USER} -g ${SERVICE_USER}`,
-  }
-  return `install ${options[access]} ${posix.basename(path)} ${path}`
+function installCommand({ path, access }: Omit<HostFile, 'text'>): string {
+  return `install ${INSTALL_OPTIONS[access]} ${posix.basename(path)} ${path}`
 }

@@ -66,11 +66,12 @@ interface Server {
   readonly grants?: readonly string[]
 }
 
-/** The unit of a member, or the template for those of several groups. It never initializes the data directory. */
-export function brokerUnit(deployment: Deployment): string {
+/** The unit of a member, or with `INSTANCE` the template for several groups. It never initializes the data directory. */
+export function brokerUnit(deployment: Deployment, group: string): string {
   const { groups } = deployment
-  const [{ name, failover, ports }] = groups
-  const group = isShared(deployment) ? INSTANCE : name
+  const { failover, ports } =
+    groups.find(({ name }) => (group === INSTANCE ? name !== deployment.singleGroup : name === group)) ??
+    groups[0]
   const data = dataDirectoryOf(deployment, group)
   const memory = [
     "# Its share of the host's memory, from which the member sizes its caches and budgets.",

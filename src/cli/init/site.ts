@@ -1,0 +1,143 @@
+/** Turns the text of `deployment.yaml` into validated host sets. */
+import { parse } from 'yaml'
+import { broken } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import {
+  AMQP_DEFAULTS,
+  CONFIG_DEFAULTS,
+  failoverHost,
+  MQTT_DEFAULTS,
+  REMOTING_DEFAULTS,
+} from '../../config/config.ts'
+import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
+import { type Deployment, endpointOf, type Group, type Ports } from './deployment.ts'
+import {
+  type DeploymentFile,
+  deploymentSchema,
+  type GroupEntry,
+  type HostSetEntry,
+} from './deployment-file.ts'
+import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
+import { memberConfig, namesrvConfig } from './host-files.ts'
+
+/** The desired state of a cluster. Rule: a host is in one set, and only the first set can run name servers. */
+export interface Site {
+  readonly sets: readonly [Deployment, ...Deployment[]]
+  readonly tlsNames: readonly string[]
+  readonly backupHost: string | undefined
+}
+
+/** Throws `BrokerError` CONFIG_INVALID, also if a server would refuse its configuration. `path` is for messages. */
+export function parseSite(text: string, path: string): Site {
+  try {
+    const { data: file, error } = deploymentSchema.safeParse(parse(text))
+    if (file === undefined)
+      throw new Error(
+        error.issues.map((issue) => `${issue.path.join('.') || 'top level'}: ${issue.message}`).join('\n'),
+      )
+    const [first = broken('a file has a host set'), ...others] = file.hostSets.map((set) =>
+      hostSetOf(file, set),
+    )
+    const nameServers = first.nameServers ?? first.hosts.map((host) => endpointOf(host, file.namesrvPort))
+    const site: Site = {
+      sets: [first, ...others.map((set) => ({ ...set, nameServers }))],
+      tlsNames: file.tlsNames,
+      backupHost: file.backupHost ?? undefined,
+    }
+    checkSite(site)
+    return site
+  } catch (cause) {
+    throw new BrokerError('CONFIG_INVALID', `${path}: ${messageOf(cause)}`, { cause })
+  }
+}
+
+export function hostsOf({ sets }: Site): string[] {
+  return sets.flatMap(({ hosts }) => hosts)
+}
+
+function hostSetOf(file: DeploymentFile, set: HostSetEntry): Deployment {
+  const [first = broken('a host set has a group'), ...others] = set.groups.map((group) =>
+    groupOf(file, set, group),
+  )
+  const [single, second] = set.groups.filter(({ layout }) => layout === 'single')
+  if (second !== undefined)
+    throw new Error(`only one group of a host set can have "layout": remove it from ${second.name}`)
+  return {
+    hosts: set.hosts,
+    cluster: file.cluster,
+    groups: [first, ...others],
+    singleGroup: single?.name,
+    listen: set.listen,
+    dataDirectory: set.data,
+    nameServers: file.nameServers,
+    namesrvPort: file.namesrvPort,
+    nameServerSettings: file.nameServerSettings ?? undefined,
+    joins: file.joins,
+    security: file.security,
+  }
+}
+
+function groupOf(file: DeploymentFile, set: HostSetEntry, group: GroupEntry): Group {
+  const { name, classicName, classicAddress, hostSettings = {} } = group
+  const stranger = Object.keys(hostSettings).find((host) => !set.hosts.includes(host))
+  if (stranger !== undefined)
+    throw new Error(`hostSettings of ${name} names ${stranger}, which is not one of its hosts`)
+  if (classicName !== undefined && classicAddress !== undefined)
+    throw new Error(`${name} has both classicName and classicAddress: keep one`)
+  return {
+    name,
+    clusterId: group.foundingClusterId ?? newClusterId(name),
+    ports: portsOf(file, set, group),
+    failover: classicName ? { name: classicName } : classicAddress ? { address: classicAddress } : undefined,
+    settings: Object.fromEntries(
+      set.hosts.map((host) => [host, [file.settings ?? {}, group.settings ?? {}, hostSettings[host] ?? {}]]),
+    ),
+  }
+}
+
+/** An omitted port follows from that of the set's first group, and from the group's position. */
+function portsOf(
+  { mqtt, amqp, security }: DeploymentFile,
+  { groups }: HostSetEntry,
+  group: GroupEntry,
+): Ports {
+  const port = (key: keyof Ports, standard: number): number =>
+    group.ports?.[key] ?? (groups[0]?.ports?.[key] ?? standard) + PORT_STEP * groups.indexOf(group)
+  const kind = security === 'open' ? 'port' : 'tlsPort'
+  const sharesDns = group.classicName !== undefined && group.layout !== 'single' && groups.length > 1
+  return {
+    client: port('client', CONFIG_DEFAULTS.clientPort),
+    peer: port('peer', CONFIG_DEFAULTS.peerPort),
+    metrics: port('metrics', METRICS_PORT),
+    remoting: port('remoting', REMOTING_DEFAULTS.port),
+    dns: sharesDns ? port('dns', SHARED_DNS_PORT) : group.ports?.dns,
+    ...(mqtt && { mqtt: port('mqtt', MQTT_DEFAULTS[kind]), mqttPlaintext: group.ports?.mqttPlaintext }),
+    ...(amqp && { amqp: port('amqp', AMQP_DEFAULTS[kind]), amqpPlaintext: group.ports?.amqpPlaintext }),
+  }
+}
+
+function checkSite(site: Site): void {
+  const hosts = hostsOf(site)
+  const groups = site.sets.flatMap((set) => set.groups)
+  const addresses = [...hosts, ...groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))]
+  for (const names of [addresses, groups.map(({ name }) => name), groups.map(({ clusterId }) => clusterId)]) {
+    const repeated = names.find((name, at) => names.indexOf(name) !== at)
+    if (repeated !== undefined) throw new Error(`${repeated} is listed twice`)
+  }
+  if (site.backupHost !== undefined && !hosts.includes(site.backupHost))
+    throw new Error(`backupHost ${site.backupHost} is not one of the hosts`)
+  for (const set of site.sets) checkHostSet(set)
+}
+
+function checkHostSet(set: Deployment): void {
+  checkPorts(set.groups, set.nameServers === undefined ? set.namesrvPort : undefined, 'keys')
+  if (new Set(set.groups.map(({ failover = {} }) => Object.keys(failover).join())).size > 1)
+    throw new Error(
+      `the groups on ${set.hosts.join(', ')} must all have a classicName, all a classicAddress, or neither`,
+    )
+  for (const host of set.hosts) {
+    parseNamesrvConfig(namesrvConfig(set, host), 'nameServerSettings')
+    for (const group of set.groups)
+      parseBrokerConfig(memberConfig(set, group, host), `settings of ${group.name} on ${host}`)
+  }
+}
