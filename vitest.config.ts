@@ -63,6 +63,9 @@ const LAB = ['test/lab/**/*.test.ts']
 /** Tests of the archive, the Helm chart, zsh and fish, and the Node versions. Only `.ci/run --full` runs them. */
 const RELEASE = ['test/release/**/*.test.ts']
 
+/** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
+const KUBERNETES = ['test/kubernetes/*.test.ts']
+
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
 
@@ -93,6 +96,7 @@ export default defineConfig({
           ...PROMETHEUS,
           ...LAB,
           ...RELEASE,
+          ...KUBERNETES,
           ...MIGRATION,
           ...DIFFERENTIAL,
           ...PROGRAMS,
@@ -109,6 +113,7 @@ export default defineConfig({
       project('prometheus', 3, 1, { include: PROMETHEUS }),
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 5, 1, { include: RELEASE }),
+      project('kubernetes', 5, 1, { include: KUBERNETES }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),

@@ -15,6 +15,8 @@ export const MANIFEST = join(ROOT, 'deploy', 'kubernetes', 'dledger.yaml')
 export function manifestHeader() {
   const hash = createHash('sha256')
   for (const name of readdirSync(CHART, { recursive: true }).map(String).sort()) {
+    // The list of configuration keys does not affect what is rendered.
+    if (name.startsWith('generated')) continue
     if (statSync(join(CHART, name)).isFile()) hash.update(`${name}\n`).update(readFileSync(join(CHART, name)))
   }
   return `# One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.

@@ -4,7 +4,13 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { compileTool, ROOT } from './setup.mjs'
 
-const DIRECTORIES = ['test/config', 'test/cli', 'test/broker/attributes', 'test/admin/grpc']
+const DIRECTORIES = [
+  'test/config',
+  'test/cli',
+  'test/broker/attributes',
+  'test/admin/grpc',
+  'test/kubernetes',
+]
 
 /** Compiles the `reference.ts` of each directory and updates its page, or each of its `PAGES`, in place. */
 export async function writeReferencePages() {

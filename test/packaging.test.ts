@@ -3,11 +3,16 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { manifestHeader } from '../scripts/manifest.mjs'
 import { PROGRAM_VERSION } from '../src/observe/version.ts'
+import { REFERENCE_PATH, withCurrentTables } from './kubernetes/reference.ts'
 import { textOf } from './support/tree.ts'
 
 test('the Kubernetes manifest was rendered from the current chart; if not, run "npm run manifest"', () => {
   const header = manifestHeader()
   expect(textOf('deploy/kubernetes/dledger.yaml').slice(0, header.length)).toBe(header)
+})
+
+test('the chart knows the current configuration keys; if not, run "npm run generate"', () => {
+  expect(textOf(REFERENCE_PATH)).toBe(withCurrentTables())
 })
 
 test('the chart has the version of the package', () => {

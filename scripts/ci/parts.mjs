@@ -99,6 +99,7 @@ function campaigns() {
     part('lab', 3600, `.ci/with-tools lab ${VITEST} lab`),
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
+    part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),
     part('differential', 1800, `${LTS} ${VITEST} differential`),
     ...RECOMMENDED_NODES.map((major) =>

@@ -35,7 +35,13 @@ interface Container extends Record<'startupProbe' | 'livenessProbe' | 'readiness
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[]
 }
 
+interface Tool {
+  readonly spec: { readonly template: { readonly spec: { readonly containers: readonly [Container] } } }
+}
+
 interface Manifest {
+  readonly Deployment: Tool
+  readonly CronJob: { readonly spec: { readonly jobTemplate: Tool } }
   readonly ConfigMap: { readonly data: Readonly<Record<string, string>> }
   readonly StatefulSet: {
     readonly metadata: { readonly name: string; readonly namespace: string }
@@ -98,12 +104,17 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     await expect(anonymous.done).rejects.toThrow('requires credentials')
   })
 
-  test('the pods wait to be founded, pass their probes, and replace a lost volume', async () => {
+  test('the pods wait to be founded, pass their probes, outlive a misspelt key, and replace a lost volume', async () => {
     const objects = parseAllDocuments(textOf('deploy/kubernetes/dledger.yaml')).map(
       (one) => one.toJS() as { kind: string },
     )
     const manifest: unknown = Object.fromEntries(objects.map((object) => [object.kind, object]))
-    const { ConfigMap: configMap, StatefulSet: statefulSet } = manifest as Manifest
+    const {
+      ConfigMap: configMap,
+      StatefulSet: statefulSet,
+      Deployment: rollout,
+      CronJob: backup,
+    } = manifest as Manifest
     const { metadata, spec } = statefulSet
     const {
       initContainers: [waiter],
@@ -118,9 +129,8 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const [prepare = '', found = ''] = blocksUnder(PAGE, 'Kubernetes')
     await machines.run(WORKSTATION, prepare.replace(/^kubectl .*/gm, ''))
     await mountSecrets(machines, machines.path(WORKSTATION, 'login/secrets'), pods)
-    const variables = Object.fromEntries(member.env.map(({ name, value = '' }) => [name, value]))
     const exec = (pod: string, command: string): Job =>
-      start(machines, pod, { ...variables, POD_NAME: pod }, command)
+      start(machines, pod, { ...variablesOf(member), POD_NAME: pod }, command)
     const launch = (pod: string, { command }: Container): Job =>
       exec(pod, shellWords(command.map((word) => word.replaceAll('$(POD_NAME)', pod))))
     /** Starts the init container, lets `release` end its wait, and starts the member. */
@@ -138,8 +148,8 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
 
     const running: Job[] = []
     for (const [n, pod] of pods.entries()) {
-      configure(pod, configOf(pod))
-      mount(machines, pod, '/etc/dledger/namesrv.yaml', configOf('namesrv'))
+      for (const [name, text] of Object.entries(configMap.data))
+        mount(machines, pod, `/etc/dledger/${name}`, text)
       launch(pod, namesrv)
       const init = matched(found, /wait-for-data -- (.*)/).replaceAll('$n', String(n))
       running.push(await startPod(pod, () => exec(pod, init).done))
@@ -155,6 +165,20 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     }
     for (const probe of [member.startupProbe, member.livenessProbe, member.readinessProbe])
       await passes('dledger-1', probe)
+
+    const [backupTool] = backup.spec.jobTemplate.spec.template.spec.containers
+    await start(machines, 'dledger-0', variablesOf(backupTool), shellWords(backupTool.command)).done
+    const [rolloutTool] = rollout.spec.template.spec.containers
+    const check = shellWords(['sh', '-ec', ...rolloutTool.command.slice(-1)])
+    const checkRollout = () => start(machines, 'dledger-2', variablesOf(rolloutTool), check).done
+    await checkRollout()
+    configure('dledger-2', `${configOf('dledger-2')}retension: { hours: 1 }\n`)
+    await expect(checkRollout()).rejects.toThrow('retension')
+    running[2]?.process.kill('SIGKILL')
+    await expect(running[2]?.done).rejects.toThrow('SIGKILL')
+    running[2] = launch('dledger-2', member)
+    await passes('dledger-2', member.readinessProbe)
+    expect(running[2].output()).toContain('retension')
 
     running[2]?.process.kill('SIGKILL')
     await expect(running[2]?.done).rejects.toThrow('SIGKILL')
@@ -203,6 +227,10 @@ async function mountSecrets(machines: Machines, source: string, names: readonly 
 function mount(machines: Machines, name: string, path: string, text: string): void {
   mkdirSync(machines.path(name, posix.dirname(path)), { recursive: true })
   writeFileSync(machines.path(name, path), text)
+}
+
+function variablesOf({ env }: Container): Record<string, string> {
+  return Object.fromEntries(env.map(({ name, value = '' }) => [name, value]))
 }
 
 function matched(text: string, pattern: RegExp): string {

@@ -16,6 +16,9 @@ const CUSTOM = {
   tls: { mode: 'optional', secretName: 'issued', peerNames: ['member.example'] },
   config: { retention: { bytes: 53_687_091_200 }, auth: { mode: 'log' } },
   mqtt: { enabled: true },
+  backup: { enabled: true, claimName: 'archive' },
+  external: { enabled: true, classicHosts: ['a', 'b', 'c', 'd', 'e'], sourceRanges: ['192.0.2.0/24'] },
+  zoneSpread: 'required',
   antiAffinity: false,
   nodeSelector: { disk: 'ssd' },
   tolerations: [{ operator: 'Exists' }],
@@ -48,7 +51,12 @@ test.each([
 ])('with %s, the chart passes the linter and renders valid configurations', (_name, values) => {
   expect(helm(['lint', '--strict'], values)).toContain('0 chart(s) failed')
   const objects = render(values)
-  const { 'namesrv.yaml': namesrv, ...members } = objects['ConfigMap/dledger'].data
+  const {
+    'namesrv.yaml': namesrv,
+    'rollout.mjs': _rollout,
+    'start.sh': _start,
+    ...members
+  } = objects['ConfigMap/dledger'].data
   expect(Object.keys(members)).toHaveLength(objects['StatefulSet/dledger'].spec.replicas)
   for (const text of Object.values<string>(members))
     expect(brokerSchema.safeParse(parse(text)).error).toBeUndefined()
@@ -70,6 +78,7 @@ test('each value reaches its place', () => {
     imagePullSecrets: [{ name: 'pull' }],
     nodeSelector: CUSTOM.nodeSelector,
     tolerations: CUSTOM.tolerations,
+    topologySpreadConstraints: [{ whenUnsatisfiable: 'DoNotSchedule' }],
     initContainers: [image],
     containers: [
       { ...image, volumeMounts, resources: CUSTOM.resources.member },
@@ -83,6 +92,14 @@ test('each value reaches its place', () => {
     storageClassName: 'fast',
     resources: { requests: { storage: '1Ti' } },
   })
+  expect(objects['Service/dledger-external'].spec).toMatchObject({
+    loadBalancerSourceRanges: CUSTOM.external.sourceRanges,
+    ports: [{ port: 8081 }, { port: 8883 }],
+  })
+  expect(Object.values(objects['Service/dledger-4-external'].spec.selector)).toEqual(['dledger-4'])
+  const { suspend, jobTemplate } = objects['CronJob/dledger-backup'].spec
+  expect(suspend).toBe(false)
+  expect(jobTemplate.spec.template.spec.volumes[0].persistentVolumeClaim.claimName).toBe('archive')
 
   const configOf = (pod: string) => parse(objects['ConfigMap/dledger'].data[`${pod}.yaml`])
   expect(configOf('dledger-2')).toMatchObject({
@@ -93,6 +110,7 @@ test('each value reaches its place', () => {
     peerTls: { mode: 'required', names: ['member.example'] },
     auth: { mode: 'log', firstUserFile: '/etc/dledger-secrets/first-user.yaml' },
     retention: CUSTOM.config.retention,
+    remoting: { advertise: 'c:10911' },
     mqtt: { listen: '0.0.0.0:8883' },
     namespaces: { isolate: true },
   })
@@ -101,6 +119,10 @@ test('each value reaches its place', () => {
 })
 
 test.each([
+  [{ config: { retension: { hours: 1 } } }, 'config.retension is not a configuration key'],
+  [{ config: { retention: { huors: 1 } } }, 'config.retention.huors is not a configuration key'],
+  [{ config: { retention: 1 } }, 'config.retention must be a section'],
+  [{ external: { classicHosts: ['a'] } }, 'one host for each of the 3 pods'],
   [{ replicas: 5 }, 'replicas'],
   [{ tls: { mode: 'off' } }, 'mode'],
   [{ config: { bootstrap: 'prod-1' } }, 'config.bootstrap cannot be set'],

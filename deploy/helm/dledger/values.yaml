@@ -21,6 +21,11 @@ resources:
     limits: { memory: 2Gi }
   namesrv:
     requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+  # The rollout and backup pods.
+  tools:
+    requests: { cpu: 50m, memory: 256Mi }
+    limits: { memory: 1Gi }
 
 # Kubernetes does not allow these to change after the installation.
 storage:
@@ -52,12 +57,32 @@ amqp:
   enabled: false
   port: 5671
 
+backup:
+  enabled: false
+  # The PersistentVolumeClaim for the backups. The chart neither creates nor deletes it.
+  claimName: dledger-backups
+  schedule: '*/15 * * * *'
+  keep: 7d
+  deadlineSeconds: 21600
+
+# Load balancers for clients outside the cluster. The certificate needs their names: "dledger init --tls-names".
+external:
+  # One load balancer for gRPC, MQTT and AMQP.
+  enabled: false
+  # For classic clients, a host name for each pod. Point the names to the Services dledger-N-external.
+  classicHosts: []
+  annotations: {}
+  # The networks that may connect. Empty: all.
+  sourceRanges: []
+
 # Further keys of each member's configuration, such as: retention: { hours: 168 }
 config:
   namespaces: { isolate: true }
 
 # Whether each member needs a node of its own. Turn it off only for a trial.
 antiAffinity: true
+# An even spread over zones: preferred, required (only nodes with a zone label qualify) or none.
+zoneSpread: preferred
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}

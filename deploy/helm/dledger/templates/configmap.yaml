@@ -3,6 +3,11 @@
 {{- range list "id" "data" "listen" "nameServers" "tls" "peerTls" "members" "join" "bootstrap" }}
 {{- if hasKey $.Values.config . }}{{ fail (printf "config.%s cannot be set: the chart manages it" .) }}{{ end }}
 {{- end }}
+{{- include "dledger.checkKeys" (dict "section" .Values.config "known" (.Files.Get "generated/config-keys.yaml" | fromYaml) "path" "config") }}
+{{- $classicHosts := (.Values.external).classicHosts | default list }}
+{{- if and $classicHosts (ne (len $classicHosts) (len $indexes)) }}
+{{- fail (printf "external.classicHosts needs one host for each of the %d pods" (len $indexes)) }}
+{{- end }}
 {{- range $pod, $joining := .Values.joining }}
 {{- if not (regexMatch (printf "^dledger-[0-%d]$" (last $indexes)) $pod) }}
 {{- fail (printf "joining.%s names no pod: the pods are dledger-0 to dledger-%d" $pod (last $indexes)) }}
@@ -30,6 +35,9 @@ data:
   {{- range $own := $indexes }}
   {{- $joining := get $.Values.joining (printf "dledger-%d" $own) | default dict }}
   {{- $id := int ($joining.id | default (add1 $own)) }}
+  {{- if $classicHosts }}
+  {{- $_ := set $config.remoting "advertise" (printf "%s:10911" (index $classicHosts $own)) }}
+  {{- end }}
   dledger-{{ $own }}.yaml: |
     id: {{ $id }}
     {{- with $joining.join }}
@@ -56,3 +64,4 @@ data:
     tls:
       {{- include "dledger.tlsFiles" . | nindent 6 }}
     {{- include "dledger.peerTls" . | nindent 4 }}
+  {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}

@@ -14,12 +14,7 @@ spec:
     - { name: namesrv, port: 9876 }
     - { name: peer, port: 40911 }
     - { name: metrics, port: 5557 }
-    {{- if (.Values.mqtt).enabled }}
-    - { name: mqtt, port: {{ .Values.mqtt.port }} }
-    {{- end }}
-    {{- if (.Values.amqp).enabled }}
-    - { name: amqp, port: {{ .Values.amqp.port }} }
-    {{- end }}
+    {{- include "dledger.protocolPorts" . }}
 ---
 # The endpoint for clients: the members that are ready.
 apiVersion: v1
@@ -33,9 +28,4 @@ spec:
     - { name: client, port: 8081 }
     - { name: remoting, port: 10911 }
     - { name: namesrv, port: 9876 }
-    {{- if (.Values.mqtt).enabled }}
-    - { name: mqtt, port: {{ .Values.mqtt.port }} }
-    {{- end }}
-    {{- if (.Values.amqp).enabled }}
-    - { name: amqp, port: {{ .Values.amqp.port }} }
-    {{- end }}
+    {{- include "dledger.protocolPorts" . }}

@@ -7,8 +7,10 @@ spec:
   serviceName: members
   # Changing this number does not change the members of the group.
   replicas: {{ .Values.members }}
-  # A member needs a majority to become ready, so the pods must start together. Updates still go one by one.
+  # A member needs a majority to become ready, so the pods must start together.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update deletes a pod while another is down, so dledger-rollout replaces the pods instead.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   minReadySeconds: 10
   selector:
     matchLabels: { app.kubernetes.io/name: dledger }
@@ -21,26 +23,15 @@ spec:
     spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
-      # Service links would set DLEDGER_* variables, which override the configuration.
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
+      {{- include "dledger.pod" . | nindent 6 }}
+      {{- $zoneSpread := .Values.zoneSpread | default "preferred" }}
+      {{- if ne $zoneSpread "none" }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ eq $zoneSpread "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: dledger }
       {{- end }}
       {{- if .Values.antiAffinity }}
       affinity:
@@ -67,22 +58,21 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+          # A pod reserves the larger of its init container and its containers, so these resources cost nothing.
+          resources: {{- toYaml .Values.resources.member | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
             - { name: config, mountPath: /etc/dledger, readOnly: true }
       containers:
         - name: member
           {{- include "dledger.container" . | nindent 10 }}
-          command: [dledger, broker, -c, /etc/dledger/$(POD_NAME).yaml]
+          command: [sh, /etc/dledger/start.sh, broker, /etc/dledger/$(POD_NAME).yaml]
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
             # For dledger-cli in "kubectl exec".
-            - { name: DLEDGER_PROFILE, value: /etc/dledger-secrets/admin.yaml }
-            {{- if .Values.tls.secretName }}
-            - { name: DLEDGER_CA, value: /etc/dledger-tls/ca.crt }
-            {{- end }}
+            {{- include "dledger.cliVariables" . | nindent 12 }}
           ports:
             - { name: client, containerPort: 8081 }
             - { name: remoting, containerPort: 10911 }
@@ -117,22 +107,15 @@ spec:
         # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
         - name: namesrv
           {{- include "dledger.container" . | nindent 10 }}
-          command: [dledger, namesrv, -c, /etc/dledger/namesrv.yaml]
+          command: [sh, /etc/dledger/start.sh, namesrv, /etc/dledger/namesrv.yaml]
           ports:
             - { name: namesrv, containerPort: 9876 }
           resources: {{- toYaml .Values.resources.namesrv | nindent 12 }}
           volumeMounts:
+            - { name: data, mountPath: /var/lib/dledger }
             {{- include "dledger.serverMounts" . | nindent 12 }}
       volumes:
-        # The mode is 0440: the files belong to root and to fsGroup.
-        - name: secrets
-          secret: { secretName: {{ quote .Values.secrets.name }}, defaultMode: 288 }
-        {{- with .Values.tls.secretName }}
-        - name: tls
-          secret: { secretName: {{ quote . }}, defaultMode: 288 }
-        {{- end }}
-        - name: config
-          configMap: { name: dledger }
+        {{- include "dledger.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
