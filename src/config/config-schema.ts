@@ -208,6 +208,11 @@ export const brokerSchema = section({
     .default(DEFAULTS.transport)
     .describe('The gRPC server on the client port.'),
   proxyProtocol: proxyProtocol.optional(),
+  routes: section({
+    listMembers: flag
+      .default(true)
+      .describe('List all members in the routes of Java and Go gRPC clients that reach a member directly.'),
+  }).optional(),
   remoting: remoting.optional(),
   mqtt: mqtt.optional(),
   amqp: amqp.optional(),

@@ -305,6 +305,8 @@ export interface BrokerConfig {
   readonly namespaces: { readonly isolate: boolean }
   readonly transport: TransportName
   readonly proxyProtocol?: ProxyProtocolConfig | undefined
+  /** `undefined`: routes list the members. */
+  readonly routes?: { readonly listMembers: boolean } | undefined
   /** `undefined`: the member does not serve the Remoting protocol. */
   readonly remoting?: RemotingConfig | undefined
   /** `undefined`: the member does not serve MQTT. */

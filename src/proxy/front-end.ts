@@ -1,4 +1,5 @@
 /** The entry point of the front end for `apache.rocketmq.v2`: the messaging service and the admin service. */
+import { lookup } from 'node:dns/promises'
 import { assert } from '../base/assert.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import { clusterOf } from '../core/cluster-wide.ts'
@@ -18,6 +19,7 @@ import { clusterWideApache } from './admin/cluster-calls.ts'
 import { ApacheAdmin } from './admin/service.ts'
 import { runLeaderCall } from './leader-calls.ts'
 import type { LeaderContext } from './leader-context.ts'
+import { MemberRoutes } from './member-routes.ts'
 import { isolateNamespaces, watchNamespaces } from './namespace/namespaces.ts'
 import { SharedNames } from './namespace/shared-names.ts'
 import { Proxy } from './proxy.ts'
@@ -49,7 +51,7 @@ export function proxyFrontEnd(core: Core): FrontEnd {
   return {
     grpc: {
       names: ['apache.rocketmq.v2.MessagingService', 'apache.rocketmq.v2.Admin'],
-      methods: [...proxy.methods, ...adminMethods(core, proxy, context.storeHost)],
+      methods: [...withMemberRoutes(core, proxy.methods), ...adminMethods(core, proxy, context.storeHost)],
       rules: new Map([...messagingRules(), ...apacheAdminRules()]),
       checks: { exempt: new Set(UNDECODED_PATHS), reply: apacheRefusal },
       withNamespaces: (methods) =>
@@ -64,6 +66,18 @@ export function proxyFrontEnd(core: Core): FrontEnd {
     disconnect: () => proxy.endPolls(),
     close: () => proxy.close(),
   }
+}
+
+function withMemberRoutes(
+  { config, members, ownId, clock }: Core,
+  methods: readonly Method[],
+): readonly Method[] {
+  // The PROXY protocol makes a connection through a load balancer look direct.
+  if (config.routes?.listMembers === false || (config.proxyProtocol?.from.length ?? 0) > 0) return methods
+  const resolve = async (host: string): Promise<string[]> =>
+    (await lookup(host, { all: true })).map(({ address }) => address)
+  const routes = new MemberRoutes({ ownId, members: () => members.members, resolve, clock })
+  return methods.map((method) => routes.wrap(method))
 }
 
 function leaderContextOf(core: Core): LeaderContext {

@@ -1,6 +1,6 @@
 /**
- * QueryRoute: all queues of a topic, at exactly the address that the client used. The response is the same on every
- * member and under every leader, so a client never has to switch endpoints.
+ * QueryRoute: all queues of a topic, at the endpoints in the request, which `member-routes.ts` may have extended. The
+ * response is the same on every member and under every leader, so a client never has to switch endpoints.
  */
 import { BrokerError } from '../base/errors.ts'
 import { checkTopic } from '../base/text/request-rules.ts'
