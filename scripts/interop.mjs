@@ -6,6 +6,7 @@ const DEFAULT_DRIVER = 'test/interop/driver'
 /** The first whose flag is given runs. */
 const DRIVERS = {
   '--failover': 'test/interop/classic/failover',
+  '--deployed': 'test/interop/deployed',
   '--classic': 'test/interop/classic/driver',
   '--mqtt': 'test/interop/mqtt/driver',
   '--jms': 'test/interop/jms/driver',

@@ -89,6 +89,9 @@ function campaigns() {
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
     part('interop-groups', 5400, `${INTEROP} --groups 2 --ci --rate 15`),
     part('interop-latency', 1200, `${INTEROP} --groups 2 --topics both --tls off --case prompt`),
+    part('deployed', 1800, `${INTEROP} --deployed --form name`),
+    part('deployed-lists', 1200, `${INTEROP} --deployed --form addresses,hosts,one`),
+    part('deployed-versions', 1200, `${INTEROP} --deployed --form oldest,oldest-one,newest`),
     part('classic', 1800, `${INTEROP} --classic`),
     part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
     part('upgrade', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),

@@ -7,6 +7,7 @@ import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
 import type { Deployment } from './deployment.ts'
 import { GROUPS_MAX, PORT_MAX, PORT_MIN } from './groups.ts'
 import {
+  clientNameOption,
   dataDirectoryOption,
   hostOption,
   hostsOption,
@@ -64,6 +65,7 @@ export const deploymentSchema = z.strictObject({
   version: z.literal(1, 'this program reads only version 1'),
   cluster: name,
   security: z.enum(['renewing', 'offlineCa', 'open']),
+  clientName: z.string().transform(checkedBy(clientNameOption)).nullish(),
   tlsNames: z.array(host).default([]),
   nameServers: endpoints.optional(),
   namesrvPort: port.default(CONFIG_DEFAULTS.namesrvPort),
@@ -82,6 +84,7 @@ export type GroupEntry = z.output<typeof groupSchema>
 
 const COMMENTS: Readonly<Record<string, string>> = {
   version: 'Edit this file, and apply it with "dledger deploy DIRECTORY".',
+  clientName: 'The DNS name with which gRPC clients fail over. It needs an address record for each host.',
   tlsNames: 'Further names in every server certificate.',
   backupHost: 'The host that backs up the cluster every 15 minutes. With null, the timers stay as they are.',
   settings: "Keys of the members' configuration, such as: retention: { hours: 168 }",
@@ -111,6 +114,7 @@ export function fileOf(
     version: 1,
     cluster,
     security,
+    clientName: deployment.clientName,
     tlsNames: [...tlsNames],
     nameServers: nameServers && [...nameServers],
     namesrvPort,

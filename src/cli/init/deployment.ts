@@ -6,6 +6,8 @@ export interface Deployment {
   /** Host names and IP addresses; IPv6 addresses have no brackets. */
   readonly hosts: readonly string[]
   readonly cluster: string
+  /** The DNS name by which gRPC clients reach all hosts. Every certificate has it. */
+  readonly clientName?: string | undefined
   readonly groups: readonly [Group, ...Group[]]
   /** The group that was founded alone on the hosts. Its files, unit and data directory never carry its name. */
   readonly singleGroup?: string | undefined

@@ -31,6 +31,7 @@ import {
 import {
   classicAddressesOption,
   classicNamesOption,
+  clientNameOption,
   dataDirectoryOption,
   hostOption,
   hostsOption,
@@ -67,6 +68,7 @@ interface InitOptions {
   readonly amqpPlaintextPort?: number
   readonly classicName?: readonly string[]
   readonly classicAddress?: readonly string[]
+  readonly clientName?: string
   readonly tlsNames?: readonly string[]
   readonly caDir?: string
   readonly join?: string
@@ -83,6 +85,11 @@ export function addInitCommand(program: Command): void {
     .description('generate the configurations, certificates, first user and systemd units of broker groups')
     .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
     .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
+    .option(
+      '--client-name <NAME>',
+      'DNS name with an address record for each host, with which gRPC clients fail over',
+      clientNameOption,
+    )
     .option('--cluster <NAME>', 'name of the installation', nameOption, CONFIG_DEFAULTS.cluster)
     .option(
       '--group <NAME>',
@@ -178,7 +185,7 @@ export function addInitCommand(program: Command): void {
     )
     .option(
       '--tls-names <HOST,...>',
-      'further names in every certificate, such as one DNS name for all members',
+      'further names in every certificate, such as that of a load balancer',
       tlsNamesOption,
     )
     .option(
@@ -215,7 +222,7 @@ export function addInitCommand(program: Command): void {
 
 function examples(): string {
   return `Examples:
-  ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf
+  ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --client-name mq.example.com
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --groups 3
   ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --join conf
 `
@@ -379,6 +386,7 @@ function deploymentOf(options: InitOptions): Deployment {
   return {
     hosts,
     cluster,
+    clientName: options.clientName,
     groups: [first, ...others],
     singleGroup: others.length === 0 ? first.name : undefined,
     listen,

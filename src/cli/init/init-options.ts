@@ -50,6 +50,12 @@ export function hostOption(text: string): string {
   throw new InvalidArgumentError(`${JSON.stringify(text)} is not a host name or an IP address.${hint}`)
 }
 
+/** Parses the name by which clients reach all hosts. */
+export function clientNameOption(text: string): string {
+  if (isHostName(text.toLowerCase())) return text.toLowerCase()
+  throw new InvalidArgumentError('give one DNS name without a port, such as mq.example.com.')
+}
+
 /** Parses further names for the certificates. */
 export function tlsNamesOption(text: string): string[] {
   const names = parseList(text)

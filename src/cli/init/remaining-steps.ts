@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { BACKUP_DIRECTORY } from './backup-units.ts'
 import { classicFailoverSteps } from './classic-failover-steps.ts'
+import { connectionSnippets } from './connection-snippets.ts'
 import {
   BACKUP_UNIT,
   BROKER_UNIT,
@@ -86,6 +87,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
             ],
           ),
         ]),
+    ...(joins === undefined ? [connectionSnippets(deployment)] : []),
     ...(isShared(deployment) ? addressNotes(deployment) : []),
     consoleNote(deployment),
     ...(joins === undefined
@@ -128,11 +130,10 @@ function streamNotes(
 }
 
 function addressNotes({ hosts, groups }: Deployment): string[] {
-  const all = (port: 'client' | 'metrics'): string[] =>
-    groups.flatMap(({ ports }) => hosts.map((host) => endpointOf(host, ports[port])))
+  const targets = groups.flatMap(({ ports }) => hosts.map((host) => endpointOf(host, ports.metrics)))
   return [
-    `Spread gRPC clients over all members: ${all('client').join(';')}`,
-    `Have Prometheus scrape all members: ${all('metrics').join(', ')}`,
+    `Spread gRPC clients over the ports of all groups: ${groups.map(({ ports }) => ports.client).join(', ')}`,
+    `Have Prometheus scrape all members: ${targets.join(', ')}`,
   ]
 }
 

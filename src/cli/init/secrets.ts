@@ -114,7 +114,8 @@ export class Secrets {
 
   #furtherNames(groups: readonly Group[]): Set<string> {
     const classicHosts = groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))
-    return new Set([...this.#tlsNames, ...classicHosts])
+    const { clientName } = this.#deployment
+    return new Set([...(clientName === undefined ? [] : [clientName]), ...this.#tlsNames, ...classicHosts])
   }
 
   #caFile(): GeneratedFile {

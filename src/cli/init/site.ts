@@ -62,9 +62,12 @@ function hostSetOf(file: DeploymentFile, set: HostSetEntry): Deployment {
   const [single, second] = set.groups.filter(({ layout }) => layout === 'single')
   if (second !== undefined)
     throw new Error(`only one group of a host set can have "layout": remove it from ${second.name}`)
+  if (set.hosts.length > 1 && set.hosts.includes(file.clientName ?? ''))
+    throw new Error(`the client name ${file.clientName} is one of the hosts: give a name for all of them`)
   return {
     hosts: set.hosts,
     cluster: file.cluster,
+    clientName: file.clientName ?? undefined,
     groups: [first, ...others],
     singleGroup: single?.name,
     listen: set.listen,

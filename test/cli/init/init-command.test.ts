@@ -472,3 +472,9 @@ test('--amqp-plaintext-port adds a port beside the one with TLS', async () => {
     amqp: { listen: expect.stringMatching(/:5671$/), plaintextListen: expect.stringMatching(/:5672$/) },
   })
 })
+
+test('the client name is in the certificate, the deployment file and the snippets', async () => {
+  expect(await init('--hosts', 'a', '--client-name', 'mq.example')).toContain('"mq.example:8081"')
+  expect(new X509Certificate(textOf('a', 'member.crt')).checkHost('mq.example')).toBe('mq.example')
+  expect(textOf('deployment.yaml')).toContain('clientName: mq.example')
+})

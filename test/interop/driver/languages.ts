@@ -100,7 +100,15 @@ export const LANGUAGES: readonly Language[] = [
     tools: ['python3'],
     steps: (folder) => [
       ['python3', '-m', 'venv', join(folder, 'venv')],
-      [join(folder, 'venv', 'bin', 'pip'), 'install', '-q', '--no-deps', '-r', 'requirements.txt'],
+      [
+        join(folder, 'venv', 'bin', 'pip'),
+        'install',
+        '-q',
+        '--no-compile',
+        '--no-deps',
+        '-r',
+        'requirements.txt',
+      ],
     ],
     command: (folder) => [join(folder, 'venv', 'bin', 'python'), join(folder, 'agent.py')],
     several: 'name',

@@ -29,6 +29,7 @@ export const USAGE = `npm run interop -- [options]     the official clients of f
   --groups 2           two joined broker groups, with all clients connected to the first (1)
   --topics both,remote with two groups, a pass with topics on both groups, and one with topics only on the second
   --classic            the classic Remoting clients instead, with options of their own (--classic --help)
+  --deployed           failover with the files and snippets of init instead (--deployed --help)
   --mqtt               the MQTT clients instead (--mqtt --help)
   --list               the cases, and what each library lacks, as tables of Markdown
 

@@ -4,11 +4,14 @@
   <groupId>dledger</groupId>
   <artifactId>interop</artifactId>
   <version>1</version>
+  <properties>
+    <client.version>5.2.0</client.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-client-java</artifactId>
-      <version>5.2.0</version>
+      <version>${client.version}</version>
     </dependency>
     <dependency>
       <groupId>com.google.code.gson</groupId>

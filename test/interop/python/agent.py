@@ -11,19 +11,20 @@ from concurrent.futures import ThreadPoolExecutor
 
 from rocketmq import (
     ClientConfiguration,
-    ConsumeResult,
     Credentials,
     FilterExpression,
-    LitePushConsumer,
     Message,
-    MessageListener,
     Producer,
-    PushConsumer,
     SimpleConsumer,
     TransactionChecker,
     TransactionResolution,
 )
 from rocketmq.grpc_protocol import FilterType
+
+try:
+    from rocketmq import ConsumeResult, LitePushConsumer, MessageListener, PushConsumer
+except ImportError:  # The oldest release has no push consumers.
+    MessageListener = object
 
 THREADS_MAX = 128
 
@@ -57,7 +58,7 @@ def told(message):
         "properties": dict(message.properties or {}),
         "attempt": message.delivery_attempt,
         "group": message.message_group or None,
-        "liteTopic": message.lite_topic or None,
+        "liteTopic": getattr(message, "lite_topic", None) or None,
         "at": int(time.time() * 1000),
     }
 
