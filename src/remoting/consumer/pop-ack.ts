@@ -86,8 +86,10 @@ function receiptOf({ machine, time }: Broker, popped: Popped): Receipt | undefin
 /** For a message of the retry topic, Java names that topic in the header. */
 function poppedOf(command: Command): Popped {
   const [group, named] = [textField(command, 'consumerGroup'), textField(command, 'topic')]
-  const retryPrefix = `${RETRY_PREFIX}${group}+`
-  const topic = named.startsWith(retryPrefix) ? named.slice(retryPrefix.length) : named
+  const retryPrefix = ['+', '_']
+    .map((joint) => RETRY_PREFIX + group + joint)
+    .find((one) => named.startsWith(one))
+  const topic = named.slice(retryPrefix?.length)
   return { ...readPopReceipt(textField(command, 'extraInfo')), group, topic }
 }
 

@@ -3,12 +3,19 @@
  * spaces: offset, pop time, invisible time, revive queue id, retry mark, broker name, queue id, offset.
  *
  * Clients rebuild a receipt from the answer to a change of invisibility, and take it apart for a batch of acknowledgements.
- * The revive queue id survives both, so it carries the delivery number, as an i32. Pure.
+ * The revive queue id survives both, so it carries the delivery number, as an i32.
+ *
+ * Java 5.0.0 discards POP_CK, and builds every receipt of an answer from the header and the topic of the record. Pure.
  */
 import { BrokerError } from '../../base/errors.ts'
+import type { Command } from '../api.ts'
 
 /** The retry mark of `%RETRY%group+topic`. That of the topic itself is 0. */
 const RETRY_MARK = '2'
+/** The only retry mark that Java 5.0.0 knows, which stands for `%RETRY%group_topic`. */
+const REBUILT_RETRY_MARK = '1'
+/** The ordinal of Java 5.1.0. */
+const KEEPS_RECEIPTS_VERSION_FIRST = 433
 const RECEIPT = /^\d{1,16} (\d{1,15}) (\d{1,15}) (-?\d{1,10}) ([012]) .+ (\d{1,9}) (\d{1,15})$/
 
 export interface PopReceipt {
@@ -21,6 +28,11 @@ export interface PopReceipt {
   readonly isRetry: boolean
   readonly queueId: number
   readonly offset: number
+}
+
+/** Whether the client discards POP_CK, so that all messages of an answer must share the delivery number in its header. */
+export function rebuildsReceipts({ language, version }: Command): boolean {
+  return language === 'JAVA' && version < KEEPS_RECEIPTS_VERSION_FIRST
 }
 
 export function writePopReceipt(receipt: PopReceipt, brokerName: string): string {
@@ -47,10 +59,11 @@ export function readPopReceipt(text: string): PopReceipt {
 /** The header fields that list the offsets of an answer by queue. Without them, Java replaces the receipts with its own. */
 export function offsetInfoOf(
   receipts: readonly PopReceipt[],
+  isRebuilt: boolean,
 ): Record<'startOffsetInfo' | 'msgOffsetInfo', string> {
   const byQueue = new Map<string, number[]>()
   for (const receipt of receipts) {
-    const queue = `${markOf(receipt)} ${receipt.queueId}`
+    const queue = `${isRebuilt && receipt.isRetry ? REBUILT_RETRY_MARK : markOf(receipt)} ${receipt.queueId}`
     byQueue.set(queue, [...(byQueue.get(queue) ?? []), receipt.offset])
   }
   return {

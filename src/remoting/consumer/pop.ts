@@ -10,6 +10,7 @@ import { checkInteger } from '../../base/text/request-rules.ts'
 import type { ClassicPopRequest, PoppedMessage } from '../../broker/classic/classic-operations.ts'
 import { queueToken } from '../../broker/classic/message-token.ts'
 import { queueBacklog } from '../../broker/consume/group-lags.ts'
+import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import { DecompressionBudget } from '../../broker/message/compression.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
@@ -17,7 +18,7 @@ import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord } from '../message/record.ts'
 import { ANSWER_MS, type ConsumerContext, consumes, requireMayUseGroup } from './context.ts'
 import { classicFilter } from './filters.ts'
-import { offsetInfoOf, type PopReceipt, writePopReceipt } from './pop-receipt.ts'
+import { offsetInfoOf, type PopReceipt, rebuildsReceipts, writePopReceipt } from './pop-receipt.ts'
 
 /** `ConsumeInitMode.MIN`. */
 const FROM_OLDEST = 0
@@ -63,17 +64,21 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
   const memory = budget?.replyMemory(signal)
   try {
     const messages = await broker.classic.pop({ ...request, memory })
-    return messages.length === 0 ? NOTHING : found(context, request, messages)
+    return messages.length === 0 ? NOTHING : found(context, request, messages, rebuildsReceipts(command))
   } finally {
     memory?.release()
   }
 }
 
-/** Decompression can make records larger than what was read. Messages that no longer fit are released. */
+/**
+ * The answer ends where decompression has made it too large or, if the client rebuilds the receipts, where the delivery
+ * number changes. The remaining messages are released, which uses no attempt.
+ */
 function found(
   context: ConsumerContext,
   request: ClassicPopRequest,
   messages: readonly PoppedMessage[],
+  isRebuilt: boolean,
 ): Reply {
   const { broker, brokerName, cluster } = context
   const { topic, invisibleMs } = request
@@ -82,11 +87,20 @@ function found(
   const decompression = new DecompressionBudget()
   const body: Uint8Array[] = []
   const receipts: PopReceipt[] = []
+  const firstDelivery = messages[0]?.receipt.attempt ?? 0
   let bytes = 0
   for (const { stored, queueId, offset, attempt, receipt, arrivedAtMs } of messages) {
+    if (isRebuilt && receipt.attempt !== firstDelivery) break
     const isRetry = queues[queueId] !== receipt.queue
     const popped = { popTime, invisibleMs, delivery: receipt.attempt, isRetry, queueId, offset }
-    const place = { topic, queueId, queueOffset: offset, commitLogOffset: queueToken(receipt.queue, offset) }
+    // Java takes the retry mark from this prefix, and then replaces the topic with the one that it popped.
+    const recordTopic = isRebuilt && isRetry ? RETRY_PREFIX : topic
+    const place = {
+      topic: recordTopic,
+      queueId,
+      queueOffset: offset,
+      commitLogOffset: queueToken(receipt.queue, offset),
+    }
     const delivery = {
       arrivedAtMs,
       reconsumeTimes: attempt - 1,
@@ -105,7 +119,13 @@ function found(
     (sum, one) => sum + (queueBacklog(broker.machine, groupId, one)?.ready ?? 0),
     0,
   )
-  const fields = { popTime, invisibleTime: invisibleMs, reviveQid: 0, restNum, ...offsetInfoOf(receipts) }
+  const fields = {
+    popTime,
+    invisibleTime: invisibleMs,
+    reviveQid: firstDelivery | 0,
+    restNum,
+    ...offsetInfoOf(receipts, isRebuilt),
+  }
   return { code: ResponseCode.SUCCESS, remark: 'FOUND', fields, body }
 }
 

@@ -276,7 +276,10 @@ test('a reset and a topic that is created again invalidate receipts', async () =
 })
 
 /** The message m0 has become a dead letter, was redriven, and has been popped again. */
-async function popRedriven(policy: object = {}): Promise<[ConsumerHarness, Popped | undefined]> {
+async function popRedriven(
+  policy: object = {},
+  popAgain = pop,
+): Promise<[ConsumerHarness, Popped | undefined]> {
   const group = await start('POP', { attemptsMax: 1, ...policy })
   const { sim } = group
   for (const one of (await pop(group, { invisibleTime: 1_000 })).slice(1)) await ack(group, one)
@@ -286,7 +289,7 @@ async function popRedriven(policy: object = {}): Promise<[ConsumerHarness, Poppe
     sim.broker.deadLetters.redrive({ group: 'g', to: 't', until: [{ queueId: 0, offset: 1 }] }),
   )
   await sim.run(2_000)
-  return [group, (await pop(group))[0]]
+  return [group, (await popAgain(group))[0]]
 }
 
 test('an exhausted message becomes a dead letter, and is popped again after a redrive', async () => {
@@ -353,4 +356,41 @@ test('a FIFO group that leaves a popped topic gets the redriven messages that wa
   expect(sim.broker.machine.faults()).toEqual([])
   await sim.run(7_000)
   expect(recordsOf(await pull(group, RETRY, 0))).toHaveLength(2)
+})
+
+/** Pops as Java 5.0.0, which builds each receipt from the header of the answer and the topic of the record. */
+async function popRebuilding(group: ConsumerHarness): Promise<Popped[]> {
+  const reply = await group.ask({ ...popRequest(), language: 'JAVA', version: 413 })
+  const { popTime, invisibleTime, reviveQid, startOffsetInfo = '' } = reply.fields
+  const topicAt = 89 + reply.body.readInt32BE(84)
+  const mark = reply.body.toString('latin1', topicAt).startsWith('%RETRY%') ? '1' : '0'
+  const [listedMark, , first] = startOffsetInfo.split(' ')
+  expect(listedMark).toBe(mark)
+  return recordsOf(reply).map((one) => ({
+    ...one,
+    receipt: [first, popTime, invisibleTime, reviveQid, mark, 'a', 0, one.offset].join(' '),
+  }))
+}
+
+test('Java 5.0.0 acknowledges first and later deliveries, but not with an earlier receipt', async () => {
+  const group = await start()
+  const [expired, ...others] = await popRebuilding(group)
+  for (const one of others) expect(await ack(group, one)).toBe(0)
+  await group.sim.run(6_000)
+  await group.sim.send('t', ['new'])
+  const popped = [...(await popRebuilding(group)), ...(await popRebuilding(group))]
+  expect(popped).toMatchObject([
+    { offset: 0, reconsumeTimes: 1 },
+    { offset: 4, reconsumeTimes: 0 },
+  ])
+  expect(await ack(group, expired)).toBe(208)
+  for (const one of popped) expect(await ack(group, one)).toBe(0)
+  expect(lagOf(group)).toBe(0)
+})
+
+test('Java 5.0.0 acknowledges a redriven message', async () => {
+  const [group, again] = await popRedriven({}, popRebuilding)
+  expect(await ack(group, again, '%RETRY%g_t')).toBe(0)
+  await group.sim.run(7_000)
+  expect(recordsOf(await pull(group, '%DLQ%g', 1))).toEqual([])
 })
