@@ -1,7 +1,7 @@
 /** The two ways to move the floating address to this host: `ip` with an announcement, or the operator's hook. */
 import { spawn } from 'node:child_process'
 import { BlockList, isIPv6, SocketAddress } from 'node:net'
-import { networkInterfaces } from 'node:os'
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
 import { messageOf } from '../../base/errors.ts'
 import { type FailoverConfig, failoverHost } from '../../config/config.ts'
 import type { AddressMover } from './address-holder.ts'
@@ -50,7 +50,18 @@ export function addressMover(
       if (!isTaken && hasAddress(host, interfaces()))
         throw new Error(`${host} is an address of this host already`)
       isTaken = true
-      await run(['ip', 'address', 'replace', address, 'dev', device(), ...flags], PROGRAM_MS_MAX)
+      await run(
+        [
+          'ip',
+          'address',
+          'replace',
+          withSafePrefix(address, host, interfaces()[device()]),
+          'dev',
+          device(),
+          ...flags,
+        ],
+        PROGRAM_MS_MAX,
+      )
     },
     announce: async () =>
       run(
@@ -65,6 +76,16 @@ export function addressMover(
   }
 }
 
+/**
+ * The prefix of an address changes the host's routes. With IPv6, Linux puts the lifetime of the address on the route to
+ * the subnet, and with IPv4 a longer prefix makes the address the source of connections. The configured prefix is kept only
+ * for an IPv4 network in which the interface has no address, because replies need that route.
+ */
+function withSafePrefix(address: string, host: string, own: readonly NetworkInterfaceInfo[] = []): string {
+  if (isIPv6(host)) return `${host}/128`
+  return isInNetwork(host, own) ? `${host}/32` : address
+}
+
 function hasAddress(host: string, interfaces: ReturnType<typeof networkInterfaces>): boolean {
   const { address: canonical } = new SocketAddress({ address: host, family: isIPv6(host) ? 'ipv6' : 'ipv4' })
   return Object.values(interfaces).some((addresses) =>
@@ -74,16 +95,19 @@ function hasAddress(host: string, interfaces: ReturnType<typeof networkInterface
 
 /** The interface that has another address in a network that contains `host`. Throws if there is none. */
 export function interfaceFor(host: string, interfaces: ReturnType<typeof networkInterfaces>): string {
-  const family = isIPv6(host) ? 'ipv6' : 'ipv4'
-  for (const [label, addresses = []] of Object.entries(interfaces)) {
-    const networks = new BlockList()
-    for (const { address, cidr } of addresses) {
-      if (cidr !== null && address !== host && isIPv6(address) === isIPv6(host))
-        networks.addSubnet(address, Number(cidr.split('/')[1]), family)
-    }
-    if (networks.check(host, family)) return label.replace(/:.*/, '')
-  }
+  for (const [label, addresses = []] of Object.entries(interfaces))
+    if (isInNetwork(host, addresses)) return label.replace(/:.*/, '')
   throw new Error(`no network interface is in the network of ${host}: set remoting.failover.interface`)
+}
+
+function isInNetwork(host: string, addresses: readonly NetworkInterfaceInfo[]): boolean {
+  const family = isIPv6(host) ? 'ipv6' : 'ipv4'
+  const networks = new BlockList()
+  for (const { address, cidr } of addresses) {
+    if (cidr !== null && address !== host && isIPv6(address) === isIPv6(host))
+      networks.addSubnet(address, Number(cidr.split('/')[1]), family)
+  }
+  return networks.check(host, family)
 }
 
 /** Runs a program without a shell. Rejects unless it exits with 0. At the timeout, its process group is killed. */

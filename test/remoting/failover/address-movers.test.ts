@@ -25,10 +25,15 @@ test('an address gets a lifetime, is announced, and is removed only if it has a 
     'ip address flush dev eth1 to 10.0.0.100 dynamic deprecated',
   ])
   expect(await commandsOf({ address: 'fd00::100/64', interface: 'eth1' })).toEqual([
-    'ip address replace fd00::100/64 dev eth1 valid_lft 10 preferred_lft 0 nodad',
+    'ip address replace fd00::100/128 dev eth1 valid_lft 10 preferred_lft 0 nodad',
     'ndptool -t na -U -i eth1 -T fd00::100 send',
     'ip address flush dev eth1 to fd00::100 dynamic deprecated',
   ])
+})
+
+test('an address in a network of the host adds no route, whatever its prefix', async () => {
+  const own = [{ address: '10.0.0.5', cidr: '10.0.0.5/16' } as NetworkInterfaceInfo]
+  expect((await commandsOf({ address: '10.0.0.100/24' }, own))[0]).toContain('10.0.0.100/32 dev eth1')
 })
 
 test('an address that the host has for another reason is left alone', async () => {
