@@ -94,7 +94,7 @@ test('members answer their name over UDP and TCP, but not while they stop or are
 
   const { client } = await served(`${hostOf(1)}:${port}`)
   const stopped = group.member(1).signal('SIGTERM')
-  await vi.waitFor(async () => expect(await resolve(1)).toMatch(/^E/), WAIT)
+  await vi.waitFor(async () => expect(await resolve(1)).toEqual([{ address: hostOf(2), ttl: 0 }]), WAIT)
   client.close()
   await stopped
 

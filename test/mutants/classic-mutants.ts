@@ -6,7 +6,7 @@ export const CLASSIC_MUTANTS = [
     ['closes the duplicate without setting SO_LINGER', ' && duplicate.reset() !== 0)', ')'],
   ]),
   ...mutantsOf('remoting/failover/dns-zone.ts', null, [
-    ['lets resolvers cache the address of a member', 'zone.ownAddress(), 0)', 'zone.ownAddress(), 30)'],
+    ['lets resolvers cache the address of a member', 'zone.apexAddress(), 0)', 'zone.apexAddress(), 30)'],
     ['answers for names that only end like its zone', 'endsWith(`.${zone.name}`)', 'endsWith(zone.name)'],
   ]),
   ...mutantsOf('broker/classic/queue-locks.ts', null, [

@@ -31,8 +31,8 @@ export type Rcode = keyof typeof RCODES
 export interface Zone {
   /** In lower case, without a final dot. */
   readonly name: string
-  /** The IP address of this member, or `undefined` while clients must not be directed to it. */
-  ownAddress(): string | undefined
+  /** The IP address of this member or, while it cannot serve clients, of a peer. `undefined` if no member can. */
+  apexAddress(): string | undefined
   /** The members. `address` is `undefined` if the host name of one has not been resolved. */
   servers(): readonly { readonly id: number; readonly address: string | undefined }[]
 }
@@ -98,14 +98,14 @@ function lookUp(zone: Zone, question: dns.Question): Result {
     return addressResult(name, type, server.address, SERVER_TTL_SECONDS)
   }
   if (type === 'SOA') return { rcode: 'NOERROR', answers: [startOfAuthority(name, zone)] }
-  if (type !== 'NS') return addressResult(name, type, zone.ownAddress(), 0)
+  if (type !== 'NS') return addressResult(name, type, zone.apexAddress(), 0)
   const answers = zone
     .servers()
     .map(({ id }): dns.Answer => ({ name, type, ttl: 0, data: nameServerOf(zone.name, id) }))
   return { rcode: 'NOERROR', answers }
 }
 
-/** After SERVFAIL a resolver asks the next server. After REFUSED it would also avoid this one for minutes. */
+/** After SERVFAIL most resolvers ask the next server. After REFUSED they would also avoid this one for minutes. */
 function addressResult(name: string, asked: string, address: string | undefined, ttl: number): Result {
   if (!['A', 'AAAA', 'ANY'].includes(asked)) return { rcode: 'NOERROR' }
   if (address === undefined) return { rcode: 'SERVFAIL' }

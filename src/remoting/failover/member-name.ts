@@ -8,6 +8,7 @@ import type { Family } from '../../observe/prometheus.ts'
 import { addressOf } from '../../routing/peer-link.ts'
 import { reachableAddress } from '../../rpc/bind-address.ts'
 import { DnsServer } from './dns-server.ts'
+import { Substitutes } from './substitutes.ts'
 
 /** The interval at which the host names of the members are resolved. */
 const RESOLVE_EVERY_MS = 30_000
@@ -41,6 +42,7 @@ export class MemberName {
   readonly #options: MemberNameOptions
   /** By member id. */
   readonly #addresses = new Map<number, string>()
+  #substitutes: Substitutes | undefined
   #server: DnsServer | undefined
   /** Whether a peer is connected. Set from the start of the member until it begins to stop. */
   #isConnected: ((peer: NodeId) => boolean) | undefined
@@ -63,9 +65,18 @@ export class MemberName {
       const message = `remoting.failover.name needs the IP address of this member, but its advertised host does not resolve (${messageOf(cause)})`
       throw new BrokerError('CONFIG_INVALID', message, { cause })
     })
+    const servingAddress = (): string | undefined => (this.#directsClients() ? ownAddress : undefined)
+    // If this member advertises the host of its client address, its peers presumably do too.
+    const isClientHost = members.members.some(
+      ({ id, client }) => id === ownId && addressOf(client).host === this.#options.host,
+    )
+    this.#substitutes = new Substitutes(this.#core, {
+      servingAddress,
+      presumedAddress: (id) => (isClientHost ? this.#addresses.get(id) : undefined),
+    })
     const zone = {
       name,
-      ownAddress: () => (this.#directsClients() ? ownAddress : undefined),
+      apexAddress: () => servingAddress() ?? this.#substitutes?.next(),
       servers: () =>
         members.members.map(({ id }) => ({
           id,
@@ -87,6 +98,7 @@ export class MemberName {
       throw new BrokerError('CONFIG_INVALID', message, { cause })
     }
     this.#lookups.startNow()
+    this.#substitutes.start()
     return ownAddress
   }
 
@@ -107,6 +119,7 @@ export class MemberName {
     const server = this.#server
     this.#server = undefined
     this.#lookups.stop()
+    this.#substitutes?.stop()
     await server?.close()
   }
 
@@ -121,8 +134,9 @@ export class MemberName {
       connectedPeers: members.members.map(({ id }) => id).filter(this.#isConnected),
     })
     if (directs !== this.#wasDirecting) {
-      if (directs) logger.info({}, 'answering the failover name again')
-      else logger.warn({}, 'not answering the failover name: this member is cut off from its group')
+      if (directs) logger.info({}, 'directing classic clients to this member again')
+      else
+        logger.warn({}, 'directing classic clients to other members: this member is cut off from its group')
     }
     this.#wasDirecting = directs
     return directs

@@ -7,7 +7,7 @@ import { isCutOff } from '../../../src/remoting/failover/member-name.ts'
 const NAME = 'broker-a.mq.example'
 const zone: Zone = {
   name: NAME,
-  ownAddress: () => '10.0.0.1',
+  apexAddress: () => '10.0.0.1',
   servers: () => ['10.0.0.1', 'fd00::2', undefined].map((address, at) => ({ id: at + 1, address })),
 }
 const EDNS = { type: 'OPT', name: '.', flags: dns.DNSSEC_OK, options: [{ code: 10, data: Buffer.alloc(8) }] }
@@ -37,7 +37,7 @@ test('the name has the address of the member that answers, uncached, in the case
     answers: [{ name, type: 'A', ttl: 0, data: '10.0.0.1' }],
     additionals: [],
   })
-  const ipv6 = { ...zone, ownAddress: () => 'fd00::1' }
+  const ipv6 = { ...zone, apexAddress: () => 'fd00::1' }
   expect(ask(query(NAME, 'AAAA'), ipv6).answers).toMatchObject([{ type: 'AAAA', ttl: 0, data: 'fd00::1' }])
 })
 
@@ -64,8 +64,8 @@ test.each([
   })
 })
 
-test('a member that must not get clients fails both address queries, so that the resolver asks another', () => {
-  const stopping = { ...zone, ownAddress: () => undefined }
+test('a member that knows no serving member fails both address queries, so that the resolver asks another', () => {
+  const stopping = { ...zone, apexAddress: () => undefined }
   for (const type of ['A', 'AAAA'])
     expect(ask(query(NAME, type), stopping)).toMatchObject({ rcode: 'SERVFAIL', answers: [] })
 })
