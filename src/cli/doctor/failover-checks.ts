@@ -12,7 +12,7 @@ import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 import { type Addresses, partsOf } from './address-checks.ts'
 import { about, type Finding } from './finding.ts'
-import type { Probes } from './probes.ts'
+import type { Probes, UnitProperties } from './probes.ts'
 
 const MANUAL = 'docs/operating/classic-failover.md'
 
@@ -167,6 +167,7 @@ async function checkFloatingAddress(
   const device = await probes.networkInterface(host, failover.interface)
   return [
     ...findings,
+    ...(await checkUnit(host, partsOf(listen).port, probes)),
     device.ok
       ? finding.ok(`its network interface is ${device.value}`)
       : finding.failure(
@@ -174,4 +175,42 @@ async function checkFloatingAddress(
           'choose a free address in the network of the members, or correct "remoting.failover.interface"',
         ),
   ]
+}
+
+/** A member notices a missing grant only when it gets the address, which is during a failover. */
+async function checkUnit(host: string, port: number, probes: Probes): Promise<Finding[]> {
+  const finding = about('failover', host)
+  const unit = await probes.unit(port)
+  if (!unit.ok)
+    return [
+      finding.warning(`cannot read the member's unit: ${unit.reason}`, `compare the unit with ${MANUAL}`),
+    ]
+  if (unit.value === undefined) return []
+  const { Id: name = 'the unit' } = unit.value
+  const missing = missingGrants(unit.value, host)
+  return [
+    missing.length === 0
+      ? finding.ok(`${name} may add and announce the address`)
+      : finding.failure(
+          `${name} may not add and announce the address`,
+          `add ${missing.join(', ')} to its [Service] section and restart it, or run dledger deploy`,
+        ),
+  ]
+}
+
+/** The lines that the unit lacks. systemd prints a deny list after `~`, and old versions print no address families. */
+function missingGrants(unit: UnitProperties, host: string): string[] {
+  const capabilities = ['CAP_NET_ADMIN', 'CAP_NET_RAW']
+  const needs = {
+    CapabilityBoundingSet: capabilities,
+    AmbientCapabilities: ['', 'root', '0'].includes(unit['User'] ?? '') ? [] : capabilities,
+    RestrictAddressFamilies: unit['RestrictAddressFamilies']?.includes('AF_')
+      ? ['AF_NETLINK', isIPv6(host) ? 'AF_INET6' : 'AF_PACKET']
+      : [],
+  }
+  return Object.entries(needs).flatMap(([key, needed]) => {
+    const listed = (unit[key] ?? '').toUpperCase()
+    const missing = needed.filter((one) => listed.includes(one) === listed.startsWith('~'))
+    return missing.length === 0 ? [] : [`"${key}=${missing.join(' ')}"`]
+  })
 }

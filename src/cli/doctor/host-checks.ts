@@ -48,6 +48,9 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     ...checkNames(config, addresses),
     ...(await checkPorts(config, addresses, (running ?? refusal) !== undefined, probes)),
     ...(refusal === undefined ? [] : [unreachable('member', listen.client, `member ${config.id}`, refusal)]),
+    ...(running?.problems ?? []).map((problem) =>
+      about('member', listen.client).warning(problem, 'run status for the state of the group'),
+    ),
     ...peers.flatMap(({ findings }) => findings),
     ...registries.map(({ address, answer }) => checkNameServer(address, answer, running, peerStates)),
     ...(await checkHostFailover(

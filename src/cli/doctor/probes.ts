@@ -1,11 +1,13 @@
 /** The measurements of `doctor`. Each one returns within its time limit, with a value or the reason why it has none. */
+import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { lookup, Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
-import { access, constants, open, stat, statfs, unlink } from 'node:fs/promises'
+import { access, constants, open, readFile, stat, statfs, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { networkInterfaces, totalmem } from 'node:os'
 import { delimiter, dirname, isAbsolute, join } from 'node:path'
+import { promisify } from 'node:util'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
 import { describeError, networkFailureOf } from '../../client/error-description.ts'
@@ -49,6 +51,9 @@ export interface DnsAnswer {
   readonly ttlSeconds: number
 }
 
+/** The output of `systemctl show`, by property. */
+export type UnitProperties = Readonly<Record<string, string>>
+
 export interface Probes {
   resolve(host: string): Promise<Probed<string>>
   /** Asks the DNS server at `ip:port`, or else the resolvers of this host. */
@@ -61,6 +66,8 @@ export interface Probes {
   bind(host: string, port: number): Promise<Probed<void>>
   /** Names the local process that listens on a port. */
   listener(port: number): Promise<Probed<string | undefined>>
+  /** The systemd service of the local process that listens on a port, if this user can see that process. */
+  unit(port: number): Promise<Probed<UnitProperties | undefined>>
   connect(host: string, port: number): Promise<Probed<void>>
   member(address: string): Promise<Probed<MemberAnswer>>
   nameServer(address: string): Promise<Probed<void>>
@@ -95,6 +102,7 @@ export const SYSTEM_PROBES: Probes = {
       const owner = await portOwner(port)
       return owner === undefined ? undefined : `${owner.name} (pid ${owner.pid})`
     }),
+  unit: (port) => bounded((signal) => unitOf(port, signal)),
   connect: (host, port) => bounded((signal) => reach(host, port, signal)),
   member: (address) => bounded((signal) => askMember(address, signal)),
   nameServer: (address) => bounded((signal) => askNameServer(address, signal)),
@@ -146,6 +154,18 @@ async function reach(host: string, port: number, signal: AbortSignal): Promise<v
   const socket = connect({ host, port, signal })
   await once(socket, 'connect')
   socket.destroy()
+}
+
+async function unitOf(port: number, signal: AbortSignal): Promise<UnitProperties | undefined> {
+  const owner = await portOwner(port)
+  if (owner === undefined) return undefined
+  const controlGroups = await readFile(`/proc/${owner.pid}/cgroup`, 'utf8')
+  const [, name] = /\/system\.slice\/(?:.*\/)?([^/\n]+\.service)$/m.exec(controlGroups) ?? []
+  if (name === undefined) return undefined
+  const { stdout } = await promisify(execFile)('systemctl', ['show', '--', name], { signal })
+  return Object.fromEntries(
+    Array.from(stdout.matchAll(/^(\w+)=(.*)$/gm), ([, key = '', value = '']) => [key, value]),
+  )
 }
 
 async function askDns(name: string, server: string | undefined): Promise<DnsAnswer> {

@@ -54,6 +54,7 @@ const HEALTHY: Probes = {
   networkInterface: () => ok('eth0'),
   bind: () => ok(undefined),
   listener: () => ok('nginx (pid 7)'),
+  unit: () => ok(undefined),
   connect: () => ok(undefined),
   member: (address) => (address === 'vm1:8081' ? failed('ECONNREFUSED') : answer(address)),
   nameServer: () => ok(undefined),
@@ -71,6 +72,20 @@ function problemsOf(findings: readonly Finding[]): string {
   expect(problems.filter(({ advice }) => advice === '')).toEqual([])
   return [...new Set(problems.map(({ level, check }) => `${level} ${check}`))].join(', ')
 }
+
+const unit = (changes: Record<string, string>): Partial<Probes> => ({
+  member: (address) => answer(address),
+  bind: () => failed('EADDRINUSE'),
+  unit: () =>
+    ok({
+      Id: 'dledger-broker.service',
+      User: 'dledger',
+      AmbientCapabilities: 'cap_net_admin cap_net_raw',
+      CapabilityBoundingSet: 'cap_net_admin cap_net_raw',
+      RestrictAddressFamilies: 'AF_INET AF_NETLINK AF_PACKET',
+      ...changes,
+    }),
+})
 
 const space = (freeBytes: number, isInMemory = false): Partial<Probes> => ({
   space: () => ok({ freeBytes, totalBytes: 100 * GIB, isInMemory }),
@@ -162,6 +177,32 @@ test.each<[string, object, Partial<Probes>, string]>([
   ['an address that works', ADDRESS, {}, ''],
   ['an address without a wildcard listener', { ...ADDRESS, listen: 'vm1:10911' }, {}, 'failure failover'],
   ['an address in no local network', ADDRESS, { networkInterface: () => failed('') }, 'failure failover'],
+  ['the unit of init', ADDRESS, unit({}), ''],
+  [
+    'a unit without AF_PACKET',
+    ADDRESS,
+    unit({ RestrictAddressFamilies: 'AF_INET AF_NETLINK' }),
+    'failure failover',
+  ],
+  [
+    'a unit that denies AF_PACKET',
+    ADDRESS,
+    unit({ RestrictAddressFamilies: '~AF_PACKET' }),
+    'failure failover',
+  ],
+  ['a unit without capabilities', ADDRESS, unit({ AmbientCapabilities: '' }), 'failure failover'],
+  [
+    'a plain unit of root',
+    ADDRESS,
+    unit({ User: '', AmbientCapabilities: '', RestrictAddressFamilies: '~' }),
+    '',
+  ],
+  [
+    'a member that reports a problem',
+    ADDRESS,
+    { ...unit({}), member: (at) => answer(at, { problems: ['arping failed'] }) },
+    'warning member',
+  ],
   [
     'a host without arping',
     ADDRESS,
