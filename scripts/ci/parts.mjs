@@ -93,6 +93,7 @@ function campaigns() {
     part('deployed-lists', 1200, `${INTEROP} --deployed --form addresses,hosts,one`),
     part('deployed-versions', 1200, `${INTEROP} --deployed --form oldest,oldest-one,newest`),
     part('classic', 1800, `${INTEROP} --classic`),
+    part('classic-old', 1800, `${INTEROP} --classic --client java4-old,java5-old,spring-old,go-old`),
     part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
     part('upgrade', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
     part('failover', 1800, `.ci/with-tools failover ${INTEROP} --failover`),

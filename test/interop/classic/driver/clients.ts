@@ -58,15 +58,16 @@ export const CLIENTS: readonly Client[] = [
     ['SpringAgent', 'Messages'],
     ['messaging', 'native', 'acl', 'tls'],
   ),
-  {
-    name: 'go',
-    library: 'rocketmq-client-go/v2 2.1.2',
-    features: ['messaging', 'native', 'resend', 'request-reply', 'pull', 'strategies', 'acl'],
-    paths: { source: join('classic', 'go'), build: 'classic-go' },
-    tools: ['go'],
-    steps: () => [['go', 'build', '-o', 'agent', '.']],
-    command: (folder) => [join(folder, 'agent')],
-  },
+  go('go', '2.1.2', ['pull']),
+  go('go-old', '2.1.1', [], ['-modfile=old.mod', '-tags=old']),
+  java('java4-old', 'rocketmq-client 4.7.1', ['ClientAgent', 'Messages'], JAVA_FEATURES),
+  java('java5-old', 'rocketmq-client 5.0.0', ['ClientAgent', 'Messages'], [...JAVA_FEATURES, 'pop']),
+  java(
+    'spring-old',
+    'rocketmq-spring-boot-starter 2.2.3',
+    ['SpringAgent', 'Messages'],
+    ['messaging', 'native', 'request-reply', 'acl', 'tls'],
+  ),
   java('oms', 'rocketmq-openmessaging 5.5.0', ['OmsAgent'], ['messaging', 'pull', 'tls']),
   MQADMIN,
   java('mqadmin4', 'rocketmq-tools 4.9.8', ['AclAdminAgent'], ['plain-acl', 'acl', 'tls']),
@@ -81,6 +82,18 @@ export function environment(directory: string): Record<string, string> {
     ROCKETMQ_GO_LOG_LEVEL: 'warn',
     // Without it, the OpenMessaging adapter ignores the address in its URL.
     OMS_RMQ_DIRECT_NAME_SRV: 'true',
+  }
+}
+
+function go(name: string, version: string, more: readonly Feature[], flags: readonly string[] = []): Client {
+  return {
+    name,
+    library: `rocketmq-client-go/v2 ${version}`,
+    features: ['messaging', 'native', 'resend', 'request-reply', 'strategies', 'acl', ...more],
+    paths: { source: join('classic', 'go'), build: `classic-${name}` },
+    tools: ['go'],
+    steps: () => [['go', 'build', ...flags, '-o', 'agent', '.']],
+    command: (folder) => [join(folder, 'agent')],
   }
 }
 

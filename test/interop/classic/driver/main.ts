@@ -11,12 +11,14 @@ import { startCluster } from './cluster.ts'
 import { runClient } from './runner.ts'
 
 const CLIENTS_AT_ONCE = 3
+const CURRENT_CLIENTS = CLIENTS.map(({ name }) => name).filter((name) => !name.endsWith('-old'))
 const WRONG_USAGE = 64
 /** The cases that never wait for a periodic task of the client. */
 const CI_CASES = 'send,fields,batch,lz4,resend,delay,push,orderly,filters,to-grpc,from-grpc'
 
 const USAGE = `npm run interop -- --classic [options]     the classic Remoting clients against groups of three
-  --client java4,go    only these clients (${CLIENTS.map(({ name }) => name).join(', ')})
+  --client java4,go    only these clients (${CLIENTS.map(({ name }) => name).join(', ')});
+                       the old versions run only if they are named
   --case send,orderly  only these cases
   --ci                 the cases that CI runs
   --groups 2           two joined broker groups, with every topic on both (1)
@@ -76,7 +78,7 @@ function parseOptions(args: string[]) {
   })
   const clients = chosen(
     'client',
-    values.client,
+    values.client === 'all' ? CURRENT_CLIENTS.join(',') : values.client,
     CLIENTS.map(({ name }) => name),
   )
   const names = chosen(

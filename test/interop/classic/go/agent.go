@@ -161,11 +161,11 @@ func (t transactions) CheckLocalTransaction(m *primitive.MessageExt) primitive.L
 // selector hashes the sharding key of a message that has one, and otherwise takes the queues in turn.
 type selector struct{ hash, roundRobin producer.QueueSelector }
 
-func (s selector) Select(m *primitive.Message, queues []*primitive.MessageQueue, lastBroker string) *primitive.MessageQueue {
+func (s selector) of(m *primitive.Message) producer.QueueSelector {
 	if m.GetShardingKey() != "" {
-		return s.hash.Select(m, queues, lastBroker)
+		return s.hash
 	}
-	return s.roundRobin.Select(m, queues, lastBroker)
+	return s.roundRobin
 }
 
 func newProducer(r request) client {
@@ -321,36 +321,4 @@ func newPushConsumer(r request) client {
 	}))
 	check(c.Start())
 	return c
-}
-
-type poller struct {
-	rocketmq.PullConsumer
-	stop chan struct{}
-}
-
-func (p poller) Shutdown() error {
-	p.stop <- struct{}{}
-	return p.PullConsumer.Shutdown()
-}
-
-func newPullConsumer(r request) client {
-	p := poller{must(rocketmq.NewPullConsumer(consumerOptions(r)...)), make(chan struct{})}
-	check(p.Subscribe(r.Topic, filter(r)))
-	check(p.Start())
-	go func() {
-		for {
-			select {
-			case <-p.stop:
-				return
-			default:
-			}
-			if batch, err := p.Poll(context.Background(), 200*time.Millisecond); err == nil {
-				for _, m := range batch.GetMsgList() {
-					report("message", r.Name, m)
-				}
-				p.ACK(context.Background(), batch, consumer.ConsumeSuccess)
-			}
-		}
-	}()
-	return p
 }

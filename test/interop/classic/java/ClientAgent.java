@@ -14,14 +14,13 @@ import org.apache.rocketmq.client.consumer.rebalance.*;
 import org.apache.rocketmq.client.producer.*;
 import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.client.utils.MessageUtil;
-import org.apache.rocketmq.common.compression.CompressionType;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
 
-/** The agent for rocketmq-client. The same source is compiled against 4.9 and 5.x. */
+/** The agent for rocketmq-client. The same source is compiled against 4.x and 5.x. */
 public final class ClientAgent {
   /** Generous, because test machines are loaded. */
   private static final int TIMEOUT_MS = 15_000;
@@ -69,8 +68,9 @@ public final class ClientAgent {
       boolean moved = List.of(DefaultMQProducer.class.getMethods()).stream()
           .anyMatch(method -> method.getName().equals("setCompressType"));
       Object owner = moved ? producer : producer.getDefaultMQProducerImpl();
-      owner.getClass().getMethod("setCompressType", CompressionType.class)
-          .invoke(owner, CompressionType.of(request.compression));
+      Class<?> type = Class.forName("org.apache.rocketmq.common.compression.CompressionType");
+      owner.getClass().getMethod("setCompressType", type)
+          .invoke(owner, type.getMethod("of", String.class).invoke(null, request.compression));
     }
     producer.start();
     PRODUCERS.put(request.name, producer);

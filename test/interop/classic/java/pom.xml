@@ -77,5 +77,45 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>java4-old</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-client</artifactId>
+          <version>4.7.1</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-acl</artifactId>
+          <version>4.7.1</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>java5-old</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-client</artifactId>
+          <version>5.0.0</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-acl</artifactId>
+          <version>5.0.0</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>spring-old</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-spring-boot-starter</artifactId>
+          <version>2.2.3</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>
