@@ -331,7 +331,8 @@ function isElsewhere({ code }: BrokerError, isOwn: boolean): boolean {
   return code === 'CLIENT_NOT_FOUND' || (!isOwn && (code === 'CLOSED' || code === 'NO_LEADER'))
 }
 
-function receiversOf(broker: Broker, group: string): string[] {
+/** The clients with a waiting receive, which only the leader knows, and the classic members. */
+export function receiversOf(broker: Broker, group: string): string[] {
   const known = broker.machine.group(group)
   if (known === undefined) return []
   const classic = broker.classic.consumers(known.name)?.members ?? []

@@ -33,7 +33,7 @@ const STATUS_UNREACHABLE = 3
 
 /** Verbs that leave no change in doubt: `consume` acknowledges only what it has printed. Any other verb is a change. */
 const READ_ONLY_VERBS: ReadonlySet<string> = new Set(
-  'backup browse bundle check completion consume describe doctor export forwards get inspect list query read save search show stack status summary tail trace whoami'.split(
+  'backup browse bundle check completion consume describe doctor export forwards get inspect list query read save search show stack status summary tail trace whoami why'.split(
     ' ',
   ),
 )

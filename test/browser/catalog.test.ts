@@ -94,6 +94,8 @@ test('a reset shows its preview first, and a change of the form discards the pre
   expect(await stat(page, 'Lag in time')).toMatch(/^\d/)
   await screenshot(page, 'group')
   expect(await accessibilityViolations(page)).toEqual([])
+  await page.getByText('Diagnosis').click()
+  await page.getByText('No consumer is connected').waitFor()
   await button(page, 'Reset offsets').click()
   await submit(page, 'Preview')
   await page.getByText('changes from 6 to 6').waitFor()

@@ -39,10 +39,27 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(JSON.parse(json).clients).toMatchObject([{ group: 'JMS_QUEUE_orders|2Ein' }])
   expect(messages).toMatch(/reports\.out\[.* a\|2Eb$/m)
 
-  await Promise.all([once(consumer, 'message'), sendTexts(shop, 'orders.in', 'one')])
+  const [[first]] = await Promise.all([once(consumer, 'message'), sendTexts(shop, 'orders.in', 'one')])
   expect(await cli('trace', '--topic', 'orders.in', '--queue', '0', '--offset', '0')).toMatch(
     /delivered .* shop/,
   )
+
+  first.delivery.modified({ delivery_failed: true })
+  consumer.add_credit(1)
+  await Promise.all([once(consumer, 'message'), device.subscribeAsync('$share/fleet/cars/#')])
+  const [why, share, tail] = await Promise.all([
+    cli('group', 'why', 'orders.in'),
+    cli('group', 'why', 'fleet'),
+    cli('topic', 'tail', 'reports.out', '--from', '2020-01-01T00:00:00Z', '-n', '2'),
+  ])
+  expect(why).toMatch(/keeps failing: attempt 2 .* delivered to shop/)
+  expect(share).toContain('MQTT share fleet: 0 messages')
+  expect(tail).toMatch(/reports\.out\[.* a\|2Eb$/m)
+  const remedy = /group skip .*--dead-letter/.exec(why)?.[0] ?? ''
+  expect(await cli(...remedy.replaceAll("'", '').split(' '))).toContain('Dead-lettered')
+  expect(
+    await cluster.call('dledger.v1.Admin/InspectGroup', { group: 'JMS_QUEUE_orders|2Ein' }),
+  ).toMatchObject({ lag: 0, deadLetters: 1 })
 
   await cluster.call('dledger.v1.Access/CreateUser', {
     name: 'root',

@@ -8,7 +8,9 @@ import type {
   DeleteGroupResponse,
   DescribeGroupRequest,
   GroupDescription,
+  GroupInspection,
   GroupSummary,
+  InspectGroupRequest,
   ListGroupsRequest,
   ListGroupsResponse,
   RedriveDeadLettersRequest,
@@ -16,6 +18,8 @@ import type {
   RedriveSelectedDeadLettersRequest,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
+  SkipMessageRequest,
+  SkipMessageResponse,
   UpdateGroupRequest,
 } from '../../rpc/generated/admin-types.ts'
 import { REDRIVEN_MAX } from '../broker-admin.ts'
@@ -119,6 +123,36 @@ export async function describeGroup(
     },
     coverage: coverageOf(answers, copies && groupDifferences(copies)),
   }
+}
+
+export async function inspectGroup(
+  cluster: GroupClients,
+  request: InspectGroupRequest,
+): Promise<GroupInspection> {
+  const { group } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('InspectGroup', { group }), ABSENT)
+  const { parts } = answers
+  return {
+    lag: sumOf(parts, (value) => value.lag),
+    paused: parts.some(({ value }) => value.paused),
+    attemptsMax: maxOf(parts, (value) => value.attemptsMax),
+    consumedPerSecond: sumOf(parts, (value) => value.consumedPerSecond),
+    sentPerSecond: sumOf(parts, (value) => value.sentPerSecond),
+    receivers: [...new Set(parts.flatMap(({ value }) => value.receivers))],
+    queues: tagged(parts, (value) => value.queues),
+    latestRetries: tagged(parts, (value) => value.latestRetries),
+    delayedRetries: sumOf(parts, (value) => value.delayedRetries),
+    deadLetters: sumOf(parts, (value) => value.deadLetters),
+    coverage: coverageOf(answers),
+  }
+}
+
+export async function skipMessage(
+  cluster: GroupClients,
+  request: SkipMessageRequest,
+): Promise<SkipMessageResponse> {
+  const holder = await onlyHolder(cluster, request.topic, request)
+  return cluster.on(holder).admin('SkipMessage', { ...request, brokerGroups: [] })
 }
 
 /** Resets offsets in every broker group that has the topic. A request with a queue id or an offset must resolve to one group. */

@@ -1,6 +1,7 @@
 /** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
 import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
+import { skipMessage } from '../../broker/consume/skip-message.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'
@@ -10,6 +11,7 @@ import * as forwards from '../cluster/forwards.ts'
 import { visibleCoverage } from '../cluster/merge.ts'
 import { createTopic } from '../cluster/topic-creation.ts'
 import * as topics from '../cluster/topics.ts'
+import { inspectGroup } from '../diagnosis/inspect-group.ts'
 import { describeMember } from '../status/describe-member.ts'
 import { statusFor } from './monitor-service.ts'
 import { withSettings } from './settings-service.ts'
@@ -180,6 +182,23 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         merge: consumers.describeGroup,
         run: ({ name, withBacklog }) =>
           withBacklog ? admin.broker.describeBacklog(name) : admin.broker.describeGroup(name),
+      },
+      InspectGroup: {
+        ...READ,
+        requires: ({ group }) => [onGroup(group, 'Get')],
+        merge: consumers.inspectGroup,
+        target: 'leader',
+        call: 'inspectGroup',
+        runOnLeader: ({ group }) => inspectGroup(broker, admin.broker.catalog, group),
+      },
+      SkipMessage: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.skipMessage,
+        target: 'leader',
+        call: 'skipMessage',
+        runOnLeader: async (request) => ({ skipped: await skipMessage(broker, request) }),
       },
       ResetOffsets: {
         ...CATALOG,

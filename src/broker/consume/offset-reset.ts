@@ -62,6 +62,29 @@ export class OffsetReset {
       .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
   }
 
+  /** Moves a classic group in one queue. The log resets a FIFO group only in all queues, so the others get their own offsets. */
+  async moveClassic(
+    requestKey: Uint8Array,
+    group: GroupView,
+    topic: TopicView,
+    place: QueuePlace,
+  ): Promise<void> {
+    const { view, resets, arrivals } = this.#options
+    const queues = (group.fifo ? topic.queues : [place.queue]).map((queue) =>
+      queue === place.queue
+        ? place
+        : { queue, offset: queueOffset(view.pullOffset(group.id, queue)?.offset ?? 0) },
+    )
+    const { reply } = await proposeInSteps(this.#options, {
+      type: 'resetOffsets',
+      request: requestKey,
+      groupId: group.id,
+      queues,
+    })
+    resets.add(group.id, expectReply(reply, 'reset').queues, false)
+    arrivals.arrived(new Set([topic.id]))
+  }
+
   async #store(
     request: OffsetResetRequest,
     topic: TopicView,

@@ -60,6 +60,7 @@ import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
 import type {
+  ClaimDetail,
   ClaimView,
   ConsumerView,
   DedupeWindow,
@@ -486,6 +487,20 @@ export class MachineView {
       if (!claim.exhausted) claims.push({ ...claim.view(), visibleAt: this.#inLog(claim.visibleAt) })
     }
     return claims
+  }
+
+  /** All claims of a group in a queue, with both of their times in log time. */
+  *claimDetails(groupId: GroupId, queue: QueueNumber): Generator<ClaimDetail> {
+    for (const claim of this.state.groups.consumer(groupId, queue)?.inFlight.values() ?? []) {
+      yield {
+        ...claim.view(),
+        visibleAt: this.#inLog(claim.visibleAt),
+        firstClaimedAt: this.#inLog(claim.firstClaimedAt),
+        countedAttempts: Math.max(0, claim.attempt - claim.uncounted),
+        laneKey: claim.lane?.key,
+        isBehindInLane: claim.lane !== undefined && claim.lane.open[0] !== claim,
+      }
+    }
   }
 
   /** The state of a message for a group; `undefined` if the group does not read the queue. */

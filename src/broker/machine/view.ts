@@ -143,6 +143,16 @@ export interface ClaimView extends Delivery {
   readonly client: Uint8Array
 }
 
+/** A claim with what an operator needs to know about it. */
+export interface ClaimDetail extends ClaimView {
+  /** The deliveries that count towards the group's maximum. */
+  readonly countedAttempts: number
+  /** `undefined` unless the group is FIFO. */
+  readonly laneKey: number | undefined
+  /** An earlier message of the lane is unconsumed. */
+  readonly isBehindInLane: boolean
+}
+
 /**
  * `waiting`: not delivered yet, either new or parked. `inFlight`: delivered. `visible`: its invisible time has
  * expired. `done`: acked, skipped by a filter, or dead-lettered.

@@ -17,6 +17,8 @@ import { previewGroupDeletion } from './deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
 import { TIME_FORMS, timeMs } from '../options/time-option.ts'
+import { addGroupSkip } from '../consumers/group-skip.ts'
+import { addGroupWhy } from '../consumers/group-why.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { lossLines } from '../output/retention-text.ts'
@@ -33,6 +35,7 @@ const EXAMPLES = `Examples:
   npm run cli -- group update billing --priority-factor 80   keep low priorities from starving
   npm run cli -- group list
   npm run cli -- group describe billing                      show the progress in each queue
+  npm run cli -- group why billing                           explain why the group is behind
   npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
   npm run cli -- group delete billing
 `
@@ -75,6 +78,8 @@ export function addGroupCommand(program: Command): void {
   withCommonOptions(group.command('describe <NAME>'))
     .description('show the settings of a consumer group and its progress in each queue')
     .action(describe)
+  addGroupWhy(group)
+  addGroupSkip(group)
   addGroupReset(group)
   withCommonOptions(group.command('delete <NAME>'))
     .description('delete a consumer group and its offsets')

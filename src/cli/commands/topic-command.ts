@@ -12,6 +12,7 @@ import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
 import { binaryText, listText, rateText } from '../output/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
+import { addTopicTail } from '../consumers/topic-tail.ts'
 import { addForwardCommands } from './forward-command.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
@@ -57,6 +58,7 @@ export function addTopicCommand(program: Command): void {
     .description('delete a topic and its messages')
     .option('--yes', 'skip the confirmation on a terminal')
     .action(remove)
+  addTopicTail(topic)
   addPurgeCommand(topic)
   addExtendCommand(topic)
   addForwardCommands(topic)

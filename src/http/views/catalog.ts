@@ -1,6 +1,7 @@
 /** The views of topics, consumer groups and clients. */
 import { clientsView } from './catalog/clients.ts'
 import { groupView, topicForwardsView, topicGroupsView, topicView } from './catalog/details.ts'
+import { diagnosisView } from './catalog/diagnosis.ts'
 import { groupsView, topicsView } from './catalog/lists.ts'
 import { resetPreviewView } from './catalog/reset.ts'
 import { sendView } from './catalog/send.ts'
@@ -14,6 +15,7 @@ export const CATALOG_VIEWS = [
   sendView,
   groupsView,
   groupView,
+  diagnosisView,
   resetPreviewView,
   clientsView,
 ] as const

@@ -32,8 +32,12 @@ export type AdminCalls = {
   readonly DeleteGroup: { readonly request: DeleteGroupRequest; readonly response: DeleteGroupResponse }
   readonly ListGroups: { readonly request: ListGroupsRequest; readonly response: ListGroupsResponse }
   readonly DescribeGroup: { readonly request: DescribeGroupRequest; readonly response: GroupDescription }
+  /** The leader's facts about a group's backlog, from which `group why` derives its cause. */
+  readonly InspectGroup: { readonly request: InspectGroupRequest; readonly response: GroupInspection }
   /** Sets where a group goes on in a topic. What it has in flight there ends. */
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
+  /** Ends one delivered message for a group, or moves it to the group's dead letters. A repeat changes nothing. */
+  readonly SkipMessage: { readonly request: SkipMessageRequest; readonly response: SkipMessageResponse }
   /** Gives the oldest dead letters of a group back to it. */
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
   /** Gives only the named dead letters back. A repeat moves none twice. Needs format level 10. */
@@ -693,6 +697,87 @@ export interface GroupDescription {
   readonly losses: RetentionLosses | null
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+}
+
+export interface InspectGroupRequest {
+  readonly group: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface GroupInspection {
+  readonly lag: number
+  readonly paused: boolean
+  readonly attemptsMax: number
+  /** Averages over the last minute. `sent_per_second` covers the group's topics, before any filter. */
+  readonly consumedPerSecond: number
+  readonly sentPerSecond: number
+  /** The clients with a waiting receive and the classic members, which dledger.v1.Clients may lack. */
+  readonly receivers: readonly string[]
+  /** The queues with the largest lag, at most 256 of each broker group. */
+  readonly queues: readonly LaggingQueue[]
+  /** The messages that classic consumers have sent back and that wait for their delay. */
+  readonly delayedRetries: number
+  readonly deadLetters: number
+  /** While there are delayed retries: the newest message in each queue of the group's retry topic. */
+  readonly latestRetries: readonly RetriedMessage[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export interface RetriedMessage {
+  readonly queueId: number
+  readonly offset: number
+  readonly attempts: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
+}
+
+export interface LaggingQueue {
+  readonly topic: string
+  readonly queueId: number
+  readonly lag: number
+  readonly lagMs: number
+  /** How many queues of the topic the group reads in this broker group. */
+  readonly queueCount: number
+  /** claims, classic (committed offsets) or pull (the offsets of gRPC pull consumers). */
+  readonly progress: string
+  /**
+   * Why the broker delivers nothing new: closed, writeOnly, hidden (by the read count), unsubscribed (a lite topic) or
+   * full (the limit of messages in flight). Otherwise empty.
+   */
+  readonly obstacle: string
+  readonly lockHolder: string
+  /** The delivered message with the most attempts, or else the first unconsumed one. */
+  readonly offset: number
+  /** 0 if the broker has counted no delivery. */
+  readonly attempts: number
+  /** The hash of the last receiver's client id, or the id of its AMQP connection, as 16 hexadecimal digits. Empty for none. */
+  readonly holder: string
+  /** How long the message has been invisible in this attempt, or how long the committed offset has stayed at it. */
+  readonly heldMs: number
+  /** Later messages of the same message group wait for the message. */
+  readonly isOrdered: boolean
+  /** The number of invisible messages of each holder. */
+  readonly holdings: Readonly<Record<string, number>>
+  readonly liteTopic?: string
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
+}
+
+export interface SkipMessageRequest {
+  readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  readonly offset: number
+  readonly deadLetter: boolean
+  /** The broker group that holds the message; can be empty if only one holds the topic. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface SkipMessageResponse {
+  /** False if the group had already finished the message. */
+  readonly skipped: boolean
 }
 
 export interface ResetOffsetsRequest {

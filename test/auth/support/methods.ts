@@ -209,6 +209,13 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
     ),
     ...service(
       'dledger.v1.Admin',
+      ['InspectGroup', ['Get Group:g'], { group: 'g' }],
+      [
+        'SkipMessage',
+        ['Update Group:g', 'Sub Topic:t'],
+        { group: 'g', topic: 't', offset: 1_000_000 },
+        'BAD_REQUEST',
+      ],
       ['ResetOffsets', ['Update Group:g', 'Sub Topic:t'], { group: 'g', topic: 't', to: 'earliest' }],
       ['RedriveDeadLetters', ['Update Group:g', 'Sub Topic:t'], { group: 'g', to: 't' }, 'BAD_REQUEST'],
       [

@@ -129,6 +129,8 @@ const givenUp: Story = {
   covers: [
     `${MESSAGING}/ForwardMessageToDeadLetterQueue`,
     `${ADMIN}/RedriveDeadLetters`,
+    `${ADMIN}/InspectGroup`,
+    `${ADMIN}/SkipMessage`,
     `${ADMIN}/RedriveSelectedDeadLetters`,
   ],
   act: async (calls) => {
@@ -151,7 +153,16 @@ const givenUp: Story = {
     await forward('picked', 'picker')
     const selection = { group: 'picker', letters: [{ queueId: 0, offset: 0 }] }
     expect(await calls.ask(`${ADMIN}/RedriveSelectedDeadLetters`, selection)).toMatchObject({ moved: 1 })
+    await newTopic(calls, 'skipped')
+    await newGroup(calls, 'skipper')
+    await send(calls, 'skipped', { body: 'skipped' })
+    await received(calls, 'skipped', 'skipper')
+    await calls.ask(`${ADMIN}/SkipMessage`, { group: 'skipper', topic: 'skipped', deadLetter: true })
     return async (after) => {
+      expect(await after.ask(`${ADMIN}/InspectGroup`, { group: 'skipper' })).toMatchObject({
+        lag: 0,
+        deadLetters: 1,
+      })
       expect(bodies(await received(after, 'picked', 'picker'))).toEqual(['picked'])
       const dead = { topic: '%DLQ%quitter', withBody: true }
       expect(bodies((await after.ask(`${QUERY}/BrowseMessages`, dead)).messages)).toEqual(['given-up'])

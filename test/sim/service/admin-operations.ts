@@ -4,6 +4,8 @@ import { SENDS_CLOSED_KEY, type SettingChange } from '../../../src/base/attribut
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
+import { inspectGroup } from '../../../src/admin/diagnosis/inspect-group.ts'
+import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
 import {
   MESSAGE_TYPE_DELAY,
@@ -124,6 +126,16 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
         queueId: prng.pick([undefined, undefined, 0]),
       }
       return broker.offsetReset.reset({ requestKey: scratch.key(), ...target, to, value })
+    },
+  ],
+  skip: [
+    2,
+    async ({ broker, admin }, scratch) => {
+      const group = scratch.group()
+      const { queues } = await inspectGroup(broker, admin, group)
+      if (queues.length === 0) return false
+      const place = queues.find(({ attempts }) => attempts > 0) ?? scratch.prng.pick(queues)
+      return skipMessage(broker, { ...place, group, deadLetter: scratch.prng.pick([true, false]) })
     },
   ],
   redrive: [

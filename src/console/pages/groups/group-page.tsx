@@ -43,6 +43,7 @@ import { attributeFacts } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
+import { Diagnosis } from './diagnosis.tsx'
 import { deleteGroup, GroupDialog, startOptions } from './group-dialogs.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
 import { t } from './strings.ts'
@@ -54,7 +55,7 @@ type QueueRow = Group['queues']['rows'][number]
 /** `#/groups/NAME`. */
 export function GroupPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'reset' | undefined>(undefined)
-  const tab = selectedTab(['topics', 'queues', 'clients', 'settings'])
+  const tab = selectedTab(['topics', 'queues', 'clients', 'why', 'settings'])
   const isPaged = tab === 'topics' || tab === 'queues'
   const query = useView<typeof groupView>('group', {
     ...(isPaged && tableState({ defaultSort: 'topic' })),
@@ -154,6 +155,7 @@ function Details({ group }: { readonly group: Group }): JSX.Element {
             label: t.clients,
             render: () => <ClientList group={summary.name} role="consumer" />,
           },
+          { id: 'why', label: t.diagnosis, render: () => <Diagnosis subject={summary.name} /> },
           { id: 'settings', label: shared.settings, render: () => <Settings group={summary} /> },
         ]}
       />

@@ -3,6 +3,7 @@ import { strings } from '../../kit/index.ts'
 
 export const t = strings({
   en: {
+    diagnosis: 'Diagnosis',
     title: 'Consumer groups',
     search: 'Search consumer groups',
     filter: 'Filter',
@@ -80,6 +81,7 @@ export const t = strings({
     resetDone: (group: string, topic: string) => `Reset the offsets of ${group} in ${topic}.`,
   },
   zh: {
+    diagnosis: '诊断',
     title: '消费者组',
     search: '搜索消费者组',
     filter: '筛选',

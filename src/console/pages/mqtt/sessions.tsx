@@ -37,6 +37,7 @@ import {
   PagedTable,
   pageRequest,
 } from '../home-lists/parts.tsx'
+import { Diagnosis } from '../groups/diagnosis.tsx'
 import { t } from './strings.ts'
 
 export function SessionList({ members }: { readonly members: readonly MqttMember[] }): JSX.Element {
@@ -104,6 +105,7 @@ export function SessionPage({ clientId }: { readonly clientId: string }): JSX.El
         {({ subscriptions }) => (
           <>
             <Card title={t.session}>{session && <SessionFacts {...session} />}</Card>
+            {session && session.backlog > 0 && <Diagnosis subject={clientId} isSession />}
             <Card title={t.subscriptions}>
               <Table
                 label={t.subscriptions}

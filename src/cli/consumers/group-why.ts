@@ -1,0 +1,90 @@
+/** `group why`: prints the causes of a backlog, with the commands that address them. */
+import type { Command } from 'commander'
+import type { Diagnosis, DiagnosisCalls } from '../../admin/diagnosis/explain-backlog.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
+import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
+import { type AdminClient, withAdmin, withGroupHint } from '../clients/admin-client.ts'
+import { query } from '../clients/query-client.ts'
+import { callerOf } from '../clients/service-calls.ts'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
+import { countText } from '../output/format.ts'
+import { bold, note, say } from '../output/terminal.ts'
+import { cliCommand } from '../program-path.ts'
+
+const CALL_MS = 15_000
+const SUBJECTS = { group: 'Consumer group', share: 'MQTT share', session: 'MQTT session' } as const
+/** The other flags select the cluster and the user, so the printed commands repeat them. */
+const UNREPEATED_FLAG = /^--(?:json|timeout|broker-groups)$/
+
+/** Adds the verb to `group`. */
+export function addGroupWhy(group: Command): void {
+  withCommonOptions(group.command('why <NAME>'))
+    .description('explain why a consumer group, JMS queue, MQTT share or MQTT client is behind')
+    .action(why)
+}
+
+async function why(name: string, options: CommonOptions, command: Command): Promise<void> {
+  const { explainBacklog } = await import('../../admin/diagnosis/explain-backlog.ts')
+  const diagnosis = await withAdmin(options, (admin) =>
+    withGroupHint(admin, name, () => explainBacklog(callsOf(admin, options), name).catch(withUpgradeHint)),
+  )
+  const flags = connectionFlags(command)
+  const findings = diagnosis.findings.map((one) => ({
+    ...one,
+    commands: one.commands.map((words) => [cliCommand(), words, ...flags].join(' ')),
+  }))
+  if (options.json === true)
+    return say(
+      JSON.stringify({ ...diagnosis, findings: findings.map((one) => ({ ...one, text: one.text.en })) }),
+    )
+  say(diagnosisText({ ...diagnosis, findings }))
+  for (const warning of diagnosis.warnings) note(`warning: ${warning}`)
+}
+
+/** Explains the error of a member that lacks the calls of `group why` and `group skip`. */
+export function withUpgradeHint(error: unknown): never {
+  if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
+  throw new BrokerError(error.code, `this command needs upgraded members: ${error.message}`, { cause: error })
+}
+
+function callsOf(admin: AdminClient, options: CommonOptions): DiagnosisCalls {
+  const mqtt = callerOf<MqttCalls>('dledger.v1.Mqtt', CALL_MS)
+  return {
+    InspectGroup: (request) => admin.call('InspectGroup', request),
+    // A consumer can be connected to any broker group, so `--broker-groups` does not limit this call.
+    List: (request) => callerOf<ClientsCalls>('dledger.v1.Clients', CALL_MS)(options, 'List', request),
+    BrowseMessages: (request) => query(options, 'BrowseMessages', request),
+    ListFilters: (request) => mqtt(options, 'ListFilters', request),
+    ListSessions: (request) => mqtt(options, 'ListSessions', request),
+    GetSession: (request) => mqtt(options, 'GetSession', request),
+  }
+}
+
+function connectionFlags(command: Command | null): string[] {
+  if (command === null) return []
+  const own = command.options.flatMap((option) => {
+    const { long = '' } = option
+    const key = option.attributeName()
+    if (command.getOptionValueSource(key) !== 'cli' || UNREPEATED_FLAG.test(long)) return []
+    const value: unknown = command.getOptionValue(key)
+    if (typeof value === 'string') return [long, shellWord(value)]
+    return value === !option.negate ? [long] : []
+  })
+  return [...own, ...connectionFlags(command.parent)]
+}
+
+function diagnosisText({ kind, name, lag, deadLetters, findings }: Diagnosis): string {
+  const dead = deadLetters === 0 ? '' : `, ${countText(deadLetters, 'dead letter')}`
+  const lines = [`${SUBJECTS[kind]} ${name}: ${countText(lag, 'message')} in the backlog${dead}.`]
+  for (const { cause, text, message, commands } of findings) {
+    lines.push('', cause === 'none' ? text.en : `${bold(cause)}: ${text.en}`)
+    const { messageId, keys = [] } = message ?? {}
+    if (messageId !== undefined)
+      lines.push(`Message id ${messageId}${keys.length === 0 ? '' : `, key ${keys.join(' ')}`}`)
+    lines.push(...commands.map((one) => `  ${one}`))
+  }
+  return lines.map(escapeLineBreaks).join('\n')
+}
