@@ -1,6 +1,7 @@
 /** Reads a configuration file as text. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { decodeSavedText } from '../base/text/saved-text.ts'
 
 /** The largest configuration file. */
 export const CONFIG_BYTES_MAX = 1024 * 1024
@@ -8,9 +9,7 @@ export const CONFIG_BYTES_MAX = 1024 * 1024
 /** Reads UTF-8, or UTF-16 with a byte order mark. `kind` names the file in errors. Throws `BrokerError` CONFIG_INVALID. */
 export function readConfigText(file: string, kind = 'configuration'): string {
   try {
-    const bytes = readBounded(file)
-    const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe
-    return bytes.toString(isUtf16 ? 'utf16le' : 'utf8')
+    return decodeSavedText(readBounded(file))
   } catch (cause) {
     throw new BrokerError('CONFIG_INVALID', `the ${kind} ${file} cannot be read: ${messageOf(cause)}`, {
       cause,

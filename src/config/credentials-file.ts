@@ -35,7 +35,7 @@ export function readSecretFile<Key extends string>(
   listKeys: readonly Key[] = [],
 ): Partial<Record<Key, string>> {
   const lineCounter = new LineCounter()
-  const text = readConfigText(file, 'credentials file').replace(/^\uFEFF/, '')
+  const text = readConfigText(file, 'credentials file')
   const { contents, errors, warnings } = parseDocument(text, {
     schema: 'failsafe',
     prettyErrors: false,

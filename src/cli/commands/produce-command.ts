@@ -179,7 +179,7 @@ async function sendLines(client: MessagingClient, topic: string, options: Produc
   let count = 0
   let last: Sent | undefined
   try {
-    for await (const lines of readLines(openInput(options.file ?? '-'), MESSAGE_BODY_BYTES_MAX)) {
+    for await (const lines of readLines(openInput(options.file ?? '-'), MESSAGE_BODY_BYTES_MAX, 'text')) {
       // A message cannot have an empty body.
       for await (const batch of inBatches([lines.filter((line) => line.length > 0)], LINES_PER_BATCH_MAX)) {
         const sent = await client.send(
@@ -254,9 +254,8 @@ function report(topic: string, { count, last }: Result, options: ProduceOptions,
   if (options.json === true) {
     say(JSON.stringify({ topic, sent: count, last, ms: Math.round(ms) }))
   } else if (count === 1) {
-    say(
-      `Sent to ${topic} at offset ${last?.offset ?? 0} with the id ${last?.messageId ?? ''}, in ${ms.toFixed(0)} ms.`,
-    )
+    // The result of a send names neither the broker group nor the queue, so its offset is not a position.
+    say(`Sent to ${topic} with the id ${last?.messageId ?? ''}, in ${ms.toFixed(0)} ms.`)
   } else {
     const rate = Math.round((count / ms) * 1_000)
     say(`Sent ${count} messages to ${topic} in ${(ms / 1_000).toFixed(1)} s, ${rate} a second.`)

@@ -4,6 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { SECRET_LENGTH_MAX, secretFault } from '../../base/access/access-limits.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
 import { configuredTls } from '../clients/connections.ts'
 import { UsageError } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
@@ -74,8 +75,7 @@ export async function readSecret(path: string): Promise<string> {
   }
   const input = openInput(path)
   const bytes = await readAll(input, FILE_BYTES_MAX)
-  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8')
-  const secret = text.replace(/^\uFEFF/, '').replace(/\r?\n$/, '')
+  const secret = decodeSavedText(bytes).replace(/\r?\n$/, '')
   const fault = secretFault(secret)
   if (fault !== undefined) throw new UsageError(`${input.name} must hold only the secret key: ${fault}`)
   if (secret.trim() !== secret)

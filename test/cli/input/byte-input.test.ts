@@ -68,3 +68,27 @@ test('arguments that are not UTF-8 are recovered in their order', () => {
   const raw = ['node', 'append', '\xff', 'a', '\xfe'].map(bytes)
   expect(argumentBytes(['\ufffd', 'a', '\ufffd'], () => [...raw])).toEqual(raw.slice(2))
 })
+
+const TEXT = '\uFEFFone\r\n\u4e0a\u{1f600}'
+const UTF16 = Buffer.from(TEXT, 'utf16le')
+const bytewise = (file: Buffer): Input => inputOf([...file].map((byte) => Buffer.of(byte)))
+
+test.each([Buffer.from(TEXT), UTF16, Buffer.from(UTF16).swap16()])(
+  'lines of text are UTF-8 without a byte order mark (%#)',
+  async (file) => {
+    for (const input of [bytewise(file), inputOf([file])])
+      expect(
+        (await collect(readLines(input, 99, 'text'))).flat().map((line) => bytes(line).toString()),
+      ).toEqual(['one', '\u4e0a\u{1f600}'])
+  },
+)
+
+test.each([
+  [bytes('one\rtwo\r'), 'text', 'end with CR'],
+  [UTF16, 'bytes', 'is UTF-16'],
+  [UTF16.subarray(2), 'text', 'without a byte order mark'],
+  [bytes('\xff\xfe\0\0a\0\0\0'), 'text', 'UTF-32'],
+  [UTF16.subarray(0, -1), 'text', 'not valid'],
+] as const)('input that would be split into garbage is refused (%#)', async (file, content, cause) => {
+  await expect(collect(readLines(bytewise(file), 99, content))).rejects.toThrow(cause)
+})

@@ -74,3 +74,10 @@ test('the directory of init stands for its profile, or for the members of an ope
     await resolveSecurity({ profile: admin }, {}),
   )
 })
+
+test('a profile and its CA may be saved as UTF-16', async () => {
+  const saved = (text = ''): Buffer => Buffer.from(`\uFEFF${text}`, 'utf16le')
+  writeFileSync(join(root, 'wide.crt'), saved(rootCertificates[0]))
+  writeFileSync(join(root, 'wide.yaml'), saved('endpoints: a:1\r\nca: wide.crt').swap16())
+  expect(await resolveSecurity({ profile: join(root, 'wide.yaml') }, {})).toMatchObject({ endpoints: 'a:1' })
+})
