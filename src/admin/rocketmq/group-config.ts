@@ -6,7 +6,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import { policyFault } from '../../broker/machine/catalog/catalog-commands.ts'
-import { parseShape } from './parse-shape.ts'
+import { parseSettings } from './parse-shape.ts'
 
 const OPTION_NAMES = Object.values(GROUP_NAMED_OPTIONS).map(({ name }) => name)
 const positive = z.int().min(1)
@@ -46,7 +46,7 @@ export interface ParsedGroupConfig {
 
 /** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
 export function parseGroupConfig(value: unknown): ParsedGroupConfig {
-  const config = parseShape(GROUP_CONFIG, value, 'the consumer group configuration')
+  const config = parseSettings(GROUP_CONFIG, value, 'the consumer group configuration', 'ignore')
   const attributes = Object.entries(config.attributes ?? {}).map(
     ([key, text]) => [key.replace(/^\+/, ''), text] as const,
   )

@@ -11,7 +11,7 @@ import { secretFault, selectorFault, userNameFault } from '../../base/access/acc
 import { BrokerError } from '../../base/errors.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
 import type { AclEntry } from '../../rpc/generated/access-types.ts'
-import { parseShape } from './parse-shape.ts'
+import { parseSettings } from './parse-shape.ts'
 
 const READS = ['Sub', 'Get']
 /** PUB on a group permits nothing in ACL 1.0. Here it would permit sends to the group's dead letters. */
@@ -46,7 +46,7 @@ export interface AccountUser {
 
 /** Takes one element of `accounts`. Throws BAD_REQUEST, which never quotes a secret. */
 export function parsePlainAccount(value: unknown): AccountUser {
-  const account = parseShape(ACCOUNT, value, 'the account')
+  const account = parseSettings(ACCOUNT, value, 'the account', 'refuse')
   const secretKey = account.secretKey ?? undefined
   const fault =
     userNameFault(account.accessKey) ?? (secretKey === undefined ? undefined : secretFault(secretKey))

@@ -11,7 +11,7 @@ import {
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,
 } from '../../broker/machine/catalog/topics.ts'
-import { parseShape } from './parse-shape.ts'
+import { parseSettings } from './parse-shape.ts'
 
 const READ_BIT = 4
 const WRITE_BIT = 2
@@ -44,7 +44,7 @@ export interface ParsedTopicConfig {
 
 /** Attribute names may have the `+` of a change request. Throws BAD_REQUEST. */
 export function parseTopicConfig(value: unknown): ParsedTopicConfig {
-  const config = parseShape(TOPIC_CONFIG, value, 'the topic configuration')
+  const config = parseSettings(TOPIC_CONFIG, value, 'the topic configuration', 'ignore')
   const { readQueueNums: read, writeQueueNums: write } = config
   const attributes = Object.entries(config.attributes ?? {}).map(
     ([key, text]) => [key.replace(/^\+/, ''), text] as const,

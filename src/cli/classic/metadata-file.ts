@@ -3,6 +3,8 @@ import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse as parseYaml, YAMLError } from 'yaml'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { nearest } from '../../base/text/suggest.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
 import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
 import { openInput, readAll } from '../input/byte-input.ts'
 
@@ -16,6 +18,7 @@ const FILE_NAMES = [
   'plain_acl.yml',
 ]
 const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
+const PERMISSION_LISTS = ['topicPerms', 'groupPerms']
 /** Keys that only describe the file, or hold statistics. */
 const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion', 'pullOffsetTable']
 
@@ -47,7 +50,7 @@ export async function readMetadata(paths: readonly string[]): Promise<Metadata[]
 export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
   const invalid = (cause: string): BrokerError =>
     new BrokerError('BAD_REQUEST', `${source} cannot be imported: ${cause}`)
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+  const text = decodeSavedText(bytes)
   if (text.trim() === '') throw invalid('it is empty')
   const sections =
     entriesOf(/^\s*[{[]/.test(text) ? jsonOf(text, invalid) : yamlOf(text, invalid)) ??
@@ -63,6 +66,10 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
     throw invalid('the keys of offsetTable are not TOPIC@GROUP')
   const accounts = sections.get('accounts') ?? []
   if (!Array.isArray(accounts)) throw invalid('accounts is not a list')
+  if ([sections, ...accounts.map(entriesOf)].some(hasStrayPermissions))
+    throw invalid(
+      'topicPerms or groupPerms is outside an account with an accessKey; check the indentation and the dashes',
+    )
   const isEmpty = (value: unknown): boolean =>
     value === null || (typeof value === 'object' && Object.keys(value).length === 0)
   return {
@@ -76,6 +83,12 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
       .filter(([key, value]) => !SECTIONS.includes(key) && !DESCRIPTIONS.includes(key) && !isEmpty(value))
       .map(([key]) => key),
   }
+}
+
+/** The account that such a list was meant for would be imported without its denials. */
+function hasStrayPermissions(mapping: ReadonlyMap<string, unknown> | undefined): boolean {
+  if (mapping === undefined || mapping.has('accessKey')) return false
+  return [...mapping.keys()].some((key) => PERMISSION_LISTS.includes(nearest(key, PERMISSION_LISTS) ?? key))
 }
 
 /** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
@@ -96,6 +109,7 @@ function yamlOf(text: string, invalid: (cause: string) => BrokerError): unknown 
   try {
     return parseYaml(text, (_, value) => (value === '' ? null : value), {
       schema: 'failsafe',
+      merge: true,
       logLevel: 'error',
     })
   } catch (error) {
@@ -109,11 +123,6 @@ function filesAt(path: string): string[] {
   const found = FILE_NAMES.map((name) => join(path, name)).filter((file) => existsSync(file))
   if (found.length > 0) return found
   throw new BrokerError('BAD_REQUEST', `the directory ${path} has none of ${FILE_NAMES.join(', ')}`)
-}
-
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le'
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
 }
 
 function entriesOf(value: unknown): Map<string, unknown> | undefined {

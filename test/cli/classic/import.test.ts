@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { groupConfigOf, parseGroupConfig } from '../../../src/admin/rocketmq/group-config.ts'
+import { parsePlainAccount } from '../../../src/admin/rocketmq/plain-account.ts'
 import { parseTopicConfig, topicConfigOf } from '../../../src/admin/rocketmq/topic-config.ts'
 import { applyStep } from '../../../src/cli/classic/import-command.ts'
 import { type Catalog, type ImportStep, planImport } from '../../../src/cli/classic/import-plan.ts'
@@ -175,4 +176,27 @@ test('the configurations that mqadmin reads back import to the same settings', a
   for (const group of sim.admin.listGroups()) {
     expect(group).toMatchObject(parseGroupConfig(groupConfigOf(group.name, group)).policy)
   }
+})
+
+function accountWith(lines: string) {
+  const text = `base: &base {topicPerms: [pay=DENY]}\naccounts:\n- accessKey: shop\n  defaultTopicPerm: PUB\n${lines}\n`
+  return parsePlainAccount(parseMetadata('plain_acl.yml', Buffer.from(text)).accounts[0])
+}
+
+test.each([
+  ['  topicPerm: [pay=DENY]', 'did you mean "topicPerms"'],
+  ['  hunter2: [pay=DENY]', /^(?!.*hunter2).*unknown key/],
+  ['topicPerms: [pay=DENY]', 'outside an account'],
+  ['- topicPerms: [pay=DENY]', 'outside an account'],
+])('a DENY under a wrong key is refused: %s', (lines, cause) => {
+  expect(() => accountWith(lines)).toThrow(cause)
+})
+
+test('a DENY that an account inherits by a YAML merge key is kept', () => {
+  expect(accountWith('  <<: *base')).toEqual(accountWith('  topicPerms: [pay=DENY]'))
+})
+
+test('a misspelt restriction of a topic or a consumer group is refused', () => {
+  expect(() => parseTopicConfig({ readQueueNums: 1, writeQueueNums: 1, prem: 4 })).toThrow('"perm"')
+  expect(() => parseGroupConfig({ consumeEnabled: false })).toThrow('"consumeEnable"')
 })
