@@ -11,6 +11,9 @@ export const PROGRAM_PATH = fileURLToPath(new URL('../../bin/dledger.cjs', impor
 /** The directory of the partition scripts, which the package includes. */
 export const PARTITION_SCRIPTS_PATH = fileURLToPath(new URL('../../jepsen-like/scripts', import.meta.url))
 
+/** The directory of the manual, which the package includes. */
+export const MANUAL_PATH = fileURLToPath(new URL('../../docs', import.meta.url))
+
 /** The npm scripts of a checkout start here. An installed package has no such directory. */
 const SCRIPTS_PATH = fileURLToPath(new URL('../../scripts', import.meta.url))
 
@@ -40,6 +43,11 @@ export function localizeExamples(help: string, entry: string | undefined = proce
   return programs
     .replaceAll(/^ {2}dledger dev(?= -)/gm, '  npm start --')
     .replaceAll(/^ {2}dledger dev /gm, '  npm start    ')
+}
+
+/** Gives each page of the manual that a text cites its path on this host. */
+export function locatePages(text: string): string {
+  return text.replaceAll(/(?<=^|[\s(])docs(?=\/[\w/-]+\.md)/g, () => MANUAL_PATH)
 }
 
 function isNpmScript(entry: string | undefined): boolean {

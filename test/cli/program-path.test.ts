@@ -1,7 +1,15 @@
 /** Hints and examples use the words with which the user started the program. */
 import { fileURLToPath } from 'node:url'
+import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { cliCommand, devCommand, localizeExamples, serverCommand } from '../../src/cli/program-path.ts'
+import {
+  cliCommand,
+  devCommand,
+  localizeExamples,
+  serverCommand,
+  locatePages,
+} from '../../src/cli/program-path.ts'
+import { textOf } from '../support/tree.ts'
 
 const NPM_SCRIPT = fileURLToPath(new URL('../../scripts/cli.mjs', import.meta.url))
 
@@ -38,4 +46,12 @@ test('the examples of the development cluster stay aligned under npm start', () 
     '  npm start              start\n  npm start -- --reset   start again\n',
   )
   expect(localizeExamples(help, '/usr/bin/dledger')).toBe(help)
+})
+
+test('a cited page is in the package, and is shown with a path that opens from any directory', () => {
+  expect(JSON.parse(textOf('package.json')).files).toContain('docs')
+  const [, path = ''] =
+    /\((\/.*)#no-leader\)/.exec(locatePages('see (docs/operating/runbook.md#no-leader)')) ?? []
+  expect(existsSync(path)).toBe(true)
+  expect(locatePages(path)).toBe(path)
 })

@@ -68,7 +68,7 @@ describe('an installed package', () => {
 
   test('has the licence and no sources or scripts of the checkout', () => {
     const names = readdirSync(fromTarball.root)
-    expect(names).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'bin', 'dist', 'proto']))
+    expect(names).toEqual(expect.arrayContaining(['LICENSE', 'README.md', 'bin', 'dist', 'docs', 'proto']))
     expect(names.filter((name) => ['src', 'scripts', '.npmrc'].includes(name))).toEqual([])
   })
 

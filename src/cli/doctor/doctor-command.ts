@@ -7,6 +7,7 @@ import { defaultMemberTls } from '../clients/connections.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
+import { locatePages } from '../program-path.ts'
 import { about, type Finding, findingsText, worstLevel } from './finding.ts'
 import { checkGroup } from './group-checks.ts'
 import { checkHost } from './host-checks.ts'
@@ -44,7 +45,7 @@ async function doctor(options: DoctorOptions): Promise<void> {
   ]
   const level = worstLevel(findings)
   process.exitCode = level === 'failure' ? EXIT.failed : EXIT.ok
-  say(json === true ? JSON.stringify({ level, findings }) : findingsText(findings))
+  say(json === true ? JSON.stringify({ level, findings }) : locatePages(findingsText(findings)))
   if (config === undefined && json !== true)
     note('To check listen ports and fsync latency, run doctor -c FILE on each host.')
 }

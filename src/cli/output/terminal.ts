@@ -5,6 +5,7 @@
 import { randomInt } from 'node:crypto'
 import { withDisplayNames } from '../../base/text/display-names.ts'
 import { isJournalConnected, withPriority } from '../../observe/systemd-journal.ts'
+import { locatePages } from '../program-path.ts'
 import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
 /** The part of `process.stdout` and `process.stderr` that output needs. */
@@ -80,7 +81,7 @@ export function say(text: string): void {
 
 /** Writes notes that are not the answer to standard error. In the journal, errors and warnings get their priority. */
 export function note(sentence: string): void {
-  const text = displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence)
+  const text = locatePages(displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence))
   const level = text.startsWith('error:') ? 'error' : /^warning:/i.test(text) ? 'warn' : 'info'
   writeText(process.stderr, `${isJournalConnected() ? withPriority(level, text) : text}\n`)
 }

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RealClock } from '../../store/real-clock.ts'
 import { obstacleTo, waitForVerdict } from './status-wait.ts'
-import { cliCommand, devCommand } from '../program-path.ts'
+import { cliCommand, devCommand, locatePages } from '../program-path.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { openStatusClient } from './status-client.ts'
@@ -104,7 +104,7 @@ function show(groups: readonly GroupVerdict[], options: StatusOptions): void {
     say(JSON.stringify(statusJson(groups), undefined, watched ? undefined : 2))
     return
   }
-  const text = statusText(groups, paintVerdict, terminalWidth())
+  const text = locatePages(statusText(groups, paintVerdict, terminalWidth()))
   const time = watched ? dim(`${new Date().toLocaleTimeString()}, press Ctrl-C to exit\n\n`) : ''
   say(`${watched && process.stdout.isTTY ? CLEAR_SCREEN : ''}${time}${text}${watched ? '\n' : ''}`)
 }
