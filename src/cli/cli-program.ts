@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
 import { addCommands, type CommandTable } from './command-table.ts'
-import { cliCommand } from './program-path.ts'
+import { cliCommand, MANUAL_PATH } from './program-path.ts'
 import { addSharedOptions, programOptions } from './run-cli.ts'
 
 const COMMANDS: CommandTable = [
@@ -34,6 +34,7 @@ const COMMANDS: CommandTable = [
   [['client'], async () => (await import('./commands/client-command.ts')).addClientCommand],
   [['mqtt'], async () => (await import('./commands/mqtt-command.ts')).addMqttCommand],
   [['amqp'], async () => (await import('./commands/amqp-command.ts')).addAmqpCommand],
+  [['context'], async () => (await import('./context/context-command.ts')).addContextCommand],
   [['import'], async () => (await import('./classic/import-command.ts')).addImportCommand],
   [['migrate'], async () => (await import('./migrate/migrate-command.ts')).addMigrateCommand],
   // `completion` describes all commands, so it is not loaded alone.
@@ -59,6 +60,7 @@ export async function cliProgram(args: readonly string[] = []): Promise<Command>
     .description('Administers a dledger cluster.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
     .addHelpText('before', EXAMPLES)
+    .addHelpText('after', `\nThe manual is in ${MANUAL_PATH}.`)
 
   await addCommands(program, COMMANDS, args, programOptions())
   addSharedOptions(program)

@@ -11,6 +11,7 @@ import { parseDurationMs } from '../base/text/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
 import { configureConnections } from './clients/connections.ts'
+import { selectContext } from './context/select-context.ts'
 import { EXIT } from './exit-codes.ts'
 import {
   addNameServerOptions,
@@ -18,7 +19,7 @@ import {
   type LocateOptions,
   nameServersOf,
 } from './options/cli-options.ts'
-import { resolveSecurity, type SecurityFlags, securityOptions } from './options/security-options.ts'
+import { type SecurityFlags, securityOptions } from './options/security-options.ts'
 import { accessRemedy } from './output/access-remedy.ts'
 import { note } from './output/terminal.ts'
 import { allCommands, runProgram } from './run-program.ts'
@@ -73,6 +74,8 @@ export async function runCli(program: Command): Promise<never> {
   let mayHaveChanged = false
   let remedy: Remedy | undefined
   program.hook('preAction', async (_program, command) => {
+    // These commands contact no cluster, and must be able to repair a context that does not load.
+    if (command.parent?.name() === 'context') return
     resolveNames(command)
     // The program consumes `--timeout` wherever it stands; the commands declare it for their help.
     const { timeout } = program.opts<Options>()
@@ -81,6 +84,7 @@ export async function runCli(program: Command): Promise<never> {
     const isStatus = command.name() === 'status' && command.parent === program
     remedy = await secureConnections(
       program.opts<SecurityFlags>(),
+      command,
       isStatus && (options.wait ?? options.watch) !== undefined,
     )
     // `status --wait` applies the timeout itself, and then prints its last verdict.
@@ -107,8 +111,13 @@ export async function runCli(program: Command): Promise<never> {
 type Remedy = (error: unknown) => void
 
 /** `isWaiting`: the command outlasts failures, so it prints their remedy as they occur. */
-async function secureConnections(flags: SecurityFlags, isWaiting: boolean): Promise<Remedy> {
-  const settings = await resolveSecurity(flags, process.env)
+async function secureConnections(
+  flags: SecurityFlags,
+  command: Command,
+  isWaiting: boolean,
+): Promise<Remedy> {
+  const settings = await selectContext(flags, process.env, process.cwd(), needsCluster(command))
+  if (settings.notice !== undefined && process.stderr.isTTY) note(settings.notice)
   if (settings.secretFile !== undefined) {
     const { exposedFileWarning } = await import('../config/credentials-file.ts')
     const warning = exposedFileWarning(settings.secretFile)
@@ -133,6 +142,15 @@ async function secureConnections(flags: SecurityFlags, isWaiting: boolean): Prom
     const isUnexplained = error === undefined || (error instanceof BrokerError && error.code === 'CLOSED')
     print(accessFailureOf(error) ?? (isUnexplained ? last : undefined))
   }
+}
+
+/** Whether the command contacts a cluster that its own options do not name. */
+function needsCluster(command: Command): boolean {
+  const isOnline = command.options.some(({ long }) => long === '--context')
+  return (
+    isOnline &&
+    ['endpoints', 'endpoint', 'namesrv', 'config'].every((key) => command.getOptionValue(key) === undefined)
+  )
 }
 
 /** `status`, `doctor` and `debug bundle` examine every address that they are given, so theirs are not probed. */

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
 import type { Environment } from '../../config/environment.ts'
 import {
   ACCESS_KEY,
@@ -18,6 +19,8 @@ import { SECRET_FILES } from '../init/deployment.ts'
 import { memberConfigsIn } from '../init/member-config-file.ts'
 
 export interface SecurityFlags {
+  /** Only `selectContext` reads this flag. */
+  readonly context?: string
   readonly profile?: string
   readonly tls?: true
   readonly ca?: string
@@ -49,6 +52,7 @@ interface Layer {
 /** New instances of the options of `SecurityFlags`. */
 export function securityOptions(): Option[] {
   return [
+    new Option('--context <NAME>', 'named cluster to use (default: DLEDGER_CONTEXT, or the current context)'),
     new Option(
       '--profile <FILE>',
       'file with credentials, endpoints and TLS settings, or the directory of init (default: DLEDGER_PROFILE)',
@@ -127,7 +131,7 @@ async function readProfileOrDirectory(path: string): Promise<Layer> {
   const [config] = memberConfigsIn(path)
   if (config === undefined) return readProfile(path)
   const { parseBrokerConfig } = await import('../../config/config-file.ts')
-  const { members, tls } = parseBrokerConfig(readFileSync(config, 'utf8'), config)
+  const { members, tls } = parseBrokerConfig(decodeSavedText(readFileSync(config)), config)
   if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))
   return { origin: path, endpoints: members.map(({ client }) => client).join(','), tls: false }
 }
