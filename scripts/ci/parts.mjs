@@ -85,6 +85,7 @@ function campaigns() {
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
     part('jepsen-space', 1800, `${JEPSEN} --seed 1 --rate 50 --workload queue,delay,transactions,purge --once --nemesis purge,purge+kill-leader,compact,compact+kill-leader,reserve-reached-all,reserve-reached-follower`),
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
+    part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
     part('interop', 3600, INTEROP),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
     part('interop-groups', 5400, `${INTEROP} --groups 2 --ci --rate 15`),

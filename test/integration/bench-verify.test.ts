@@ -3,19 +3,23 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
-import { Group } from '../../harness/group.ts'
+import type { Group } from '../../harness/group.ts'
+import type { JoinedGroups } from '../../harness/joined-groups.ts'
 import { freePort } from '../../harness/ports.ts'
 import { WAIT } from '../../harness/wait.ts'
 import type { BenchReport } from '../../src/cli/bench/bench-report.ts'
+import { startCluster } from './cli-cluster.ts'
 import { cli, type Ended } from './programs.ts'
 
 const LITTLE = ['--max-bytes', '20MiB']
 
+let cluster: JoinedGroups
 let group: Group
 beforeAll(async () => {
-  group = await Group.start({ config: { topics: { autoCreate: true } } })
+  cluster = await startCluster({ count: 3, config: { topics: { autoCreate: true } } })
+  group = cluster.group(0)
 })
-afterAll(() => group.close())
+afterAll(() => cluster.close())
 
 function run(...args: readonly string[]): Promise<Ended> {
   return cli(...args, '-e', group.endpoints.join(','))

@@ -1,16 +1,19 @@
 /** `dledger-cli` with real pipes, a name server, and an endpoint that never answers. */
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Group } from '../../harness/group.ts'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import type { Group } from '../../harness/group.ts'
+import type { JoinedGroups } from '../../harness/joined-groups.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
 import { freePort } from '../../harness/ports.ts'
 import { SLOW_WAIT } from '../../harness/wait.ts'
+import { IN_LAST_GROUP, startCluster } from './cli-cluster.ts'
 import { cli } from './programs.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dledger-cli.cjs')
@@ -21,6 +24,7 @@ const sockets: Socket[] = []
 const silentServer = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
 let silent: string
 let nameServer: NameServerProcess
+let cluster: JoinedGroups
 let group: Group
 
 beforeAll(async () => {
@@ -29,13 +33,14 @@ beforeAll(async () => {
   silent = `127.0.0.1:${port}`
   nameServer = new NameServerProcess(`127.0.0.1:${await freePort()}`, folder)
   nameServer.start()
-  group = await Group.start({ count: 1, config: { nameServers: [nameServer.address] } })
+  cluster = await startCluster({ config: { nameServers: [nameServer.address] } })
+  group = cluster.group(0)
 })
 
 afterAll(async () => {
   for (const socket of sockets) socket.destroy()
   silentServer.close()
-  await Promise.all([group.close(), nameServer.kill()])
+  await Promise.all([cluster.close(), nameServer.kill()])
   rmSync(folder, { recursive: true })
 })
 
@@ -56,9 +61,9 @@ const json = async (line: string): Promise<unknown> =>
   JSON.parse((await run(`${line} --json`)).out.toString())
 
 test('produce sends piped data, lines, or the default body, and a dry run predicts a reset', async () => {
-  await run('topic create t --type normal --queues 1')
+  await run(['topic create t --type normal --queues 1', ...IN_LAST_GROUP].join(' '))
   await run('produce t --key k1 --key k2 --property region=eu', BINARY)
-  await run('produce t --lines', 'one\r\n\ntwo')
+  await run('produce t --lines', Buffer.from('\uFEFFone\r\n\ntwo', 'utf16le'))
   expect((await run('produce t', '')).notes).toBe('')
   expect((await run('produce t')).notes).toContain('standard input was silent')
   expect(await json('message browse t')).toMatchObject({
@@ -94,6 +99,15 @@ test('members are found through the name server that answers', async () => {
   const list = async (): Promise<number> =>
     (await cli('topic', 'list', '-n', `${silent};${nameServer.address}`)).code
   await expect.poll(list, SLOW_WAIT).toBe(0)
+})
+
+test('a command reaches the cluster of the current context', async () => {
+  vi.stubEnv('DLEDGER_CONTEXTS_FILE', join(folder, 'contexts.json'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await cli('context', 'set', 'here', group.endpoints.join(','))
+  await cli('context', 'use', 'here')
+  const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, 'member', 'list'], { cwd: folder })
+  expect(stdout).toContain(group.endpoints[0])
 })
 
 test('a change that times out says that its outcome is unknown, and a read does not', async () => {

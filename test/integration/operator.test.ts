@@ -1,17 +1,21 @@
 /** What an operator does with `dledger-cli`, each verb seen through another one. */
 import { SimpleConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Group } from '../../harness/group.ts'
+import type { Group } from '../../harness/group.ts'
+import type { JoinedGroups } from '../../harness/joined-groups.ts'
 import { SLOW_WAIT } from '../../harness/wait.ts'
+import { GROUPS, startCluster } from './cli-cluster.ts'
 import { cli } from './programs.ts'
 
+let cluster: JoinedGroups
 let group: Group
 
 beforeAll(async () => {
-  group = await Group.start({ count: 1 })
+  cluster = await startCluster()
+  group = cluster.group(0)
 })
 
-afterAll(async () => group.close())
+afterAll(async () => cluster.close())
 
 const run = (...args: readonly string[]) => cli(...args, '-e', group.endpoints.join(','))
 
@@ -78,11 +82,11 @@ test('a dead letter is listed, shown, traced and given back, and a group is set 
     const ofTopic = (queues as { topic: string; lag: number }[]).filter(({ topic }) => topic === 'orders')
     return ofTopic.map((queue) => queue.lag)
   }
-  expect(await lag()).toEqual([0])
+  expect(await lag()).toEqual(Array(GROUPS).fill(0))
   expect(await json('group', 'reset', 'shop', '--topic', 'orders', '--earliest')).toMatchObject({
-    queues: [{ queueId: 0, offset: 0 }],
+    queues: Array(GROUPS).fill({ queueId: 0, offset: 0 }),
   })
-  expect(await lag()).toEqual([1])
+  expect((await lag()).filter((count) => count > 0)).toEqual([1])
 })
 
 test('members of a group that subscribe to different things are named', async () => {
