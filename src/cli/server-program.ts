@@ -7,6 +7,7 @@ import { serverCommand } from './program-path.ts'
 const COMMANDS: CommandTable = [
   [['dev'], async () => (await import('./dev/dev-command.ts')).addDevCommand],
   [['init'], async () => (await import('./init/init-command.ts')).addInitCommand],
+  [['deploy'], async () => (await import('./deploy/deploy-command.ts')).addDeployCommand],
   [['cert'], async () => (await import('./cert/cert-command.ts')).addCertCommand],
   [['broker'], async () => (await import('./server/broker-command.ts')).addBrokerCommand],
   [['namesrv'], async () => (await import('./server/namesrv-command.ts')).addNamesrvCommand],

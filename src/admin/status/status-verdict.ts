@@ -139,7 +139,7 @@ interface DigestFault {
  * The newest index at which members disagree, or `undefined` when all comparable digests are equal. Two digests at
  * one index differ only if a member's state is damaged.
  */
-function digestFault(members: readonly MemberFacts[]): DigestFault | undefined {
+export function digestFault(members: readonly MemberFacts[]): DigestFault | undefined {
   const byIndex = new Map<number, Map<MemberFacts, string>>()
   for (const member of members) {
     for (const { index, digest } of member.status?.digests ?? []) {

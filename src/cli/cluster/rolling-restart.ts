@@ -143,7 +143,12 @@ async function awaitHealth(
   throw new BrokerError('TIMEOUT', `${failure}: ${last.obstacle}`)
 }
 
-async function transfer(group: GroupVerdict, to: number, ports: RestartPorts): Promise<void> {
+/** Moves the leadership, and repeats a transfer that times out. */
+export async function transfer(
+  group: GroupVerdict,
+  to: number,
+  ports: Pick<RestartPorts, 'transfer'>,
+): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await ports.transfer(group, to)

@@ -32,7 +32,7 @@ const identitySchema = z.object({
 export type MemberIdentity = z.output<typeof identitySchema>
 
 export interface HostFacts {
-  /** The real path of the installed `dledger`, and its version. Empty without one. */
+  /** The link target of the installed `dledger`, and its version. Empty without one. */
   readonly program: string
   readonly version: string
   /** Configurations, units and certificates by path. The text of a secret is empty. */
@@ -69,7 +69,7 @@ function factsScript(set: Deployment): string {
 [ -d /run/systemd/system ] || fail 'this host does not run systemd'
 show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
 echo
-if program=$(command -v dledger); then echo "program $(readlink -f "$program")"; echo "version $(dledger --version)"; fi
+if program=$(command -v dledger); then echo "program $(readlink "$program" || echo "$program")"; echo "version $(dledger --version)"; fi
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*; do show file "$path" "$path"; done
 for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done

@@ -89,7 +89,7 @@ export class Secrets {
     const { cluster, groups, security } = this.#deployment
     const pairs: GeneratedFile[] = []
     for (const group of groups) {
-      const names = [...hosts, ...this.#furtherNames([group])]
+      const names = [...hosts, ...furtherNames(this.#deployment, [group], this.#tlsNames)]
       const subject = { type: 'member', cluster, group: group.name, hosts: names } as const
       const pair = await issueCertificate(this.#authority, subject, Date.now())
       pairs.push(...pairFiles(memberStemOf(this.#deployment, group.name), pair))
@@ -107,15 +107,9 @@ export class Secrets {
     const subject = {
       type: 'namesrv',
       cluster: this.#deployment.cluster,
-      hosts: [host, ...this.#furtherNames(this.#deployment.groups)],
+      hosts: [host, ...furtherNames(this.#deployment, this.#deployment.groups, this.#tlsNames)],
     } as const
     return pairFiles('namesrv', await issueCertificate(this.#authority, subject, Date.now()))
-  }
-
-  #furtherNames(groups: readonly Group[]): Set<string> {
-    const classicHosts = groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))
-    const { clientName } = this.#deployment
-    return new Set([...(clientName === undefined ? [] : [clientName]), ...this.#tlsNames, ...classicHosts])
   }
 
   #caFile(): GeneratedFile {
@@ -125,6 +119,17 @@ export class Secrets {
   #caKeyFile(): GeneratedFile {
     return { name: SECRET_FILES.caKey, text: this.#authority.key, access: 'secret' }
   }
+}
+
+/** The names beside its host's in the certificate of a server for `groups`. */
+export function furtherNames(
+  deployment: Deployment,
+  groups: readonly Group[],
+  tlsNames: readonly string[],
+): Set<string> {
+  const classicHosts = groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))
+  const { clientName } = deployment
+  return new Set([...(clientName === undefined ? [] : [clientName]), ...tlsNames, ...classicHosts])
 }
 
 function pairFiles(server: string, { cert, key }: CertificatePair): GeneratedFile[] {

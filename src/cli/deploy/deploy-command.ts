@@ -1,0 +1,226 @@
+/** `deploy DIR`: compares `deployment.yaml` with the hosts, prints the plan and carries it out. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Command } from 'commander'
+import { messageOf } from '../../base/errors.ts'
+import { RealClock } from '../../store/real-clock.ts'
+import { configureConnections, memberSecurity } from '../clients/connections.ts'
+import { HOST_PLACEHOLDER } from '../drill/drill-hosts.ts'
+import { UsageError } from '../exit-codes.ts'
+import { type HostFile, SECRET_FILES } from '../init/deployment.ts'
+import { DEPLOYMENT_FILE } from '../init/deployment-file.ts'
+import { hostsOf, parseSite, type Site } from '../init/site.ts'
+import { isConfirmed } from '../input/confirmation.ts'
+import { wholeSeconds } from '../options/duration-option.ts'
+import { resolveSecurity } from '../options/security-options.ts'
+import { progressFor } from '../output/progress.ts'
+import { note, say } from '../output/terminal.ts'
+import { serverCommand } from '../program-path.ts'
+import { adoptedText, generatedDeployment } from './adopt.ts'
+import { neededSecrets } from './certificates.ts'
+import { execute } from './execute.ts'
+import { readFounded, recordFounded } from './founded-record.ts'
+import { lockHosts } from './host-locks.ts'
+import { scriptOf } from './host-scripts.ts'
+import { type Hosts, sshHosts } from './hosts.ts'
+import { observeHosts } from './observe.ts'
+import { type Plan, plan } from './plan.ts'
+import { factsOf, refuse } from './plan-group.ts'
+import { changedLines, stepText } from './plan-text.ts'
+import { archiveRelease, ownRelease, type Release } from './release.ts'
+import { observeGroups, openSiteCluster, type SiteCluster } from './site-cluster.ts'
+import { refreshDirectory, replaceFile } from './site-directory.ts'
+import type { Desired } from './steps.ts'
+
+const WAIT_SECONDS = 900
+/** The units bound each stop and start of a server. This bounds a script that has many of them. */
+const SCRIPT_MS_MAX = 2_400_000
+
+interface DeployFlags {
+  readonly dryRun?: true
+  readonly yes?: true
+  readonly json?: true
+  readonly ssh?: string
+  readonly wait: number
+  readonly package?: string
+  readonly renewCertificates?: true
+  readonly allowDowntime?: true
+  readonly allowDowngrade?: true
+}
+
+interface Run {
+  readonly directory: string
+  readonly flags: DeployFlags
+  readonly site: Site
+  readonly release: Release
+  readonly hosts: Hosts
+  readonly cluster: SiteCluster
+}
+
+type Prepared = Plan & Pick<Desired, 'secrets'>
+
+/** Adds the command. */
+export function addDeployCommand(program: Command): void {
+  const examples = `Examples:
+  ${serverCommand()} deploy conf              apply conf/${DEPLOYMENT_FILE}, and install this version
+  ${serverCommand()} deploy conf --dry-run
+  ${serverCommand()} deploy conf --yes --ssh "ssh root@${HOST_PLACEHOLDER}"
+`
+  program
+    .command('deploy')
+    .description('install, change or upgrade a cluster over ssh, one host at a time')
+    .argument('<DIR>', `output directory of init; one without ${DEPLOYMENT_FILE} is adopted`)
+    .option('--dry-run', 'only print the plan')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--json', 'print the result as JSON')
+    .option(
+      '--ssh <COMMAND>',
+      `runs its arguments as root on ${HOST_PLACEHOLDER} (default: DLEDGER_SSH, or ssh and sudo without a password)`,
+    )
+    .option(
+      '--wait <DURATION>',
+      'maximum time for each wait for health, in seconds or as in 10m',
+      wholeSeconds(1, 86_400),
+      WAIT_SECONDS,
+    )
+    .option('--package <FILE>', 'install this archive with Node instead of the running program')
+    .option('--renew-certificates', 'give every server a new key and certificate')
+    .option('--allow-downtime', 'restart a member even if its group cannot serve without it')
+    .option('--allow-downgrade', 'install an older version than the hosts have')
+    .addHelpText('before', examples)
+    .action(deploy)
+}
+
+async function deploy(directory: string, flags: DeployFlags): Promise<void> {
+  const { dryRun = false, json = false } = flags
+  const report = json ? note : say
+  const ssh = sshHosts(flags.ssh)
+  const release = flags.package === undefined ? ownRelease() : archiveRelease(flags.package)
+  const path = join(directory, DEPLOYMENT_FILE)
+  const site = parseSite(
+    existsSync(path) ? readFileSync(path, 'utf8') : await adopt(directory, ssh, dryRun),
+    path,
+  )
+  if (site.sets[0].security !== 'open')
+    configureConnections(await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {}))
+  using locked = dryRun ? undefined : await lockHosts(ssh, hostsOf(site))
+  using cluster = openSiteCluster(site)
+  const run: Run = { directory, flags, site, release, hosts: locked ?? ssh, cluster }
+
+  let prepared = await prepare(run)
+  for (const [at, step] of prepared.steps.entries())
+    report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
+  const isEmpty = prepared.steps.length === 0
+  if (!dryRun) {
+    if (!isEmpty && flags.yes !== true) prepared = await confirm(run, prepared)
+    await apply(run, prepared, ssh)
+  }
+  const steps = prepared.steps.map((step) => ({
+    type: step.type,
+    host: 'host' in step ? step.host : undefined,
+    description: stepText(step),
+    changes: changedLines(step),
+  }))
+  if (json) say(JSON.stringify({ version: release.version, steps, dryRun }))
+  else if (isEmpty) say(`Nothing to change: the hosts match ${path}.`)
+  else
+    say(
+      dryRun
+        ? 'Dry run: nothing was changed.'
+        : `The cluster matches ${path}, runs version ${release.version} and is healthy.`,
+    )
+}
+
+/** The file is written even if a host is lost, so that the operator can replace that host in it. */
+async function adopt(directory: string, hosts: Hosts, dryRun: boolean): Promise<string> {
+  const generated = generatedDeployment(directory)
+  const answers = await Promise.allSettled(
+    generated.hosts.map((host) => observeHosts([{ ...generated, hosts: [host] }], hosts)),
+  )
+  for (const answer of answers)
+    if (answer.status === 'rejected')
+      note(`warning: the settings of a host are not adopted: ${messageOf(answer.reason)}`)
+  const text = adoptedText(
+    generated,
+    new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [...answer.value] : []))),
+  )
+  const path = join(directory, DEPLOYMENT_FILE)
+  if (!dryRun) {
+    for (const { name } of generated.groups) recordFounded(directory, name, 'founded')
+    replaceFile(path, text, 0o644)
+  }
+  note(dryRun ? `Would adopt the deployment as ${path}:\n${text}` : `Adopted the deployment as ${path}.`)
+  return text
+}
+
+async function prepare({ directory, flags, site, release, hosts, cluster }: Run): Promise<Prepared> {
+  const facts = {
+    hosts: await observeHosts(site.sets, hosts),
+    groups: await observeGroups(cluster),
+    founded: readFounded(directory),
+  }
+  for (const [group, { reasons }] of facts.groups)
+    for (const reason of reasons) note(`warning: ${group}: ${reason}`)
+  const options = {
+    directory,
+    tlsNames: site.tlsNames,
+    administrator: memberSecurity().credentials,
+    renewsAll: flags.renewCertificates === true,
+    nowMs: Date.now(),
+  }
+  const secrets = new Map<string, HostFile[]>()
+  for (const set of site.sets) {
+    for (const host of set.hosts)
+      secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), options))
+  }
+  const desired = {
+    site,
+    release,
+    secrets,
+    allowsDowntime: flags.allowDowntime === true,
+    allowsDowngrade: flags.allowDowngrade === true,
+  }
+  return { ...plan(desired, facts), secrets }
+}
+
+/** The question can stay open for long, so the plan is derived again. Only its order may differ. */
+async function confirm(run: Run, shown: Plan): Promise<Prepared> {
+  if (!process.stdin.isTTY)
+    throw new UsageError('no host was changed: add --yes to confirm without a terminal')
+  if (!(await isConfirmed('Carry out this plan?', process.stdin, process.stderr)))
+    refuse('the plan was not confirmed')
+  const current = await prepare(run)
+  const summary = ({ steps }: Plan): string =>
+    steps
+      .flatMap((step) => [stepText(step), ...changedLines(step)])
+      .sort()
+      .join('\n')
+  if (summary(current) !== summary(shown))
+    refuse('the hosts have changed since the plan was printed; repeat the command')
+  return current
+}
+
+/** `unlocked` reaches replaced hosts, which are not locked. */
+async function apply(
+  { directory, flags, release, hosts, cluster }: Run,
+  prepared: Prepared,
+  unlocked: Hosts,
+): Promise<void> {
+  using progress = progressFor(flags)
+  // The issued keys exist nowhere else, so they are saved before a step can fail.
+  refreshDirectory(directory, prepared.sets, prepared.secrets)
+  await execute(prepared, {
+    cluster,
+    clock: new RealClock(),
+    waitMs: flags.wait * 1_000,
+    allowsDowntime: flags.allowDowntime === true,
+    run: (step) =>
+      step.type === 'retire'
+        ? unlocked.run(step.host, scriptOf(step))
+        : hosts.run(step.host, scriptOf(step), { timeoutMs: SCRIPT_MS_MAX }),
+    upload: (host) => release.upload(hosts, host),
+    record: (group, state) => recordFounded(directory, group, state),
+    report: flags.json ? note : say,
+    waiting: (reason) => progress.update(`Waiting: ${reason}`),
+  })
+}

@@ -1,0 +1,190 @@
+/** Runs the steps of a plan in order, checks the groups around each restart, and stops at the first failure. */
+import {
+  committedBy,
+  type GroupVerdict,
+  LAG_ENTRIES_MAX,
+  lagOf,
+  type MemberFacts,
+  memberName,
+} from '../../admin/status/status-facts.ts'
+import { quorumOf } from '../../admin/status/status-quorum.ts'
+import { digestFault } from '../../admin/status/status-verdict.ts'
+import { unreachable } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { type RestartPorts, transfer } from '../cluster/rolling-restart.ts'
+import { obstacleTo, pollUntil } from '../status/status-wait.ts'
+import type { Plan } from './plan.ts'
+import { stepText } from './plan-text.ts'
+import type { SiteCluster } from './site-cluster.ts'
+import type { Admission, FoundedState, HostStep, Step, Update } from './steps.ts'
+
+/** Without steps, the groups get only the time to get over an election or a brief lag. */
+const IDLE_WAIT_MS_MAX = 10_000
+
+export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'waiting'> {
+  readonly cluster: SiteCluster
+  /** The limit on each wait. */
+  readonly waitMs: number
+  readonly allowsDowntime: boolean
+  run(step: HostStep): Promise<unknown>
+  upload(host: string): Promise<void>
+  record(group: string, state: FoundedState): void
+}
+
+type Obstacle = string | undefined
+
+/** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
+export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
+  for (const [at, step] of steps.entries()) {
+    execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
+    try {
+      await runStep(step, execution)
+    } catch (cause) {
+      throw new BrokerError(
+        'INCOMPLETE',
+        `${messageOf(cause)}\nStopped at step ${at + 1} of ${steps.length}. Fix the cause or undo the edit, and repeat the command.`,
+        { cause },
+      )
+    }
+  }
+  const names = sets.flatMap(({ groups }) => groups.map(({ name }) => name))
+  const waitMs = steps.length === 0 ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX) : execution.waitMs
+  await awaitGroups(
+    { ...execution, waitMs },
+    names,
+    'the hosts match the file, but the cluster is not healthy',
+    unhealthy,
+  )
+}
+
+async function runStep(step: Step, execution: Execution): Promise<unknown> {
+  switch (step.type) {
+    case 'upload':
+      return execution.upload(step.host)
+    case 'record':
+      return execution.record(step.group, step.state)
+    case 'update':
+      return step.interrupts.length === 0 ? execution.run(step) : restart(step, execution)
+    case 'admit':
+      return admit(step, execution)
+    case 'join':
+      await awaitGroups(execution, step.groups, 'a new group cannot join', (group) =>
+        isHalfJoined(group) ? undefined : unhealthy(group),
+      )
+      return (await execution.cluster.join(step.groups)).forEach((warning) =>
+        execution.report(`warning: ${warning}`),
+      )
+    case 'retire':
+      return execution
+        .run(step)
+        .catch((error: unknown) =>
+          execution.report(
+            `warning: if ${step.host} still exists, disable its dledger units. ${messageOf(error)}`,
+          ),
+        )
+    case 'found':
+    case 'backup':
+    case 'removeCaKey':
+      return execution.run(step)
+    default:
+      return unreachable(step)
+  }
+}
+
+/** A degraded group is updated if it can spare the member, because the update may be the remedy. */
+async function restart(step: Update, execution: Execution): Promise<void> {
+  const names = step.interrupts.map(({ group }) => group)
+  const idIn = ({ group }: GroupVerdict): number | undefined =>
+    step.interrupts.find((one) => one.group === group)?.id
+  const awaitSpare = async (): Promise<readonly GroupVerdict[]> =>
+    execution.allowsDowntime
+      ? (await execution.cluster.check()).filter(({ group }) => names.includes(group))
+      : awaitGroups(
+          execution,
+          names,
+          `${step.host} was not restarted, because that could stop a group (--allow-downtime accepts that)`,
+          (group) => obstacleToStop(group, idIn(group)),
+        )
+  const before = await awaitSpare()
+  const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
+  for (const group of led) {
+    const { voters, replicating } = quorumOf(group.members)
+    const successor = voters.find((one) => one.id !== group.leaderId && replicating.includes(one))
+    if (successor !== undefined) await transfer(group, successor.id, execution.cluster)
+  }
+  if (led.length > 0) await awaitSpare()
+  await execution.run(step)
+  const healthy = before.filter(({ verdict }) => verdict === 'healthy').map(({ group }) => group)
+  await awaitGroups(execution, healthy, `a group did not recover from the restart of ${step.host}`, unhealthy)
+}
+
+/** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
+function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
+  const { members, margin } = group
+  const { voters, replicating } = quorumOf(members)
+  const own = voters.find((member) => member.id === id)
+  if (own === undefined) return undefined
+  const isCurrent = (member: MemberFacts): boolean =>
+    replicating.includes(member) && (lagOf(member, committedBy(members)) ?? Infinity) <= LAG_ENTRIES_MAX
+  const isSpare =
+    voters.every((member) => member === own || isCurrent(member)) &&
+    (margin > 0 || !replicating.includes(own))
+  if (isSpare && digestFault(members) === undefined) return undefined
+  return unhealthy(group) ?? `${group.group} cannot spare ${memberName(own)}`
+}
+
+async function admit(step: Admission, execution: Execution): Promise<void> {
+  const { cluster } = execution
+  await awaitGroups(execution, [step.group], `member ${step.id} is not a voter yet`, async (group) => {
+    const list = await cluster.list(group)
+    if (list?.committed !== true) return `${step.group} has no leader, or is changing its members`
+    const member = list.members.find(({ id }) => id === step.id)
+    if (member === undefined) await cluster.admit(group, step)
+    if (member?.role === 'voter' && list.members.every(({ id }) => id !== step.oldId)) return undefined
+    return `member ${step.id} of ${step.group} has ${member?.matchIndex ?? 0} of ${list.lastIndex} entries`
+  })
+}
+
+/** An interrupted join can leave a group degraded until the join is repeated. */
+function isHalfJoined({ verdict, members }: GroupVerdict): boolean {
+  return (
+    verdict === 'degraded' &&
+    members.every(({ status }) => status !== undefined && status.brokerGroups.length > 0)
+  )
+}
+
+function unhealthy(group: GroupVerdict): Obstacle {
+  return obstacleTo('healthy', [group])
+}
+
+/** Returns the named groups from one check in which none has an obstacle. Throws TIMEOUT with `failure` otherwise. */
+async function awaitGroups(
+  execution: Execution,
+  names: readonly string[],
+  failure: string,
+  obstacleOf: (group: GroupVerdict) => Obstacle | Promise<Obstacle>,
+): Promise<readonly GroupVerdict[]> {
+  const check = async (): Promise<readonly GroupVerdict[] | string> => {
+    const all = await execution.cluster.check()
+    for (const name of names) {
+      const group = all.find((one) => one.group === name)
+      const causes = all.filter((one) => one.group === '').flatMap(({ reasons }) => reasons.slice(-1))
+      const obstacle =
+        group === undefined
+          ? [`no member of ${name} answers this machine`, ...causes].join('; ')
+          : await obstacleOf(group)
+      if (obstacle === undefined) continue
+      execution.waiting(obstacle)
+      return obstacle
+    }
+    return all.filter(({ group }) => names.includes(group))
+  }
+  const last = await pollUntil(
+    check,
+    (result) => typeof result !== 'string',
+    execution.waitMs,
+    execution.clock,
+  )
+  if (typeof last === 'string') throw new BrokerError('TIMEOUT', `${failure}: ${last}`)
+  return last
+}

@@ -1,0 +1,204 @@
+/** Decides whether a group is founded, and which member runs on each of its hosts. Pure. */
+import { parse } from 'yaml'
+import { z } from 'zod'
+import { majorityOf } from '../../admin/status/status-quorum.ts'
+import { broken } from '../../base/assert.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { splitEndpoint } from '../../config/config.ts'
+import type { MemberList } from '../../rpc/generated/members-types.ts'
+import { hostOf } from '../drill/drill-hosts.ts'
+import {
+  brokerUnitOf,
+  dataDirectoryOf,
+  type Deployment,
+  endpointOf,
+  type Group,
+  memberConfigPathOf,
+} from '../init/deployment.ts'
+import { FOUNDED_FILE } from './founded-record.ts'
+import type { HostFacts } from './observe.ts'
+import type { Admission, Facts, Retirement } from './steps.ts'
+
+export interface GroupPlan {
+  /** With the cluster id and the member ids that it has after the plan. */
+  readonly group: Group
+  readonly isNew: boolean
+  /** Ascending by id, because a group refuses an id below one that it has admitted. */
+  readonly admissions: readonly Admission[]
+  readonly retirements: readonly Retirement[]
+}
+
+const installedSchema = z.looseObject({
+  cluster: z.string(),
+  group: z.string(),
+  id: z.int(),
+  data: z.string(),
+  members: z.array(z.object({ id: z.int(), client: z.string(), peer: z.string() })),
+})
+
+/** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
+export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPlan {
+  const { name } = group
+  const identities = set.hosts.map((host) => factsOf(facts, host).identities.get(name))
+  const present = identities.flatMap((identity) => identity ?? [])
+  const list = facts.groups.get(name)?.list
+  const [clusterId = group.clusterId, other] = new Set(
+    [list, ...present].flatMap((one) => one?.clusterId ?? []),
+  )
+  if (other !== undefined)
+    refuse(
+      `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Finish the restore or recovery, or stop the outdated members and empty their data directories.`,
+    )
+  for (const host of set.hosts) checkMember(set, group, host, factsOf(facts, host))
+
+  if (!hasRun(set, name, facts)) {
+    if (
+      identities.some(
+        (one, at) => one && (one.memberId !== at + 1 || one.members.length !== set.hosts.length),
+      )
+    )
+      refuse(`the founding of ${name} began with another list of hosts: put that list back`)
+    return { group: { ...group, clusterId }, isNew: true, admissions: [], retirements: [] }
+  }
+  const empty = set.hosts.filter((_, at) => identities[at] === undefined)
+  if (list === undefined && empty.length > 0) {
+    refuse(
+      present.length < majorityOf(set.hosts.length)
+        ? `${name} has run before, but has no data on ${empty.join(', ')}. Mount the disks, or use "dledger restore" or "dledger-cli member recover". A group is founded only once, which ${FOUNDED_FILE} records.`
+        : `${name} needs a leader to replace its member on ${empty.join(', ')}: start its other members`,
+    )
+  }
+  let nextId = Math.max(list?.nextId ?? 0, ...present.map(({ memberId }) => memberId + 1))
+  const memberIds = identities.map((identity) => identity?.memberId ?? nextId++)
+  if (new Set(memberIds).size < memberIds.length) refuse(`two hosts of ${name} hold the same member`)
+  const planned = { ...group, clusterId, memberIds }
+  return {
+    group: planned,
+    isNew: false,
+    admissions: list === undefined ? [] : admissionsOf(set, group, memberIds, list),
+    retirements: retirementsOf(set, planned, facts),
+  }
+}
+
+export function refuse(reason: string): never {
+  throw new BrokerError('ILLEGAL_OPERATION', `nothing was changed: ${reason}`)
+}
+
+export function factsOf({ hosts }: Pick<Facts, 'hosts'>, host: string): HostFacts {
+  return hosts.get(host) ?? broken('every host was observed', { host })
+}
+
+/** A member's configuration as it is written; `undefined` if it is missing or malformed. */
+export function installedConfig(text: string = ''): z.output<typeof installedSchema> | undefined {
+  try {
+    return installedSchema.parse(parse(text))
+  } catch {
+    return undefined
+  }
+}
+
+/** Any one of these signs forbids a founding. */
+function hasRun(set: Deployment, group: string, facts: Facts): boolean {
+  const unit = brokerUnitOf(set, group)
+  const ranOn = ({ identities, enabled, active }: HostFacts): boolean => {
+    const identity = identities.get(group)
+    const isUsed =
+      identity !== undefined &&
+      (identity.startCount > 1 || identity.foundedAt !== undefined || identity.members.length === 0)
+    return isUsed || enabled.has(unit) || active.has(unit)
+  }
+  return (
+    facts.founded.has(group) ||
+    facts.groups.has(group) ||
+    set.hosts.some((host) => ranOn(factsOf(facts, host)))
+  )
+}
+
+function checkMember(set: Deployment, { name, ports }: Group, host: string, facts: HostFacts): void {
+  const [data, unit] = [dataDirectoryOf(set, name), brokerUnitOf(set, name)]
+  const identity = facts.identities.get(name)
+  if (facts.masked.has(unit))
+    refuse(`${unit} is masked on ${host}: unmask it, or take ${name} out of the file`)
+  if (identity !== undefined && identity.group !== name)
+    refuse(`${data} on ${host} belongs to group ${identity.group}, not to ${name}`)
+  if (identity?.fenced !== undefined)
+    refuse(
+      `${name} has refused the member on ${host} for good. To replace it, stop ${unit} there and empty ${data}.`,
+    )
+  const config = installedConfig(facts.files.get(memberConfigPathOf(set, name)))
+  if (config === undefined) return
+  const own = config.members.find(({ id }) => id === config.id)
+  const fixed = [
+    ['cluster', config.cluster, set.cluster],
+    ['group', config.group, name],
+    ['data directory', config.data, data],
+    ['client address', own?.client, endpointOf(host, ports.client)],
+    ['peer address', own?.peer, endpointOf(host, ports.peer)],
+    ['security', config['tls'] ? 'TLS' : 'open', set.security === 'open' ? 'open' : 'TLS'],
+  ]
+  for (const [what, is, wanted] of fixed) {
+    if (is !== wanted)
+      refuse(
+        `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}`,
+      )
+  }
+}
+
+function admissionsOf(
+  { hosts }: Deployment,
+  { name, ports }: Group,
+  ids: readonly number[],
+  { members, nextId }: MemberList,
+): Admission[] {
+  const strangers = members.filter(({ id }) => !ids.includes(id))
+  const leaving = new Set(
+    strangers.filter(
+      ({ id, role }) => role !== 'learner' && !members.some(({ replaces }) => replaces === id),
+    ),
+  )
+  const admissions = hosts.flatMap((host, at): Admission[] => {
+    const id = ids[at] ?? broken('each host has a member id')
+    const addresses = {
+      peerEndpoint: endpointOf(host, ports.peer),
+      clientEndpoint: endpointOf(host, ports.client),
+    }
+    const listed = members.find((member) => member.id === id)
+    if (listed === undefined && id < nextId)
+      refuse(
+        `member ${id} on ${host} was removed from ${name}. To use the host again, stop that member and empty its data directory.`,
+      )
+    if (listed !== undefined && !listed.joining) return []
+    const old = listed
+      ? undefined
+      : ([...leaving].find(({ peerEndpoint }) => peerEndpoint === addresses.peerEndpoint) ??
+        [...leaving].find(({ clientEndpoint }) => !hosts.includes(splitEndpoint(clientEndpoint)?.host ?? '')))
+    if (old !== undefined) leaving.delete(old)
+    return [{ type: 'admit', group: name, host, id, oldId: listed?.replaces ?? old?.id ?? 0, ...addresses }]
+  })
+  const [surplus] = [...strangers.filter(({ joining }) => joining), ...leaving]
+  if (surplus !== undefined)
+    refuse(
+      `no host in the file has member ${surplus.id} of ${name} (${surplus.clientEndpoint}). List its host, or run "dledger-cli member remove ${surplus.id} --broker-group ${name}".`,
+    )
+  return admissions.sort((a, b) => a.id - b.id)
+}
+
+/** The remaining hosts list a replaced host until they are updated, so its retirement survives an interruption. */
+function retirementsOf(
+  set: Deployment,
+  { name, clusterId, memberIds = [] }: Group,
+  facts: Facts,
+): Retirement[] {
+  const list = facts.groups.get(name)?.list
+  const listed = set.hosts.flatMap(
+    (host) => installedConfig(factsOf(facts, host).files.get(memberConfigPathOf(set, name)))?.members ?? [],
+  )
+  const isLearner = (id: number): boolean =>
+    list?.members.some((one) => one.id === id && one.role === 'learner') === true
+  const former = [...new Map(listed.map(({ id, client }) => [id, hostOf(client)]))].filter(
+    ([id, host]) => !facts.hosts.has(host) && !memberIds.includes(id) && !isLearner(id),
+  )
+  if (list === undefined && former.length > 0)
+    refuse(`${name} needs a leader to change its hosts: start its members`)
+  return former.map(([id, host]) => ({ type: 'retire', host, set, group: name, id, clusterId }))
+}
