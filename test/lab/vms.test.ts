@@ -123,7 +123,7 @@ test('the group is restored from an incremental backup after all disks are lost'
       host,
       'systemctl stop dledger-broker\nfind /var/lib/dledger -mindepth 1 -delete\nchown root: /var/lib/dledger',
     )
-  await operate(blocksUnder(RECOVERY, 'Restore').at(-1) ?? '')
+  await operate(blocksUnder(RECOVERY, 'Restoring by hand').at(-1) ?? '')
   await operate(HEALTHY)
   const restored = await operate('dledger-cli consume kept --group readers -n 2 --timeout 2m')
   expect(restored).toContain('in the full backup')

@@ -28,6 +28,7 @@ import { type Plan, plan } from './plan.ts'
 import { factsOf, refuse } from './plan-group.ts'
 import { changedLines, stepText } from './plan-text.ts'
 import { archiveRelease, ownRelease, type Release } from './release.ts'
+import { refuseUnfinishedRestore } from './restore/restore-journal.ts'
 import { observeGroups, openSiteCluster, type SiteCluster } from './site-cluster.ts'
 import { refreshDirectory, replaceFile } from './site-directory.ts'
 import type { Desired } from './steps.ts'
@@ -97,12 +98,8 @@ async function deploy(directory: string, flags: DeployFlags): Promise<void> {
   const ssh = sshHosts(flags.ssh)
   const release = flags.package === undefined ? ownRelease() : archiveRelease(flags.package)
   const path = join(directory, DEPLOYMENT_FILE)
-  const site = parseSite(
-    existsSync(path) ? readFileSync(path, 'utf8') : await adopt(directory, ssh, dryRun),
-    path,
-  )
-  if (site.sets[0].security !== 'open')
-    configureConnections(await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {}))
+  await refuseUnfinishedRestore(directory)
+  const site = await openSite(directory, ssh, dryRun)
   using locked = dryRun ? undefined : await lockHosts(ssh, hostsOf(site))
   using cluster = openSiteCluster(site)
   const run: Run = { directory, flags, site, release, hosts: locked ?? ssh, cluster }
@@ -129,6 +126,18 @@ async function deploy(directory: string, flags: DeployFlags): Promise<void> {
         ? 'Dry run: nothing was changed.'
         : `The cluster matches ${path}, runs version ${release.version} and is healthy.`,
     )
+}
+
+/** Reads or adopts the deployment, and gives its credentials to all connections. */
+export async function openSite(directory: string, ssh: Hosts, dryRun: boolean): Promise<Site> {
+  const path = join(directory, DEPLOYMENT_FILE)
+  const site = parseSite(
+    existsSync(path) ? readFileSync(path, 'utf8') : await adopt(directory, ssh, dryRun),
+    path,
+  )
+  if (site.sets[0].security !== 'open')
+    configureConnections(await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {}))
+  return site
 }
 
 /** The file is written even if a host is lost, so that the operator can replace that host in it. */

@@ -50,14 +50,18 @@ export interface HostFacts {
 export async function observeHosts(
   sets: readonly Deployment[],
   hosts: Hosts,
+  { skipsData = false }: { readonly skipsData?: boolean } = {},
 ): Promise<Map<string, HostFacts>> {
   const observe = (set: Deployment): Promise<[string, HostFacts][]> =>
-    onAll(set.hosts, async (host) => [host, parseFacts(host, await hosts.run(host, factsScript(set)))])
+    onAll(set.hosts, async (host) => [
+      host,
+      parseFacts(host, await hosts.run(host, factsScript(set, skipsData))),
+    ])
   return new Map((await Promise.all(sets.map(observe))).flat())
 }
 
 /** Prints lines of `KIND NAME BASE64`. */
-function factsScript(set: Deployment): string {
+function factsScript(set: Deployment, skipsData: boolean): string {
   const units = [
     BROKER_UNIT,
     NAMESRV_UNIT,
@@ -81,7 +85,7 @@ for unit in $units; do
   case $state in running | start-post | reload* | active | waiting) echo "active $unit" ;; esac
   echo "$(systemctl is-enabled "$unit" 2>/dev/null) $unit"
 done
-${set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
+${skipsData ? '' : set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
 echo end facts`
 }
 

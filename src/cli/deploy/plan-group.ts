@@ -114,7 +114,8 @@ function hasRun(set: Deployment, group: string, facts: Facts): boolean {
   )
 }
 
-function checkMember(set: Deployment, { name, ports }: Group, host: string, facts: HostFacts): void {
+/** Refuses a host whose member is not the one that the file describes. */
+export function checkMember(set: Deployment, { name, ports }: Group, host: string, facts: HostFacts): void {
   const [data, unit] = [dataDirectoryOf(set, name), brokerUnitOf(set, name)]
   const identity = facts.identities.get(name)
   if (facts.masked.has(unit))

@@ -1,0 +1,69 @@
+/** The scripts with which a restore measures a member's data directory, and replaces its contents. */
+import { z } from 'zod'
+import { shellWord } from '../../../base/text/shell-word.ts'
+
+/** Each may be a link or a mount point on another disk, so only its contents move. `tls` stays, because clients trust it. */
+const DIRECTORIES = 'log tables index'
+/** The identity is first: a member does not start on what remains without it. */
+const FILES = 'identity.json* restore.json* meta meta.*'
+const CONTENTS = 'find "$name/" -mindepth 1 -maxdepth 1 ! -name lost+found'
+const KIB = z.coerce.number().transform((kib) => kib * 1_024)
+
+export interface Room {
+  /** Free on the disk of the log. */
+  readonly freeBytes: number
+  readonly usedBytes: number
+  /** Free in the data directory once the present data has moved aside. */
+  readonly asideFreeBytes: number
+}
+
+/** Prints what `parseRoom` reads. The directory need not exist. */
+export function roomScript(data: string): string {
+  return `\
+data=${shellWord(data)} used=0 foreign=0
+free() { p=$1; until [ -e "$p" ]; do p=$(dirname "$p"); done; df -Pk "$p/" | awk 'NR == 2 { print $4 }'; }
+for name in ${DIRECTORIES}; do
+  [ -d "$data/$name" ] || continue
+  size=$(du -sk "$data/$name/" 2>/dev/null | cut -f 1 || true)
+  used=$((used + size))
+  [ "$(stat -c %d "$data/$name/")" = "$(stat -c %d "$data/")" ] || foreign=$((foreign + size))
+done
+echo "$(free "$data/log") $used $(($(free "$data") - foreign))"`
+}
+
+export function parseRoom(output: string): Room {
+  const [freeBytes, usedBytes, asideFreeBytes] = z
+    .tuple([KIB, KIB, KIB])
+    .parse(output.trim().split(/\s/).slice(-3))
+  return { freeBytes, usedBytes, asideFreeBytes }
+}
+
+/** Where the data from before the restore to `clusterId` is kept. */
+export function asidePathOf(data: string, clusterId: string): string {
+  return `${data}/before-${clusterId}`
+}
+
+/**
+ * Empties the directory of a stopped member for the restore to `clusterId`. The kept data gets its final name only when it
+ * is complete, so a repeat knows that whatever else it finds is an unfinished restore.
+ */
+export function clearScript(data: string, clusterId: string, keeps: boolean): string {
+  const aside = shellWord(asidePathOf('.', clusterId))
+  const keep = `if [ ! -e ${aside} ]; then
+  mkdir -p ${aside}.part
+  for name in ${FILES}; do [ ! -e "$name" ] || mv "$name" ${aside}.part; done
+  for name in ${DIRECTORIES}; do
+    mkdir -p ${aside}.part/$name
+    [ ! -d $name ] || ${CONTENTS} -exec mv -t ${aside}.part/$name {} +
+  done
+  chown -R --reference=. ${aside}.part
+  mv ${aside}.part ${aside}
+  sync -f .
+fi`
+  return `\
+umask 077
+cd ${shellWord(data)}
+${keeps ? keep : ''}
+rm -f ${FILES}
+for name in ${DIRECTORIES}; do [ ! -d $name ] || ${CONTENTS} -exec rm -rf {} +; done`
+}

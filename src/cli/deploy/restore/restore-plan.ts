@@ -1,0 +1,73 @@
+/** Decides what a restore does with each group and with the present data on each host. Pure. */
+import { z } from 'zod'
+import { parseBrokerConfig } from '../../../config/config-file.ts'
+import { dataDirectoryOf, type Deployment, type Group } from '../../init/deployment.ts'
+import { DEPLOYMENT_FILE } from '../../init/deployment-file.ts'
+import { memberConfig } from '../../init/host-files.ts'
+import { bytesText } from '../../output/format.ts'
+import { refuse } from '../plan-group.ts'
+import { type Point, POINT } from './backup-source.ts'
+import { asidePathOf, type Room } from './data-scripts.ts'
+
+/** The old data stays only if this multiple of the needed space is free, so that the restored group can grow. */
+const HEADROOM = 1.25
+
+export const GROUP_PLAN = POINT.extend({
+  /** New, so that old and restored members reject each other. A member that has this id is restored. */
+  clusterId: z.string().regex(/^[\w.@-]+$/),
+  oldData: z.record(z.string(), z.enum(['none', 'kept', 'deleted'])),
+})
+export type GroupPlan = z.output<typeof GROUP_PLAN>
+
+export interface Target {
+  readonly set: Deployment
+  readonly group: Group
+}
+
+export interface Survey extends Target {
+  readonly point: Point
+  readonly clusterId: string
+  readonly rooms: ReadonlyMap<string, Room>
+}
+
+/** Throws ILLEGAL_OPERATION if a member could not take its backup. The groups of a host are assumed to share a disk. */
+export function planRestore(surveys: readonly Survey[]): GroupPlan[] {
+  return surveys.map(({ set, group, point, clusterId, rooms }) => {
+    const neighbors = surveys.filter((other) => other.set === set)
+    const restoredBytes = neighbors.reduce((sum, other) => sum + other.point.bytes, 0)
+    const oldData: GroupPlan['oldData'] = {}
+    for (const [host, { freeBytes, usedBytes, asideFreeBytes }] of rooms) {
+      const { log } = parseBrokerConfig(memberConfig(set, group, host), DEPLOYMENT_FILE)
+      if (log.segmentBytes !== point.segmentBytes)
+        refuse(
+          `the backup of ${group.name} needs the setting log.segmentBytes: ${point.segmentBytes} in ${DEPLOYMENT_FILE}`,
+        )
+      const roomBytes = neighbors.reduce(
+        (sum, other) => sum + (other.rooms.get(host)?.usedBytes ?? 0),
+        freeBytes,
+      )
+      if (roomBytes < restoredBytes)
+        refuse(
+          `${host} has room for ${bytesText(roomBytes)}, but its backups need ${bytesText(restoredBytes)}`,
+        )
+      const fits = asideFreeBytes >= HEADROOM * (restoredBytes + set.groups.length * log.diskReserveBytes)
+      oldData[host] = usedBytes === 0 ? 'none' : fits ? 'kept' : 'deleted'
+    }
+    return { ...point, clusterId, oldData }
+  })
+}
+
+export function planText(
+  set: Deployment,
+  { group, savedAtMs, bytes, clusterId, oldData }: GroupPlan,
+): string {
+  const fates = {
+    none: 'has no data',
+    kept: `keeps its present data in ${asidePathOf(dataDirectoryOf(set, group), clusterId)}`,
+    deleted: 'DELETES its present data, because the disk has no room for both',
+  }
+  return [
+    `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)}):`,
+    ...Object.entries(oldData).map(([host, fate]) => `  ${host} ${fates[fate]}`),
+  ].join('\n')
+}
