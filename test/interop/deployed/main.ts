@@ -17,6 +17,7 @@ import { type Activity, TOPIC, Traffic } from './traffic.ts'
 const FORMS = [...new Set(ROWS.map(({ form }) => form))]
 const NAMES = LANGUAGES.map(({ name }) => name)
 const STARTS_AT_ONCE = 2
+const WARM_UP_MS = 5_000
 const ISOLATED = 'INTEROP_ISOLATED'
 
 const options = new Command('npm run interop --')
@@ -78,6 +79,7 @@ async function run(): Promise<void> {
         (error: unknown) => report(row, [String(error)], 'at its start'),
       )
     })
+    await sleep(WARM_UP_MS)
     // Killing every member in turn hits the leader, and the member of each connection.
     for (const host of HOSTS) {
       for (const { traffic } of clients) traffic.takePausesMs()

@@ -37,7 +37,11 @@ export class Site {
   async open(tlsMode: string | undefined): Promise<void> {
     await run('ip', 'link', 'set', 'lo', 'up')
     for (const address of ADDRESSES) await run('ip', 'address', 'add', `${address}/32`, 'dev', 'lo')
-    const names = ADDRESSES.map((address, at) => `${address} ${HOSTS[at]}\n${address} ${CLIENT_NAME}\n`)
+    // Python's resolver, c-ares, finds only one address of a name whose addresses already appear in earlier lines.
+    const names = [
+      ...ADDRESSES.map((address) => `${address} ${CLIENT_NAME}\n`),
+      ...ADDRESSES.map((address, at) => `${address} ${HOSTS[at]}\n`),
+    ]
     writeFileSync(join(this.#folder, 'hosts'), `127.0.0.1 localhost ${hostname()}\n${names.join('')}`)
     await run('mount', '--bind', join(this.#folder, 'hosts'), '/etc/hosts')
     const found = async (host: string): Promise<void> => {
