@@ -34,6 +34,8 @@ transport: true
 proxyProtocol:
   from: true
   optional: true
+routes:
+  listMembers: true
 remoting:
   enabled: true
   listen: true
