@@ -1,0 +1,108 @@
+/** The parts of `deploy` that read and write real files: the deployment file, adoption, certificates and scripts. */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Command } from 'commander'
+import { afterAll, expect, test, vi } from 'vitest'
+import { adoptedText, generatedDeployment } from '../../../src/cli/deploy/adopt.ts'
+import { neededSecrets } from '../../../src/cli/deploy/certificates.ts'
+import { addDeployCommand } from '../../../src/cli/deploy/deploy-command.ts'
+import { scriptOf } from '../../../src/cli/deploy/host-scripts.ts'
+import { sshHosts } from '../../../src/cli/deploy/hosts.ts'
+import { installedConfig } from '../../../src/cli/deploy/plan-group.ts'
+import { refreshDirectory } from '../../../src/cli/deploy/site-directory.ts'
+import { configurationFiles } from '../../../src/cli/init/host-files.ts'
+import { addInitCommand } from '../../../src/cli/init/init-command.ts'
+import { parseSite } from '../../../src/cli/init/site.ts'
+import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+import { SiteModel, siteOf } from './site-model.ts'
+
+vi.setConfig({ testTimeout: 120_000 })
+const root = mkdtempSync(join(tmpdir(), 'dledger-deploy-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+async function run(...args: string[]): Promise<void> {
+  const program = new Command().exitOverride()
+  addInitCommand(program)
+  addDeployCommand(program)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  await program.parseAsync(args, { from: 'user' }).finally(() => write.mockRestore())
+}
+
+/** The output of `init`, and hosts that have its files. */
+async function init(flags: string) {
+  const directory = mkdtempSync(join(root, 'conf'))
+  await run('init', '--out', directory, ...flags.split(' '))
+  const [set] = parseSite(readFileSync(join(directory, 'deployment.yaml'), 'utf8'), 'file').sets
+  const model = new SiteModel()
+  for (const host of set.hosts) {
+    const script = readFileSync(join(directory, host, 'install.sh'), 'utf8')
+    for (const [, name, path] of script.matchAll(/^install -m .* (\S+) (\S+)$/gm)) model.host(host).files.set(path, readFileSync(join(directory, host, name), 'utf8'))
+  }
+  return { directory, set, hosts: model.hosts }
+}
+
+test('a file of version 1 keeps its meaning', () => {
+  const { sets } = parseSite(readFileSync('test/formats/deployment-1.yaml', 'utf8'), 'file')
+  const configs = sets.flatMap((set) => configurationFiles(set, set.hosts[0]).flatMap(({ text }) => installedConfig(text) ?? []))
+  expect(configs).toMatchObject([
+    { data: '/var/lib/dledger', mqtt: { listen: 'vm1:8883' }, logLevel: 'debug' },
+    { data: '/var/lib/dledger-groups/broker-1', mqtt: { listen: 'vm1:8893' }, retention: { hours: 168 } },
+    { data: '/var/lib/dledger/broker-2', nameServers: ['vm1:9876', 'vm2:9876', 'vm3:9876'] },
+  ])
+})
+
+test.each([
+  ['', 'mqt: true,', 'mqt'],
+  ['', 'settings: {retention: {huors: 1}},', 'huors'],
+  ['', 'settings: {bootstrap: x},', 'cannot be set'],
+  ['', 'backupHost: z,', 'not one of the hosts'],
+  ['{name: g0}', '', 'g0 is listed twice'],
+  ['{name: "a b"}', '', 'groups.1.name'],
+  ['{name: g1, ports: {peer: 8081}}', '', 'the client port of g0 and the peer port of g1'],
+])('the file is refused with %s%s', (groups, keys, message) => {
+  expect(() => siteOf('a, b, c', groups, keys)).toThrow(message)
+})
+
+test.each(['--classic-address 10.0.0.9/24 --port 2000', '--groups 2 --mqtt --listen 0.0.0.0 --classic-name x.example.com,y.example.com', '--name-servers n:9876 --data /srv/d --amqp'])('adoption keeps the configuration and its edits: %s', async (flags) => {
+  const { directory, hosts } = await init(`--hosts a,b,c --insecure ${flags}`)
+  for (const [host, { files }] of hosts) {
+    for (const [path, text] of files) if (path.includes('member')) files.set(path, `${text}retention:\n  hours: 5\n${host === 'b' ? 'logLevel: debug\n' : ''}`)
+  }
+  const [set] = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file').sets
+  for (const [host, { files }] of hosts) expect(new Map(configurationFiles(set, host).map(({ path, text }) => [path, text]))).toEqual(files)
+})
+
+test('a certificate is issued only for a new name or before its expiry, and a foreign CA is not dropped', async () => {
+  const { directory, set, hosts } = await init('--hosts a --offline-ca --name-servers n:9876')
+  const needed = async (changes = {}) => (await neededSecrets(set, 'a', hosts.get('a'), { directory, tlsNames: [], nowMs: Date.now(), ...changes })).map(({ path }) => path.split('/').at(-1))
+  expect(await needed()).toEqual([])
+  expect(await needed({ tlsNames: ['mq'] })).toEqual(['member.key', 'member.crt'])
+  expect(await needed({ nowMs: Date.now() + 350 * 86_400_000 })).toEqual(['member.key', 'member.crt'])
+  const { files } = hosts.get('a')
+  files.set('/etc/dledger/secrets/ca.crt', files.get('/etc/dledger/secrets/member.crt'))
+  await expect(needed()).rejects.toThrow('trusts a CA certificate')
+})
+
+test('the directory follows a replaced host', async () => {
+  const { directory, set } = await init('--hosts a,b,c --insecure')
+  refreshDirectory(directory, [{ ...set, hosts: ['d', 'b', 'c'] }], new Map())
+  expect((await resolveSecurity({ profile: directory }, {})).endpoints).toBe('d:8081,b:8081,c:8081')
+})
+
+test('a host that fails or says nothing is never taken for a bare one', async () => {
+  const { directory } = await init('--hosts a --insecure')
+  const before = readdirSync(directory)
+  await expect(run('deploy', directory, '--yes', '--ssh', 'false {host}')).rejects.toThrow('nothing was changed')
+  await expect(run('deploy', directory, '--dry-run', '--ssh', 'true {host}')).rejects.toThrow('standard input and output')
+  expect(readdirSync(directory)).toEqual(before)
+})
+
+test('a script gets its input, and ends at the first failure', async () => {
+  const hosts = sshHosts('env NAME={host}')
+  expect(await hosts.run('a', 'echo $NAME; cat', { input: 'data' })).toBe('a\ndata')
+  await expect(hosts.run('a', 'echo why >&2; false | cat; true')).rejects.toThrow('a: why')
+  const { steps } = await new SiteModel().plan(siteOf('a', '{name: g1}'))
+  execFileSync('bash', ['-n'], { input: steps.filter((step) => 'set' in step).map(scriptOf).join('\n') })
+})

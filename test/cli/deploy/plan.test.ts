@@ -1,0 +1,100 @@
+/** The planner and the executor on a model of the hosts. In that model, a member with `logLevel: trace` never answers. */
+import { expect, test } from 'vitest'
+import { SiteModel, siteOf } from './site-model.ts'
+
+const ONE = siteOf('a, b, c')
+const TWO = siteOf('a, b, c', '{name: g1}')
+
+async function deployed(site = ONE): Promise<SiteModel> {
+  const model = new SiteModel()
+  await model.deploy(site)
+  return model
+}
+
+function emptyDisk(model: SiteModel, host: string): void {
+  model.host(host).identities.delete('g0')
+  model.host(host).active.delete('dledger-broker')
+}
+
+test.each([
+  ['a founding', undefined, ONE, () => {}],
+  ['an upgrade with MQTT and a second group', ONE, siteOf('a, b, c', '{name: g1}', 'mqtt: true,'), () => {}],
+  ['the replacement of a lost host', ONE, siteOf('d, b, c'), (model) => model.hosts.delete('a')],
+  ['the replacement of a running host', ONE, siteOf('a, b, d'), () => {}],
+  ["the replacement of one group's disk", TWO, TWO, (model) => emptyDisk(model, 'b')],
+])('%s can be interrupted after any action', { timeout: 120_000 }, async (_, from, to, damage) => {
+  const start = from ? await deployed(from) : new SiteModel()
+  damage(start)
+  for (let actions = 0, isCut = true; isCut; actions++) {
+    const model = start.copy()
+    model.actionsLeft = actions
+    await model.deploy(to, '2.0.0').catch((error) => expect(error.message).toContain('interrupted'))
+    isCut = model.actionsLeft < 0
+    model.actionsLeft = Infinity
+    await model.deploy(to, '2.0.0')
+    expect(model.faults, `after ${actions} actions`).toEqual([])
+    expect((await model.plan(to, '2.0.0')).steps).toEqual([])
+    const [{ hosts, groups }] = to.sets
+    for (const { name, ports } of groups) {
+      expect(new Set(model.groups.get(name).members.map(({ host }) => host))).toEqual(new Set(hosts))
+      for (const host of hosts) {
+        const { program, config } = model.host(host).processes.get(name)
+        expect([program, config.mqtt?.listen]).toEqual(['2.0.0', ports.mqtt && `${host}:${ports.mqtt}`])
+      }
+    }
+    expect(model.joined.has('g1')).toBe(groups.length > 1)
+    for (const [name, { active }] of model.hosts) expect(active.has('dledger-broker')).toBe(hosts.includes(name))
+  }
+})
+
+test('a change that breaks a member reaches no second one, and undoing it repairs that member', async () => {
+  const model = await deployed()
+  const broken = siteOf('a, b, c', '', 'settings: {logLevel: trace},')
+  await expect(model.deploy(broken)).rejects.toThrow('did not recover from the restart of b')
+  await expect(model.deploy(broken)).rejects.toThrow('c was not restarted')
+  await model.deploy(ONE)
+  expect(model.faults).toEqual([])
+})
+
+test('a member that has returned since the planning is not stopped while another is down', async () => {
+  const model = await deployed()
+  model.host('b').active.delete('dledger-broker')
+  model.onUpload = () => {
+    model.host('b').active.add('dledger-broker')
+    model.host('c').active.delete('dledger-broker')
+  }
+  await model.deploy(ONE, '2.0.0').catch(() => {})
+  expect(model.faults).toEqual([])
+})
+
+test('lost data never leads to a second founding', async () => {
+  const model = await deployed()
+  await expect(model.plan(siteOf('x, y, z'))).resolves.not.toMatchObject({ steps: expect.arrayContaining([expect.objectContaining({ type: 'found' })]) })
+  const bare = model.copy()
+  bare.hosts.clear()
+  await expect(bare.plan(ONE)).rejects.toThrow('dledger restore')
+  model.founded.clear()
+  emptyDisk(model, 'a')
+  for (const host of ['b', 'c']) {
+    emptyDisk(model, host)
+    await expect(model.plan(ONE)).rejects.toThrow('dledger restore')
+  }
+})
+
+test('a group grows to five hosts, and a stopped cluster starts', async () => {
+  const model = await deployed()
+  for (const host of model.hosts.values()) host.active.clear()
+  await model.deploy(ONE)
+  await model.deploy(siteOf('a, b, c, d, e'))
+  expect(model.groups.get('g0').members.map(({ id }) => id)).toEqual([1, 2, 3, 4, 5])
+  await expect(model.plan(ONE)).rejects.toThrow('member remove 4')
+})
+
+test('a downgrade, a dropped group, a changed address and a renamed machine are refused', async () => {
+  const model = await deployed(TWO)
+  await expect(model.plan(TWO, '0.10.0')).rejects.toThrow('--allow-downgrade')
+  await expect(model.plan(ONE)).rejects.toThrow('a runs dledger-broker@g1')
+  await expect(model.plan(siteOf('a, b, c', '{name: g1, ports: {peer: 2000}}'))).rejects.toThrow('peer address')
+  model.hosts.set('alias', model.host('c'))
+  await expect(model.plan(siteOf('a, b, alias', '{name: g1}'))).rejects.toThrow('client address')
+})

@@ -1,0 +1,152 @@
+/** Hosts and groups in memory, on which the real planner and executor run. Safety violations are collected in `faults`. */
+import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { execute } from '../../../src/cli/deploy/execute.ts'
+import { plan } from '../../../src/cli/deploy/plan.ts'
+import { installedConfig } from '../../../src/cli/deploy/plan-group.ts'
+import { observeGroups } from '../../../src/cli/deploy/site-cluster.ts'
+import { brokerUnitOf, memberConfigPathOf } from '../../../src/cli/init/deployment.ts'
+import { hostsOf, parseSite, type Site } from '../../../src/cli/init/site.ts'
+import { state } from '../made-up.ts'
+
+/** A started member answers, and an admitted one votes, only after this time. */
+const DELAY_MS = 400
+
+export function siteOf(hosts: string, groups = '', keys = ''): Site {
+  return parseSite(`{version: 1, cluster: c, security: open, ${keys} hostSets: [{hosts: [${hosts}], groups: [{name: g0, layout: single}, ${groups}]}]}`, 'file')
+}
+
+export class SiteModel {
+  readonly hosts = new Map()
+  readonly groups = new Map()
+  readonly founded = new Map()
+  readonly joined = new Set<string>()
+  readonly faults: string[] = []
+  /** The run is interrupted after this many actions. */
+  actionsLeft = Infinity
+  onUpload = (): void => {}
+  #nowMs = 0
+
+  copy(): SiteModel {
+    const { hosts, groups, founded, joined } = this
+    const copy = Object.assign(new SiteModel(), structuredClone({ hosts, groups, founded, joined }))
+    copy.#nowMs = this.#nowMs
+    return copy
+  }
+
+  host(name: string) {
+    if (!this.hosts.has(name)) this.hosts.set(name, { program: '', version: '', files: new Map(), identities: new Map(), processes: new Map(), active: new Set(), enabled: new Set(), masked: new Set(), pending: new Set() })
+    return this.hosts.get(name)
+  }
+
+  async plan(site: Site, version = '1.0.0') {
+    const hosts = new Map(hostsOf(site).map((name) => [name, this.host(name)]))
+    const desired = { site, release: { version, program: version }, secrets: new Map(), allowsDowntime: false, allowsDowngrade: false }
+    return plan(desired, { hosts, groups: await observeGroups(this), founded: this.founded })
+  }
+
+  async deploy(site: Site, version?: string): Promise<void> {
+    const timer = (ms: number, fire: () => void): void => {
+      this.#nowMs += ms
+      fire()
+    }
+    await execute(await this.plan(site, version), {
+      cluster: this,
+      clock: { mono: () => this.#nowMs, timer },
+      waitMs: 2_000,
+      allowsDowntime: false,
+      run: async (step) => this.#run(step),
+      upload: async () => this.onUpload(),
+      record: (group, value) => this.#act(() => this.founded.set(group, value)),
+      report() {},
+      waiting() {},
+    })
+  }
+
+  async check() {
+    return [...this.groups.values()].flatMap((group) => {
+      for (const member of group.members.filter((one) => one.joining && one.votesAtMs <= this.#nowMs)) {
+        group.members = group.members.filter(({ id }) => id !== member.replaces)
+        Object.assign(member, { joining: false, role: 'voter', replaces: 0 })
+      }
+      const up = this.#up(group)
+      const voters = up.filter(({ joining }) => !joining).map(({ id }) => id)
+      group.leaderId = voters.length < 2 ? 0 : voters.includes(group.leaderId) ? group.leaderId : voters[0]
+      const statusOf = (id: number) => state(id, { ...group, role: id === group.leaderId ? 'leader' : 'follower', peers: group.members.filter((one) => one.id !== id).map((one) => ({ id: one.id, connected: up.includes(one), refusal: '' })) })
+      const members = group.members.map((one) => ({ id: one.id, endpoint: one.clientEndpoint, error: '', status: up.includes(one) ? statusOf(one.id) : undefined }))
+      return up.length === 0 ? [] : judgeGroup({ group: group.group, members })
+    })
+  }
+
+  async list({ group, leaderId }) {
+    return leaderId === 0 ? undefined : this.groups.get(group)
+  }
+
+  async transfer({ group }, to: number) {
+    this.groups.get(group).leaderId = to
+  }
+
+  async admit(_, step) {
+    const group = this.groups.get(step.group)
+    if (step.id < group.nextId) this.faults.push('an id is reused')
+    this.#act(() => group.members.push({ ...step, role: 'learner', joining: true, replaces: step.oldId, votesAtMs: this.#nowMs + DELAY_MS }))
+    group.nextId = step.id + 1
+    this.#act(() => {})
+  }
+
+  async join(groups: readonly string[]) {
+    for (const group of groups) this.#act(() => this.joined.add(group))
+    return []
+  }
+
+  #up({ group, members }) {
+    return members.filter(({ id, host }) => {
+      const { processes, active } = this.host(host)
+      const process = processes.get(group)
+      return process?.config.id === id && active.has(process.unit) && process.readyMs <= this.#nowMs
+    })
+  }
+
+  #act(action: () => unknown): void {
+    if (this.actionsLeft-- <= 0) throw new Error('interrupted')
+    action()
+  }
+
+  #run(step): void {
+    const host = this.host(step.host)
+    if (step.type === 'update') return this.#update(step, host)
+    if (step.type === 'retire') return this.#act(() => host.active.delete(brokerUnitOf(step.set, step.group)))
+    if (this.groups.has(step.group)) this.faults.push('a second founding')
+    const { id, members } = installedConfig(host.files.get(memberConfigPathOf(step.set, step.group)))
+    this.#act(() => host.identities.set(step.group, { group: step.group, clusterId: step.clusterId, memberId: id, startCount: 1, members }))
+  }
+
+  /** In the order of the real script. */
+  #update({ set, files, program, restarts, enables }, host): void {
+    this.#act(() => restarts.forEach((unit) => host.pending.add(unit)))
+    const counts = () => [...this.groups.values()].map((group) => this.#up(group).filter(({ joining }) => !joining).length)
+    const before = counts()
+    this.#act(() => restarts.forEach((unit) => host.active.delete(unit)))
+    if (counts().some((count, at) => count < 2 && count < before[at])) this.faults.push('two members are down')
+    this.#act(() => files.forEach(({ path, text }) => host.files.set(path, text)))
+    this.#act(() => Object.assign(host, program && { program, version: program }))
+    for (const unit of enables) host.enabled.add(unit)
+    for (const unit of restarts) {
+      this.#act(() => host.active.add(unit))
+      const group = set.groups.find(({ name }) => brokerUnitOf(set, name) === unit)
+      if (group) this.#start(host, unit, installedConfig(host.files.get(memberConfigPathOf(set, group.name))))
+      this.#act(() => host.pending.delete(unit))
+    }
+  }
+
+  #start(host, unit: string, config): void {
+    const { group, id, join } = config
+    if (join && !host.identities.has(group)) host.identities.set(group, { group, clusterId: join, memberId: id, startCount: 0, members: [] })
+    const identity = host.identities.get(group)
+    if (identity?.memberId !== id) this.faults.push('a member starts without its data')
+    identity.startCount++
+    host.processes.set(group, { unit, config, program: host.program, readyMs: config.logLevel === 'trace' ? Infinity : this.#nowMs + DELAY_MS })
+    if (this.groups.has(group)) return
+    const members = config.members.map((one) => ({ id: one.id, host: one.client.split(':')[0], clientEndpoint: one.client, peerEndpoint: one.peer, role: 'voter', joining: false, replaces: 0 }))
+    this.groups.set(group, { group, clusterId: identity.clusterId, members, nextId: 4, committed: true })
+  }
+}
