@@ -18,7 +18,7 @@ const SLOW = [
   // Most tests in these directories run a whole simulated broker, sign certificates or start programs.
   '{admin,amqp,ci,http,ledger-service,mqtt,remoting}/**/*',
   'broker/{*,!(machine)/**/*}',
-  'cli/{cert,completion}/*',
+  'cli/{cert,completion,deploy}/*',
   'dledger/{membership,peers,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',
   // Each of these files takes a second or more.

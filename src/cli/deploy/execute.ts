@@ -12,6 +12,7 @@ import { digestFault } from '../../admin/status/status-verdict.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type RestartPorts, transfer } from '../cluster/rolling-restart.ts'
+import { brokerUnitOf } from '../init/deployment.ts'
 import { obstacleTo, pollUntil } from '../status/status-wait.ts'
 import type { Plan } from './plan.ts'
 import { stepText } from './plan-text.ts'
@@ -64,7 +65,7 @@ async function runStep(step: Step, execution: Execution): Promise<unknown> {
     case 'record':
       return execution.record(step.group, step.state)
     case 'update':
-      return step.interrupts.length === 0 ? execution.run(step) : restart(step, execution)
+      return update(step, execution)
     case 'admit':
       return admit(step, execution)
     case 'join':
@@ -89,6 +90,25 @@ async function runStep(step: Step, execution: Execution): Promise<unknown> {
     default:
       return unreachable(step)
   }
+}
+
+/** A member that was stopped at the planning may have returned, and its group may depend on it by now. */
+async function update(step: Update, execution: Execution): Promise<unknown> {
+  const { set, host, restarts } = step
+  const stopped = set.groups.filter(
+    ({ name, memberIds }) =>
+      memberIds !== undefined &&
+      restarts.includes(brokerUnitOf(set, name)) &&
+      !step.interrupts.some(({ group }) => group === name),
+  )
+  const verdicts = stopped.length === 0 ? [] : await execution.cluster.check()
+  const returned = stopped.flatMap(({ name, memberIds }) =>
+    (verdicts.find(({ group }) => group === name)?.members ?? [])
+      .filter(({ id, status }) => status !== undefined && id === memberIds?.[set.hosts.indexOf(host)])
+      .map(({ id }) => ({ group: name, id })),
+  )
+  const interrupts = [...step.interrupts, ...returned]
+  return interrupts.length === 0 ? execution.run(step) : restart({ ...step, interrupts }, execution)
 }
 
 /** A degraded group is updated if it can spare the member, because the update may be the remedy. */

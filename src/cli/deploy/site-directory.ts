@@ -26,7 +26,7 @@ import { installScript } from '../init/install-script.ts'
 /** No host name can equal it, because host names are in lower case. */
 const RETIRED_DIRECTORY = 'RETIRED'
 
-/** `secrets`: by host, those that were just installed. */
+/** `secrets`: by host, those that were just issued. */
 export function refreshDirectory(
   directory: string,
   sets: readonly Deployment[],

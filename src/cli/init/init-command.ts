@@ -1,6 +1,7 @@
 /** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the remaining steps. */
 import { type Command, Option } from 'commander'
 import { broken } from '../../base/assert.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
 import {
   AMQP_DEFAULTS,
   CONFIG_DEFAULTS,
@@ -262,7 +263,7 @@ async function init(given: InitOptions): Promise<void> {
     { name: DEPLOYMENT_FILE, text, access: 'public' },
   ])
   say(
-    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}`,
+    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run all these steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
   )
   if (secrets !== undefined && options.nameServers !== undefined && options.caDir === undefined) {
     note(

@@ -38,14 +38,17 @@ async function init(flags: string) {
   const model = new SiteModel()
   for (const host of set.hosts) {
     const script = readFileSync(join(directory, host, 'install.sh'), 'utf8')
-    for (const [, name, path] of script.matchAll(/^install -m .* (\S+) (\S+)$/gm)) model.host(host).files.set(path, readFileSync(join(directory, host, name), 'utf8'))
+    for (const [, name, path] of script.matchAll(/^install -m .* (\S+) (\S+)$/gm))
+      model.host(host).files.set(path, readFileSync(join(directory, host, name), 'utf8'))
   }
   return { directory, set, hosts: model.hosts }
 }
 
 test('a file of version 1 keeps its meaning', () => {
   const { sets } = parseSite(readFileSync('test/formats/deployment-1.yaml', 'utf8'), 'file')
-  const configs = sets.flatMap((set) => configurationFiles(set, set.hosts[0]).flatMap(({ text }) => installedConfig(text) ?? []))
+  const configs = sets.flatMap((set) =>
+    configurationFiles(set, set.hosts[0]).flatMap(({ text }) => installedConfig(text) ?? []),
+  )
   expect(configs).toMatchObject([
     { data: '/var/lib/dledger', mqtt: { listen: 'vm1:8883' }, logLevel: 'debug' },
     { data: '/var/lib/dledger-groups/broker-1', mqtt: { listen: 'vm1:8893' }, retention: { hours: 168 } },
@@ -65,18 +68,33 @@ test.each([
   expect(() => siteOf('a, b, c', groups, keys)).toThrow(message)
 })
 
-test.each(['--classic-address 10.0.0.9/24 --port 2000', '--groups 2 --mqtt --listen 0.0.0.0 --classic-name x.example.com,y.example.com', '--name-servers n:9876 --data /srv/d --amqp'])('adoption keeps the configuration and its edits: %s', async (flags) => {
+test.each([
+  '--classic-address 10.0.0.9/24 --port 2000',
+  '--groups 2 --mqtt --listen 0.0.0.0 --classic-name x.example.com,y.example.com',
+  '--name-servers n:9876 --data /srv/d --amqp',
+])('adoption keeps the configuration and its edits: %s', async (flags) => {
   const { directory, hosts } = await init(`--hosts a,b,c --insecure ${flags}`)
   for (const [host, { files }] of hosts) {
-    for (const [path, text] of files) if (path.includes('member')) files.set(path, `${text}retention:\n  hours: 5\n${host === 'b' ? 'logLevel: debug\n' : ''}`)
+    for (const [path, text] of files)
+      if (path.includes('member'))
+        files.set(path, `${text}retention:\n  hours: 5\n${host === 'b' ? 'logLevel: debug\n' : ''}`)
   }
   const [set] = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file').sets
-  for (const [host, { files }] of hosts) expect(new Map(configurationFiles(set, host).map(({ path, text }) => [path, text]))).toEqual(files)
+  for (const [host, { files }] of hosts)
+    expect(new Map(configurationFiles(set, host).map(({ path, text }) => [path, text]))).toEqual(files)
 })
 
 test('a certificate is issued only for a new name or before its expiry, and a foreign CA is not dropped', async () => {
   const { directory, set, hosts } = await init('--hosts a --offline-ca --name-servers n:9876')
-  const needed = async (changes = {}) => (await neededSecrets(set, 'a', hosts.get('a'), { directory, tlsNames: [], nowMs: Date.now(), ...changes })).map(({ path }) => path.split('/').at(-1))
+  const needed = async (changes = {}) =>
+    (
+      await neededSecrets(set, 'a', hosts.get('a'), {
+        directory,
+        tlsNames: [],
+        nowMs: Date.now(),
+        ...changes,
+      })
+    ).map(({ path }) => path.split('/').at(-1))
   expect(await needed()).toEqual([])
   expect(await needed({ tlsNames: ['mq'] })).toEqual(['member.key', 'member.crt'])
   expect(await needed({ nowMs: Date.now() + 350 * 86_400_000 })).toEqual(['member.key', 'member.crt'])
@@ -94,8 +112,12 @@ test('the directory follows a replaced host', async () => {
 test('a host that fails or says nothing is never taken for a bare one', async () => {
   const { directory } = await init('--hosts a --insecure')
   const before = readdirSync(directory)
-  await expect(run('deploy', directory, '--yes', '--ssh', 'false {host}')).rejects.toThrow('nothing was changed')
-  await expect(run('deploy', directory, '--dry-run', '--ssh', 'true {host}')).rejects.toThrow('standard input and output')
+  await expect(run('deploy', directory, '--yes', '--ssh', 'false {host}')).rejects.toThrow(
+    'nothing was changed',
+  )
+  await expect(run('deploy', directory, '--dry-run', '--ssh', 'true {host}')).rejects.toThrow(
+    'standard input and output',
+  )
   expect(readdirSync(directory)).toEqual(before)
 })
 
@@ -104,5 +126,10 @@ test('a script gets its input, and ends at the first failure', async () => {
   expect(await hosts.run('a', 'echo $NAME; cat', { input: 'data' })).toBe('a\ndata')
   await expect(hosts.run('a', 'echo why >&2; false | cat; true')).rejects.toThrow('a: why')
   const { steps } = await new SiteModel().plan(siteOf('a', '{name: g1}'))
-  execFileSync('bash', ['-n'], { input: steps.filter((step) => 'set' in step).map(scriptOf).join('\n') })
+  execFileSync('bash', ['-n'], {
+    input: steps
+      .filter((step) => 'set' in step)
+      .map(scriptOf)
+      .join('\n'),
+  })
 })

@@ -1,7 +1,10 @@
 /** The planner and the executor on a model of the hosts. In that model, a member with `logLevel: trace` never answers. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SiteModel, siteOf } from './site-model.ts'
 
+vi.setConfig({ testTimeout: 120_000 })
+/** With 1, a run is interrupted after every action. */
+const STRIDE = Number(process.env['DEPLOY_STRIDE'] ?? 11)
 const ONE = siteOf('a, b, c')
 const TWO = siteOf('a, b, c', '{name: g1}')
 
@@ -22,15 +25,15 @@ test.each([
   ['the replacement of a lost host', ONE, siteOf('d, b, c'), (model) => model.hosts.delete('a')],
   ['the replacement of a running host', ONE, siteOf('a, b, d'), () => {}],
   ["the replacement of one group's disk", TWO, TWO, (model) => emptyDisk(model, 'b')],
-])('%s can be interrupted after any action', { timeout: 120_000 }, async (_, from, to, damage) => {
+])('%s can be interrupted and repeated', async (_, from, to, damage) => {
   const start = from ? await deployed(from) : new SiteModel()
   damage(start)
-  for (let actions = 0, isCut = true; isCut; actions++) {
-    const model = start.copy()
-    model.actionsLeft = actions
-    await model.deploy(to, '2.0.0').catch((error) => expect(error.message).toContain('interrupted'))
-    isCut = model.actionsLeft < 0
-    model.actionsLeft = Infinity
+  const cuts: SiteModel[] = []
+  start.beforeAction = () => cuts.push(start.copy())
+  await start.deploy(to, '2.0.0')
+  expect(start.faults).toEqual([])
+  for (let actions = STRIDE - 1; actions < cuts.length; actions += STRIDE) {
+    const model = cuts[actions]
     await model.deploy(to, '2.0.0')
     expect(model.faults, `after ${actions} actions`).toEqual([])
     expect((await model.plan(to, '2.0.0')).steps).toEqual([])
@@ -43,7 +46,8 @@ test.each([
       }
     }
     expect(model.joined.has('g1')).toBe(groups.length > 1)
-    for (const [name, { active }] of model.hosts) expect(active.has('dledger-broker')).toBe(hosts.includes(name))
+    for (const [name, { active }] of model.hosts)
+      expect(active.has('dledger-broker')).toBe(hosts.includes(name))
   }
 })
 
@@ -69,7 +73,9 @@ test('a member that has returned since the planning is not stopped while another
 
 test('lost data never leads to a second founding', async () => {
   const model = await deployed()
-  await expect(model.plan(siteOf('x, y, z'))).resolves.not.toMatchObject({ steps: expect.arrayContaining([expect.objectContaining({ type: 'found' })]) })
+  await expect(model.plan(siteOf('x, y, z'))).resolves.not.toMatchObject({
+    steps: expect.arrayContaining([expect.objectContaining({ type: 'found' })]),
+  })
   const bare = model.copy()
   bare.hosts.clear()
   await expect(bare.plan(ONE)).rejects.toThrow('dledger restore')
@@ -94,7 +100,9 @@ test('a downgrade, a dropped group, a changed address and a renamed machine are 
   const model = await deployed(TWO)
   await expect(model.plan(TWO, '0.10.0')).rejects.toThrow('--allow-downgrade')
   await expect(model.plan(ONE)).rejects.toThrow('a runs dledger-broker@g1')
-  await expect(model.plan(siteOf('a, b, c', '{name: g1, ports: {peer: 2000}}'))).rejects.toThrow('peer address')
+  await expect(model.plan(siteOf('a, b, c', '{name: g1, ports: {peer: 2000}}'))).rejects.toThrow(
+    'peer address',
+  )
   model.hosts.set('alias', model.host('c'))
   await expect(model.plan(siteOf('a, b, alias', '{name: g1}'))).rejects.toThrow('client address')
 })

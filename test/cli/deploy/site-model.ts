@@ -12,7 +12,10 @@ import { state } from '../made-up.ts'
 const DELAY_MS = 400
 
 export function siteOf(hosts: string, groups = '', keys = ''): Site {
-  return parseSite(`{version: 1, cluster: c, security: open, ${keys} hostSets: [{hosts: [${hosts}], groups: [{name: g0, layout: single}, ${groups}]}]}`, 'file')
+  return parseSite(
+    `{version: 1, cluster: c, security: open, ${keys} hostSets: [{hosts: [${hosts}], groups: [{name: g0, layout: single}, ${groups}]}]}`,
+    'file',
+  )
 }
 
 export class SiteModel {
@@ -21,8 +24,8 @@ export class SiteModel {
   readonly founded = new Map()
   readonly joined = new Set<string>()
   readonly faults: string[] = []
-  /** The run is interrupted after this many actions. */
-  actionsLeft = Infinity
+  /** Called at each point at which a run can be interrupted. */
+  beforeAction = (): void => {}
   onUpload = (): void => {}
   #nowMs = 0
 
@@ -34,13 +37,30 @@ export class SiteModel {
   }
 
   host(name: string) {
-    if (!this.hosts.has(name)) this.hosts.set(name, { program: '', version: '', files: new Map(), identities: new Map(), processes: new Map(), active: new Set(), enabled: new Set(), masked: new Set(), pending: new Set() })
+    if (!this.hosts.has(name))
+      this.hosts.set(name, {
+        program: '',
+        version: '',
+        files: new Map(),
+        identities: new Map(),
+        processes: new Map(),
+        active: new Set(),
+        enabled: new Set(),
+        masked: new Set(),
+        pending: new Set(),
+      })
     return this.hosts.get(name)
   }
 
   async plan(site: Site, version = '1.0.0') {
     const hosts = new Map(hostsOf(site).map((name) => [name, this.host(name)]))
-    const desired = { site, release: { version, program: version }, secrets: new Map(), allowsDowntime: false, allowsDowngrade: false }
+    const desired = {
+      site,
+      release: { version, program: version },
+      secrets: new Map(),
+      allowsDowntime: false,
+      allowsDowngrade: false,
+    }
     return plan(desired, { hosts, groups: await observeGroups(this), founded: this.founded })
   }
 
@@ -71,8 +91,20 @@ export class SiteModel {
       const up = this.#up(group)
       const voters = up.filter(({ joining }) => !joining).map(({ id }) => id)
       group.leaderId = voters.length < 2 ? 0 : voters.includes(group.leaderId) ? group.leaderId : voters[0]
-      const statusOf = (id: number) => state(id, { ...group, role: id === group.leaderId ? 'leader' : 'follower', peers: group.members.filter((one) => one.id !== id).map((one) => ({ id: one.id, connected: up.includes(one), refusal: '' })) })
-      const members = group.members.map((one) => ({ id: one.id, endpoint: one.clientEndpoint, error: '', status: up.includes(one) ? statusOf(one.id) : undefined }))
+      const statusOf = (id: number) =>
+        state(id, {
+          ...group,
+          role: id === group.leaderId ? 'leader' : 'follower',
+          peers: group.members
+            .filter((one) => one.id !== id)
+            .map((one) => ({ id: one.id, connected: up.includes(one), refusal: '' })),
+        })
+      const members = group.members.map((one) => ({
+        id: one.id,
+        endpoint: one.clientEndpoint,
+        error: '',
+        status: up.includes(one) ? statusOf(one.id) : undefined,
+      }))
       return up.length === 0 ? [] : judgeGroup({ group: group.group, members })
     })
   }
@@ -88,7 +120,15 @@ export class SiteModel {
   async admit(_, step) {
     const group = this.groups.get(step.group)
     if (step.id < group.nextId) this.faults.push('an id is reused')
-    this.#act(() => group.members.push({ ...step, role: 'learner', joining: true, replaces: step.oldId, votesAtMs: this.#nowMs + DELAY_MS }))
+    this.#act(() =>
+      group.members.push({
+        ...step,
+        role: 'learner',
+        joining: true,
+        replaces: step.oldId,
+        votesAtMs: this.#nowMs + DELAY_MS,
+      }),
+    )
     group.nextId = step.id + 1
     this.#act(() => {})
   }
@@ -107,7 +147,7 @@ export class SiteModel {
   }
 
   #act(action: () => unknown): void {
-    if (this.actionsLeft-- <= 0) throw new Error('interrupted')
+    this.beforeAction()
     action()
   }
 
@@ -117,16 +157,26 @@ export class SiteModel {
     if (step.type === 'retire') return this.#act(() => host.active.delete(brokerUnitOf(step.set, step.group)))
     if (this.groups.has(step.group)) this.faults.push('a second founding')
     const { id, members } = installedConfig(host.files.get(memberConfigPathOf(step.set, step.group)))
-    this.#act(() => host.identities.set(step.group, { group: step.group, clusterId: step.clusterId, memberId: id, startCount: 1, members }))
+    this.#act(() =>
+      host.identities.set(step.group, {
+        group: step.group,
+        clusterId: step.clusterId,
+        memberId: id,
+        startCount: 1,
+        members,
+      }),
+    )
   }
 
   /** In the order of the real script. */
   #update({ set, files, program, restarts, enables }, host): void {
     this.#act(() => restarts.forEach((unit) => host.pending.add(unit)))
-    const counts = () => [...this.groups.values()].map((group) => this.#up(group).filter(({ joining }) => !joining).length)
+    const counts = () =>
+      [...this.groups.values()].map((group) => this.#up(group).filter(({ joining }) => !joining).length)
     const before = counts()
     this.#act(() => restarts.forEach((unit) => host.active.delete(unit)))
-    if (counts().some((count, at) => count < 2 && count < before[at])) this.faults.push('two members are down')
+    if (counts().some((count, at) => count < 2 && count < before[at]))
+      this.faults.push('two members are down')
     this.#act(() => files.forEach(({ path, text }) => host.files.set(path, text)))
     this.#act(() => Object.assign(host, program && { program, version: program }))
     for (const unit of enables) host.enabled.add(unit)
@@ -140,13 +190,27 @@ export class SiteModel {
 
   #start(host, unit: string, config): void {
     const { group, id, join } = config
-    if (join && !host.identities.has(group)) host.identities.set(group, { group, clusterId: join, memberId: id, startCount: 0, members: [] })
+    if (join && !host.identities.has(group))
+      host.identities.set(group, { group, clusterId: join, memberId: id, startCount: 0, members: [] })
     const identity = host.identities.get(group)
     if (identity?.memberId !== id) this.faults.push('a member starts without its data')
     identity.startCount++
-    host.processes.set(group, { unit, config, program: host.program, readyMs: config.logLevel === 'trace' ? Infinity : this.#nowMs + DELAY_MS })
+    host.processes.set(group, {
+      unit,
+      config,
+      program: host.program,
+      readyMs: config.logLevel === 'trace' ? Infinity : this.#nowMs + DELAY_MS,
+    })
     if (this.groups.has(group)) return
-    const members = config.members.map((one) => ({ id: one.id, host: one.client.split(':')[0], clientEndpoint: one.client, peerEndpoint: one.peer, role: 'voter', joining: false, replaces: 0 }))
+    const members = config.members.map((one) => ({
+      id: one.id,
+      host: one.client.split(':')[0],
+      clientEndpoint: one.client,
+      peerEndpoint: one.peer,
+      role: 'voter',
+      joining: false,
+      replaces: 0,
+    }))
     this.groups.set(group, { group, clusterId: identity.clusterId, members, nextId: 4, committed: true })
   }
 }
