@@ -1,4 +1,4 @@
-/** The scripts that carry out steps on a host. Each can be cut short after any line. Pure. */
+/** The scripts that carry out steps on a host. Each can be cut short after any line. */
 import { posix } from 'node:path'
 import { unreachable } from '../../base/assert.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'

@@ -1,4 +1,4 @@
-/** Decides whether a group is founded, and which member runs on each of its hosts. Pure. */
+/** Decides whether a group is founded, and which member runs on each of its hosts. */
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { majorityOf } from '../../admin/status/status-quorum.ts'

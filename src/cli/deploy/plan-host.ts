@@ -1,4 +1,4 @@
-/** Compares one host with its desired files, program and units. Pure. */
+/** Compares one host with its desired files, program and units. */
 import { isDeepStrictEqual } from 'node:util'
 import {
   BROKER_UNIT,

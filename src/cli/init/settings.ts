@@ -1,4 +1,4 @@
-/** Merges and compares configurations, in the manner of a JSON merge patch (RFC 7386). Pure. */
+/** Merges and compares configurations, in the manner of a JSON merge patch (RFC 7386). */
 import { isDeepStrictEqual } from 'node:util'
 import type { Settings } from './deployment.ts'
 

@@ -1,4 +1,4 @@
-/** The planner and the executor on a model of the hosts. In that model, a member with `logLevel: trace` never answers. */
+/** The planner and the executor on a model of the hosts. In that model, a member with `logLevel: debug` never answers. */
 import { expect, test, vi } from 'vitest'
 import { SiteModel, siteOf } from './site-model.ts'
 
@@ -53,7 +53,7 @@ test.each([
 
 test('a change that breaks a member reaches no second one, and undoing it repairs that member', async () => {
   const model = await deployed()
-  const broken = siteOf('a, b, c', '', 'settings: {logLevel: trace},')
+  const broken = siteOf('a, b, c', '', 'settings: {logLevel: debug},')
   await expect(model.deploy(broken)).rejects.toThrow('did not recover from the restart of b')
   await expect(model.deploy(broken)).rejects.toThrow('c was not restarted')
   await model.deploy(ONE)

@@ -199,7 +199,7 @@ export class SiteModel {
       unit,
       config,
       program: host.program,
-      readyMs: config.logLevel === 'trace' ? Infinity : this.#nowMs + DELAY_MS,
+      readyMs: config.logLevel === 'debug' ? Infinity : this.#nowMs + DELAY_MS,
     })
     if (this.groups.has(group)) return
     const members = config.members.map((one) => ({
