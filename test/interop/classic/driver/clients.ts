@@ -66,7 +66,7 @@ export const CLIENTS: readonly Client[] = [
     'spring-old',
     'rocketmq-spring-boot-starter 2.2.3',
     ['SpringAgent', 'Messages'],
-    ['messaging', 'native', 'request-reply', 'acl', 'tls'],
+    ['messaging', 'native', 'acl', 'tls'],
   ),
   java('oms', 'rocketmq-openmessaging 5.5.0', ['OmsAgent'], ['messaging', 'pull', 'tls']),
   MQADMIN,

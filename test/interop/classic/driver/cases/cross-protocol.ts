@@ -19,7 +19,7 @@ export const CROSS_PROTOCOL: readonly Case[] = [
         : (['ZLIB'] as const)
       const sent = new Map<string, string>()
       for (const compression of codecs) {
-        const producer = await s.producer(topic, { compression })
+        const producer = await s.producer(topic, compression === 'ZLIB' ? {} : { compression })
         for (const body of ['small', LARGE_BODY])
           sent.set((await producer.send({ body, ...FIELDS })).id, body)
       }
