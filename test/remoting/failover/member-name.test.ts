@@ -39,7 +39,7 @@ async function open(peers: Record<number, string | null>, { leader = 1, host = '
     await setImmediate()
     clock.advance(1_000)
     await setImmediate()
-    return [...new Set([1, 2, 3].map(() => zone?.apexAddress()))].sort()
+    return [...new Set([1, 2, 3].map(() => zone?.apexAddress() ?? 'SERVFAIL'))].sort()
   }
   return { name, answers }
 }
@@ -62,12 +62,12 @@ test('a silent peer is the last resort, and one that stops or has exited gets no
   peers[3] = null
   expect(await answers()).toEqual(['127.0.1.2'])
   peers[2] = 'exited'
-  expect(await answers()).toEqual([undefined])
+  expect(await answers()).toEqual(['SERVFAIL'])
 })
 
 test('a member that never reached its peers gives their client hosts, unless it advertises another host', async () => {
   const { name, answers } = await open({}, { leader: 0 })
   name.start()
   expect(await answers()).toEqual(['127.0.0.2', '127.0.0.3'])
-  expect(await (await open({}, { host: '127.0.1.1' })).answers()).toEqual([undefined])
+  expect(await (await open({}, { host: '127.0.1.1' })).answers()).toEqual(['SERVFAIL'])
 })
