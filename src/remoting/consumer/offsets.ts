@@ -47,6 +47,8 @@ async function groupOffset(broker: Broker, command: Command): Promise<Reply> {
   const stored = await broker.classic.getOffset(group, queue)
   const offset = stored ?? (wantsStart ? await broker.classic.startOffset(group, queue) : undefined)
   if (offset !== undefined) return offsetReply(offset)
+  // Go 2.1.1 takes QUERY_NOT_FOUND for a failure and never reads the queue. It takes -1 for no offset, as later versions do.
+  if (command.language === 'GO') return offsetReply(-1)
   const remark = `group "${group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}"`
   return { code: ResponseCode.QUERY_NOT_FOUND, remark }
 }

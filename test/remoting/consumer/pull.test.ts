@@ -270,3 +270,12 @@ test('a queue tells its offsets by position and by time', async () => {
     expect(await ask(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, { timestamp: time + 1, boundaryType })).toBe('1')
   }
 })
+
+test('a Go client that chooses its own start gets the offset -1 instead of an error', async () => {
+  const group = await withMessages('*', { consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' })
+  expect((await group.ask(GET_OFFSET)).code).toBe(22)
+  expect(await group.ask({ ...GET_OFFSET, language: 'GO' })).toMatchObject({
+    code: 0,
+    fields: { offset: '-1' },
+  })
+})
