@@ -84,7 +84,7 @@ test('a dead letter is listed, shown, traced and given back, and a group is set 
   }
   expect(await lag()).toEqual(Array(GROUPS).fill(0))
   expect(await json('group', 'reset', 'shop', '--topic', 'orders', '--earliest')).toMatchObject({
-    queues: Array(GROUPS).fill({ queueId: 0, offset: 0 }),
+    queues: Array.from({ length: GROUPS }, () => ({ queueId: 0, offset: 0 })),
   })
   expect((await lag()).filter((count) => count > 0)).toEqual([1])
 })
