@@ -42,8 +42,8 @@ export class Site {
       ...ADDRESSES.map((address) => `${address} ${CLIENT_NAME}\n`),
       ...ADDRESSES.map((address, at) => `${address} ${HOSTS[at]}\n`),
     ]
-    writeFileSync(join(this.#folder, 'hosts'), `127.0.0.1 localhost ${hostname()}\n${names.join('')}`)
-    await run('mount', '--bind', join(this.#folder, 'hosts'), '/etc/hosts')
+    writeFileSync(join(this.#folder, 'etc-hosts'), `127.0.0.1 localhost ${hostname()}\n${names.join('')}`)
+    await run('mount', '--bind', join(this.#folder, 'etc-hosts'), '/etc/hosts')
     const found = async (host: string): Promise<void> => {
       const file = this.path(host, 'member.yaml')
       const text = readFileSync(file, 'utf8').replaceAll('/etc/dledger/secrets', this.path(host))
