@@ -164,7 +164,7 @@ describe('bare hosts', () => {
   test('take a first message after three commands', async () => {
     await lab.run('workstation', 'dledger init --hosts vm1,vm2,vm3 --out conf')
     await lab.run('workstation', DEPLOY)
-    expect(await lab.run('workstation', 'dledger-cli produce hello first --profile conf')).toContain(
+    expect(await lab.run('workstation', 'dledger-cli produce hello first --create --profile conf')).toContain(
       'Sent to hello',
     )
     await expectSettled(SERVERS)

@@ -62,6 +62,7 @@ interface ProduceOptions extends CommonOptions {
   readonly property?: Properties
   readonly file?: string
   readonly lines?: true
+  readonly create?: true
   readonly count: number
   readonly size?: number
   readonly delay?: number
@@ -101,6 +102,13 @@ export function addProduceCommand(program: Command): void {
         .conflicts('delay'),
     )
     .option('--size <BYTES>', 'pad each body to this size', sizeBytes(MESSAGE_BODY_BYTES_MAX, '4MiB'))
+    .addOption(
+      new Option('--create', 'first create the topic, with the type NORMAL, if it does not exist').conflicts([
+        'delay',
+        'messageGroup',
+        'priority',
+      ]),
+    )
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }
@@ -138,6 +146,8 @@ async function produce(topic: string, text: string | undefined, options: Produce
   const admin = new AdminClient(addresses)
   const started = performance.now()
   try {
+    if (options.create === true && !(await admin.topicNames()).includes(topic))
+      await admin.call('CreateTopic', { name: topic })
     const result = await withTopicHint(admin, topic, () =>
       options.lines === true ? sendLines(client, topic, options) : sendAll(client, topic, body, options),
     )
