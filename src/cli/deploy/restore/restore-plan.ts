@@ -1,4 +1,4 @@
-/** Decides what a restore does with each group and with the present data on each host. Pure. */
+/** Decides what a restore does with each group and with the present data on each host. */
 import { z } from 'zod'
 import { parseBrokerConfig } from '../../../config/config-file.ts'
 import { dataDirectoryOf, type Deployment, type Group } from '../../init/deployment.ts'
