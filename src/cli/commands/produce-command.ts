@@ -264,8 +264,9 @@ function report(topic: string, { count, last }: Result, options: ProduceOptions,
   if (options.json === true) {
     say(JSON.stringify({ topic, sent: count, last, ms: Math.round(ms) }))
   } else if (count === 1) {
-    // The result of a send names neither the broker group nor the queue, so its offset is not a position.
-    say(`Sent to ${topic} with the id ${last?.messageId ?? ''}, in ${ms.toFixed(0)} ms.`)
+    say(
+      `Sent to ${topic} at offset ${last?.offset ?? 0} with the id ${last?.messageId ?? ''}, in ${ms.toFixed(0)} ms.`,
+    )
   } else {
     const rate = Math.round((count / ms) * 1_000)
     say(`Sent ${count} messages to ${topic} in ${(ms / 1_000).toFixed(1)} s, ${rate} a second.`)
