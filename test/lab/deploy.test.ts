@@ -40,7 +40,7 @@ async function deployUnderTraffic(): Promise<void> {
     traffic.done,
     vi.waitFor(() => expect(traffic.output()).toContain('acknowledged'), WAIT),
   ])
-  await operate(DEPLOY).finally(() => operate('kill -INT $(cat verify.pid)'))
+  await operate(`trap 'kill -INT $(cat verify.pid)' EXIT\n${DEPLOY}`)
   expect(JSON.parse(await traffic.done)).toMatchObject({ verdict: 'pass', lost: 0, reordered: 0 })
 }
 
