@@ -210,7 +210,7 @@ export const brokerSchema = section({
   proxyProtocol: proxyProtocol.optional(),
   routes: section({
     listMembers: flag
-      .default(true)
+      .default(false)
       .describe('List all members in the routes of Java and Go gRPC clients that reach a member directly.'),
   }).optional(),
   remoting: remoting.optional(),

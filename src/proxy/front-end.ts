@@ -73,7 +73,7 @@ function withMemberRoutes(
   methods: readonly Method[],
 ): readonly Method[] {
   // The PROXY protocol makes a connection through a load balancer look direct.
-  if (config.routes?.listMembers === false || (config.proxyProtocol?.from.length ?? 0) > 0) return methods
+  if (config.routes?.listMembers !== true || (config.proxyProtocol?.from.length ?? 0) > 0) return methods
   const resolve = async (host: string): Promise<string[]> =>
     (await lookup(host, { all: true })).map(({ address }) => address)
   const routes = new MemberRoutes({ ownId, members: () => members.members, resolve, clock })

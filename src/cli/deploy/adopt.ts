@@ -76,11 +76,17 @@ export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, Ho
   const names = installed(secretPath(`${memberStemOf(found, found.groups[0].name)}.crt`)).flatMap(([, pem]) =>
     namesIn(pem),
   )
-  const file = fileOf(
-    found,
-    [...new Set(names)].filter((name) => !implied.includes(name)),
-    false,
-  )
+  const [backupHost = null, ...others] = [...facts]
+    .filter(([, { enabled }]) => enabled.has(BACKUP_TIMER_UNIT))
+    .map(([host]) => host)
+  const file = {
+    ...fileOf(
+      found,
+      [...new Set(names)].filter((name) => !implied.includes(name)),
+      false,
+    ),
+    backupHost: others.length === 0 ? backupHost : null,
+  }
 
   const [set] = parseSite(deploymentText(file), DEPLOYMENT_FILE).sets
   const withEdits = (entry: GroupEntry, at: number): GroupEntry => {
@@ -105,12 +111,8 @@ export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, Ho
     'tls',
     'logFile',
   ])
-  const [backupHost = null, ...others] = [...facts]
-    .filter(([, { enabled }]) => enabled.has(BACKUP_TIMER_UNIT))
-    .map(([host]) => host)
   return deploymentText({
     ...file,
-    backupHost: others.length === 0 ? backupHost : null,
     settings,
     nameServerSettings: unlessEmpty(
       commonTo(nameServers.map(([host, text]) => editsOf(namesrvConfig(set, host), text))),

@@ -46,6 +46,7 @@ interface DeployFlags {
   readonly package?: string
   readonly renewCertificates?: true
   readonly allowDowntime?: true
+  readonly allowDegraded?: true
   readonly allowDowngrade?: true
 }
 
@@ -87,6 +88,7 @@ export function addDeployCommand(program: Command): void {
     .option('--package <FILE>', 'install this archive with Node instead of the running program')
     .option('--renew-certificates', 'give every server a new key and certificate')
     .option('--allow-downtime', 'restart a member even if its group cannot serve without it')
+    .option('--allow-degraded', 'continue although an updated member reports a problem')
     .option('--allow-downgrade', 'install an older version than the hosts have')
     .addHelpText('before', examples)
     .action(deploy)
@@ -223,6 +225,7 @@ async function apply(
     clock: new RealClock(),
     waitMs: flags.wait * 1_000,
     allowsDowntime: flags.allowDowntime === true,
+    allowsDegraded: flags.allowDegraded === true,
     run: (step) =>
       step.type === 'retire'
         ? unlocked.run(step.host, scriptOf(step))

@@ -17,7 +17,7 @@ import { obstacleTo, pollUntil } from '../status/status-wait.ts'
 import type { Plan } from './plan.ts'
 import { stepText } from './plan-text.ts'
 import type { SiteCluster } from './site-cluster.ts'
-import type { Admission, FoundedState, HostStep, Step, Update } from './steps.ts'
+import type { Admission, FoundedState, HostStep, Member, Step, Update } from './steps.ts'
 
 /** Without steps, the groups get only the time to get over an election or a brief lag. */
 const IDLE_WAIT_MS_MAX = 10_000
@@ -27,6 +27,7 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   /** The limit on each wait. */
   readonly waitMs: number
   readonly allowsDowntime: boolean
+  readonly allowsDegraded: boolean
   run(step: HostStep): Promise<unknown>
   upload(host: string): Promise<void>
   record(group: string, state: FoundedState): void
@@ -39,7 +40,8 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
   for (const [at, step] of steps.entries()) {
     execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
     try {
-      await runStep(step, execution)
+      const outdated = steps.slice(at).flatMap((one) => (one.type === 'update' ? one.interrupts : []))
+      await runStep(step, outdated, execution)
     } catch (cause) {
       throw new BrokerError(
         'INCOMPLETE',
@@ -58,14 +60,15 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
   )
 }
 
-async function runStep(step: Step, execution: Execution): Promise<unknown> {
+/** `outdated`: the running members that the plan has yet to restart. */
+async function runStep(step: Step, outdated: readonly Member[], execution: Execution): Promise<unknown> {
   switch (step.type) {
     case 'upload':
       return execution.upload(step.host)
     case 'record':
       return execution.record(step.group, step.state)
     case 'update':
-      return update(step, execution)
+      return update(step, outdated, execution)
     case 'admit':
       return admit(step, execution)
     case 'join':
@@ -93,7 +96,7 @@ async function runStep(step: Step, execution: Execution): Promise<unknown> {
 }
 
 /** A member that was stopped at the planning may have returned, and its group may depend on it by now. */
-async function update(step: Update, execution: Execution): Promise<unknown> {
+async function update(step: Update, outdated: readonly Member[], execution: Execution): Promise<unknown> {
   const { set, host, restarts } = step
   const stopped = set.groups.filter(
     ({ name, memberIds }) =>
@@ -108,11 +111,11 @@ async function update(step: Update, execution: Execution): Promise<unknown> {
       .map(({ id }) => ({ group: name, id })),
   )
   const interrupts = [...step.interrupts, ...returned]
-  return interrupts.length === 0 ? execution.run(step) : restart({ ...step, interrupts }, execution)
+  return interrupts.length === 0 ? execution.run(step) : restart({ ...step, interrupts }, outdated, execution)
 }
 
 /** A degraded group is updated if it can spare the member, because the update may be the remedy. */
-async function restart(step: Update, execution: Execution): Promise<void> {
+async function restart(step: Update, outdated: readonly Member[], execution: Execution): Promise<void> {
   const names = step.interrupts.map(({ group }) => group)
   const idIn = ({ group }: GroupVerdict): number | undefined =>
     step.interrupts.find((one) => one.group === group)?.id
@@ -122,8 +125,10 @@ async function restart(step: Update, execution: Execution): Promise<void> {
       : awaitGroups(
           execution,
           names,
-          `${step.host} was not restarted, because that could stop a group (--allow-downtime accepts that)`,
-          (group) => obstacleToStop(group, idIn(group)),
+          `${step.host} was not restarted`,
+          (group) =>
+            obstacleToStop(group, idIn(group)) ??
+            (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated)),
         )
   const before = await awaitSpare()
   const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
@@ -150,7 +155,24 @@ function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
     voters.every((member) => member === own || isCurrent(member)) &&
     (margin > 0 || !replicating.includes(own))
   if (isSpare && digestFault(members) === undefined) return undefined
-  return unhealthy(group) ?? `${group.group} cannot spare ${memberName(own)}`
+  const reason = unhealthy(group) ?? `${group.group} cannot spare ${memberName(own)}`
+  return `${reason}, so a restart could stop the group (--allow-downtime accepts that)`
+}
+
+/** Rule: a change reaches no member without problems while a member that already has the change reports one. */
+function obstacleToSpread(
+  { group, members, reasons }: GroupVerdict,
+  id: number | undefined,
+  outdated: readonly Member[],
+): Obstacle {
+  const problemsOf = (member: MemberFacts): string[] =>
+    reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
+  const own = members.find((member) => member.id === id)
+  if (own?.status === undefined || problemsOf(own).length > 0) return undefined
+  const [problem] = quorumOf(members)
+    .voters.filter((member) => !outdated.some((one) => one.group === group && one.id === member.id))
+    .flatMap(problemsOf)
+  return problem && `the change may have degraded ${group} (--allow-degraded continues): ${problem}`
 }
 
 async function admit(step: Admission, execution: Execution): Promise<void> {

@@ -8,6 +8,7 @@ import {
   brokerUnitOf,
   dataDirectoryOf,
   type Deployment,
+  GROUPS_SUFFIX,
   NAMESRV_UNIT,
   SECRETS_DIRECTORY,
   TARGET_UNIT,
@@ -39,6 +40,8 @@ export interface HostFacts {
   readonly files: ReadonlyMap<string, string>
   /** By group. A data directory without a member has no entry. */
   readonly identities: ReadonlyMap<string, MemberIdentity>
+  /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
+  readonly lacksGroupsDisk: boolean
   /** Units by their state. Services are named without `.service`. */
   readonly active: ReadonlySet<string>
   readonly enabled: ReadonlySet<string>
@@ -78,6 +81,8 @@ for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*; do show file "$path" "$path"; done
 for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done
 for path in ${PENDING_DIRECTORY}/*; do echo "pending \${path##*/}"; done
+data=${set.dataDirectory}
+if [ -d $data ] && ! [ -d \${data}${GROUPS_SUFFIX} ] && [ $(stat -c %d $data/) != $(stat -c %d \${data%/*}/) ]; then echo lacks groups-disk; fi
 units='${units.join(' ')}'
 for path in /etc/dledger/member-*.yaml; do units="$units ${BROKER_UNIT}@$(basename "\${path#*-}" .yaml)"; done
 for unit in $units; do
@@ -109,6 +114,7 @@ function parseFacts(host: string, output: string): HostFacts {
     identities: new Map(
       entries('identity').map(([group, text]) => [group, parseIdentity(host, group, text)]),
     ),
+    lacksGroupsDisk: names('lacks').includes('groups-disk'),
     active: new Set(names('active')),
     enabled: new Set(names('enabled')),
     masked: new Set(names('masked')),

@@ -13,6 +13,7 @@ import {
   type Deployment,
   endpointOf,
   type Group,
+  GROUPS_SUFFIX,
   memberConfigPathOf,
 } from '../init/deployment.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
@@ -120,6 +121,11 @@ export function checkMember(set: Deployment, { name, ports }: Group, host: strin
   const identity = facts.identities.get(name)
   if (facts.masked.has(unit))
     refuse(`${unit} is masked on ${host}: unmask it, or take ${name} out of the file`)
+  const beside = set.dataDirectory + GROUPS_SUFFIX
+  if (facts.lacksGroupsDisk && data.startsWith(beside))
+    refuse(
+      `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on.`,
+    )
   if (identity !== undefined && identity.group !== name)
     refuse(`${data} on ${host} belongs to group ${identity.group}, not to ${name}`)
   if (identity?.fenced !== undefined)

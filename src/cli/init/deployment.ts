@@ -113,11 +113,14 @@ export function memberConfigPathOf(deployment: Deployment, group: string): strin
   return `/etc/dledger/${memberStemOf(deployment, group)}.yaml`
 }
 
+/** Names the directory of further groups, which is beside the data directory of a single group. */
+export const GROUPS_SUFFIX = '-groups'
+
 /** Rule: no data directory contains another, so that emptying one never harms a second group. */
 export function dataDirectoryOf(deployment: Deployment, group: string): string {
   const { dataDirectory, singleGroup } = deployment
   if (!isNamed(deployment, group)) return dataDirectory
-  return `${dataDirectory}${singleGroup === undefined ? '' : '-groups'}/${group}`
+  return `${dataDirectory}${singleGroup === undefined ? '' : GROUPS_SUFFIX}/${group}`
 }
 
 /** An empty `group` gives the name of the template. */

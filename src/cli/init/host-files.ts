@@ -143,6 +143,7 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
     nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, deployment.namesrvPort)),
+    routes: { listMembers: true },
     remoting: {
       listen: remotingListen,
       ...(isOnePort ? { vip: false } : {}),

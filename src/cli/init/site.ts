@@ -87,13 +87,18 @@ function groupOf(file: DeploymentFile, set: HostSetEntry, group: GroupEntry): Gr
     throw new Error(`hostSettings of ${name} names ${stranger}, which is not one of its hosts`)
   if (classicName !== undefined && classicAddress !== undefined)
     throw new Error(`${name} has both classicName and classicAddress: keep one`)
+  // Without this key, a timer whose backups have never succeeded is not reported.
+  const implied = file.backupHost ? { backup: { ageHoursMax: 1 } } : {}
   return {
     name,
     clusterId: group.foundingClusterId ?? newClusterId(name),
     ports: portsOf(file, set, group),
     failover: classicName ? { name: classicName } : classicAddress ? { address: classicAddress } : undefined,
     settings: Object.fromEntries(
-      set.hosts.map((host) => [host, [file.settings ?? {}, group.settings ?? {}, hostSettings[host] ?? {}]]),
+      set.hosts.map((host) => [
+        host,
+        [implied, file.settings ?? {}, group.settings ?? {}, hostSettings[host] ?? {}],
+      ]),
     ),
   }
 }

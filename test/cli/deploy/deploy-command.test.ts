@@ -1,6 +1,6 @@
 /** The parts of `deploy` that read and write real files: the deployment file, adoption, certificates and scripts. */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
@@ -10,6 +10,7 @@ import { neededSecrets } from '../../../src/cli/deploy/certificates.ts'
 import { addDeployCommand } from '../../../src/cli/deploy/deploy-command.ts'
 import { scriptOf } from '../../../src/cli/deploy/host-scripts.ts'
 import { sshHosts } from '../../../src/cli/deploy/hosts.ts'
+import { observeHosts } from '../../../src/cli/deploy/observe.ts'
 import { installedConfig } from '../../../src/cli/deploy/plan-group.ts'
 import { refreshDirectory } from '../../../src/cli/deploy/site-directory.ts'
 import { configurationFiles } from '../../../src/cli/init/host-files.ts'
@@ -84,6 +85,21 @@ test.each([
     expect(new Map(configurationFiles(set, host).map(({ path, text }) => [path, text]))).toEqual(files)
 })
 
+test('a new site lists its members in routes and expects its backups, and adoption turns on neither', async () => {
+  const configOf = ({ sets: [set] }) => installedConfig(configurationFiles(set, 'a')[0].text)
+  expect(configOf(siteOf('a', '', 'backupHost: a,'))).toMatchObject({
+    routes: { listMembers: true },
+    backup: { ageHoursMax: 1 },
+  })
+  const { directory, hosts } = await init('--hosts a --insecure')
+  const { files, enabled } = hosts.get('a')
+  const old = files.get('/etc/dledger/member.yaml').replace(/^routes:\n.*\n/m, '')
+  files.set('/etc/dledger/member.yaml', old)
+  enabled.add('dledger-backup.timer')
+  const adopted = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file')
+  expect([adopted.backupHost, configOf(adopted)]).toEqual(['a', installedConfig(old)])
+})
+
 test('a certificate is issued only for a new name or before its expiry, and a foreign CA is not dropped', async () => {
   const { directory, set, hosts } = await init('--hosts a --offline-ca --name-servers n:9876')
   const needed = async (changes = {}) =>
@@ -119,6 +135,20 @@ test('a host that fails or says nothing is never taken for a bare one', async ()
     'standard input and output',
   )
   expect(readdirSync(directory)).toEqual(before)
+})
+
+test('a data directory on another file system needs the directory of further groups', async () => {
+  const shell = sshHosts('env NAME={host}')
+  // The other lines of the script need systemd.
+  const run = (host, script) => shell.run(host, script.match(/^data=.*\n.*|^echo end.*/gm).join('\n'))
+  const lacksDisk = async (dataDirectory: string) =>
+    (await observeHosts([{ ...siteOf('a').sets[0], dataDirectory }], { run })).get('a').lacksGroupsDisk
+  const data = join(root, 'data')
+  expect([await lacksDisk(root), await lacksDisk(data)]).toEqual([false, false])
+  symlinkSync('/proc', data)
+  expect(await lacksDisk(data)).toBe(true)
+  mkdirSync(`${data}-groups`)
+  expect(await lacksDisk(data)).toBe(false)
 })
 
 test('a script gets its input, and ends at the first failure', async () => {

@@ -1,4 +1,7 @@
-/** The planner and the executor on a model of the hosts. In that model, a member with `logLevel: debug` never answers. */
+/**
+ * The planner and the executor on a model of the hosts. In that model, a member with `logLevel: debug` never answers, and
+ * one with `logLevel: warn` reports a problem.
+ */
 import { expect, test, vi } from 'vitest'
 import { SiteModel, siteOf } from './site-model.ts'
 
@@ -58,6 +61,26 @@ test('a change that breaks a member reaches no second one, and undoing it repair
   await expect(model.deploy(broken)).rejects.toThrow('c was not restarted')
   await model.deploy(ONE)
   expect(model.faults).toEqual([])
+})
+
+test('a change that degrades a member spreads only on request, and its remedy reaches all', async () => {
+  const model = await deployed()
+  const degrading = siteOf('a, b, c', '', 'settings: {logLevel: warn},')
+  await expect(model.deploy(degrading)).rejects.toThrow('did not recover from the restart of b')
+  await expect(model.deploy(degrading)).rejects.toThrow(/c was not restarted.*--allow-degraded/)
+  await model.copy().deploy(ONE, '2.0.0')
+  model.allowsDegraded = true
+  await expect(model.deploy(degrading)).rejects.toThrow('the hosts match the file')
+  model.allowsDegraded = false
+  await model.deploy(ONE)
+  expect(model.faults).toEqual([])
+})
+
+test('a further group is not put beside the data disk', async () => {
+  const model = await deployed()
+  model.host('b').lacksGroupsDisk = true
+  expect((await model.plan(ONE)).steps).toEqual([])
+  await expect(model.plan(TWO)).rejects.toThrow('Mount a disk at /var/lib/dledger-groups')
 })
 
 test('a member that has returned since the planning is not stopped while another is down', async () => {

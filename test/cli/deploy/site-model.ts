@@ -27,6 +27,7 @@ export class SiteModel {
   /** Called at each point at which a run can be interrupted. */
   beforeAction = (): void => {}
   onUpload = (): void => {}
+  allowsDegraded = false
   #nowMs = 0
 
   copy(): SiteModel {
@@ -74,6 +75,7 @@ export class SiteModel {
       clock: { mono: () => this.#nowMs, timer },
       waitMs: 2_000,
       allowsDowntime: false,
+      allowsDegraded: this.allowsDegraded,
       run: async (step) => this.#run(step),
       upload: async () => this.onUpload(),
       record: (group, value) => this.#act(() => this.founded.set(group, value)),
@@ -91,9 +93,10 @@ export class SiteModel {
       const up = this.#up(group)
       const voters = up.filter(({ joining }) => !joining).map(({ id }) => id)
       group.leaderId = voters.length < 2 ? 0 : voters.includes(group.leaderId) ? group.leaderId : voters[0]
-      const statusOf = (id: number) =>
+      const statusOf = ({ id, host }) =>
         state(id, {
           ...group,
+          problems: this.host(host).processes.get(group.group).config.logLevel === 'warn' ? ['a fault'] : [],
           role: id === group.leaderId ? 'leader' : 'follower',
           peers: group.members
             .filter((one) => one.id !== id)
@@ -103,7 +106,7 @@ export class SiteModel {
         id: one.id,
         endpoint: one.clientEndpoint,
         error: '',
-        status: up.includes(one) ? statusOf(one.id) : undefined,
+        status: up.includes(one) ? statusOf(one) : undefined,
       }))
       return up.length === 0 ? [] : judgeGroup({ group: group.group, members })
     })
