@@ -27,7 +27,7 @@ const SLOW = [
   'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/pop,dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant,settle},lite/{lite,lite-idle},mqtt/{apply-mqtt,limits}}',
   'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/floor,timer/timer-sums}',
-  'cli/{command-table,init/init-command,output/text-table}',
+  'cli/{command-table,deploy/restore/restore-command,init/init-command,output/text-table}',
   'client/{access-failure,spool/spool-store}',
   'dledger/{server,log/{log-recovery,page-loader}}',
   'jepsen-like/scripts',

@@ -8,6 +8,7 @@ import { inspectGroup } from '../../../src/admin/diagnosis/inspect-group.ts'
 import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
 import { cliProgram } from '../../../src/cli/cli-program.ts'
 import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { SimDiskError } from '../../support/sim-disk.ts'
 
 const GROUP = groupRequest('g', 'earliest', 0, 16)
 const PLACE = { group: 'g', topic: 't', queueId: 0 }
@@ -107,6 +108,23 @@ test.each(KINDS)(
     expect(await why(client())).toMatchObject({ lag: 1, deadLetters: Number(deadLetter) })
   },
 )
+
+test('a classic group keeps its message until the dead letter is stored', async () => {
+  await start(false)
+  await commit(0)
+  // After a restart, the message is read from the disk.
+  await sim.finish(sim.broker.close())
+  sim = await SimBroker.start({ after: sim })
+  await sim.run(2_000, 100)
+  sim.disk.hook = ({ kind }) => {
+    if (kind === 'read') throw new SimDiskError('EIO')
+  }
+  const isSkipped = await skip(0, true).catch(() => false)
+  sim.disk.hook = undefined
+  expect({ isSkipped, ...(await why(client())) }).toMatchObject({ isSkipped: false, lag: 2, deadLetters: 0 })
+  expect(await skip(0, true)).toBe(true)
+  expect(await why(client())).toMatchObject({ lag: 1, deadLetters: 1 })
+})
 
 test('each condition of a group and its consumers has its own cause', async () => {
   await start(false, 13)

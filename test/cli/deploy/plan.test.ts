@@ -94,6 +94,15 @@ test('a member that has returned since the planning is not stopped while another
   expect(model.faults).toEqual([])
 })
 
+test('a member is not stopped until the others have caught up', async () => {
+  const model = await deployed()
+  model.lagging.add(2).add(3)
+  await expect(model.deploy(ONE, '2.0.0')).rejects.toThrow('was not restarted')
+  expect([...model.hosts.values()].map(({ program }) => program)).toEqual(['1.0.0', '1.0.0', '1.0.0'])
+  model.lagging.clear()
+  await model.deploy(ONE, '2.0.0')
+})
+
 test('lost data never leads to a second founding', async () => {
   const model = await deployed()
   await expect(model.plan(siteOf('x, y, z'))).resolves.not.toMatchObject({

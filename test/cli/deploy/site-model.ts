@@ -24,6 +24,8 @@ export class SiteModel {
   readonly founded = new Map()
   readonly joined = new Set<string>()
   readonly faults: string[] = []
+  /** The ids of members that answer but are far behind. */
+  readonly lagging = new Set<number>()
   /** Called at each point at which a run can be interrupted. */
   beforeAction = (): void => {}
   onUpload = (): void => {}
@@ -97,6 +99,7 @@ export class SiteModel {
         state(id, {
           ...group,
           problems: this.host(host).processes.get(group.group).config.logLevel === 'warn' ? ['a fault'] : [],
+          ...(this.lagging.has(id) && { appliedIndex: 1 }),
           role: id === group.leaderId ? 'leader' : 'follower',
           peers: group.members
             .filter((one) => one.id !== id)
