@@ -143,7 +143,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'admin/status/member-metrics.ts',
     'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',
-    'routing/peer-link.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
 ]
 

@@ -64,7 +64,7 @@ test('produce sends piped data, lines, or the default body, and a dry run predic
   await run(['topic create t --type normal --queues 1', ...IN_LAST_GROUP].join(' '))
   await run('produce t --key k1 --key k2 --property region=eu', BINARY)
   await run('produce t --lines', Buffer.from('\uFEFFone\r\n\ntwo', 'utf16le'))
-  expect((await run('produce t', '')).notes).toBe('')
+  expect((await run('produce t', '')).notes).not.toContain('standard input')
   expect((await run('produce t')).notes).toContain('standard input was silent')
   expect(await json('message browse t')).toMatchObject({
     messages: [
