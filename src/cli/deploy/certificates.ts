@@ -1,12 +1,12 @@
 /** Decides which certificates and keys a host needs, and issues them. A certificate that is still right is kept. */
-import { X509Certificate } from 'node:crypto'
+import { createHash, X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { altNameOf } from '../../rpc/tls/authority.ts'
 import { type Deployment, type HostFile, memberStemOf, SECRET_FILES } from '../init/deployment.ts'
 import { hostFiles, secretPath } from '../init/host-files.ts'
-import { furtherNames, Secrets } from '../init/secrets.ts'
+import { firstUserText, furtherNames, Secrets } from '../init/secrets.ts'
 import type { HostFacts } from './observe.ts'
 import { refuse } from './plan-group.ts'
 
@@ -17,6 +17,8 @@ export interface CertificateOptions {
   readonly directory: string
   readonly tlsNames: readonly string[]
   readonly administrator: Credentials | undefined
+  /** False while `administrator` may be wrong, because the hosts may have the last copy of the right secret. */
+  readonly replacesFirstUser: boolean
   readonly renewsAll: boolean
   readonly nowMs: number
 }
@@ -25,11 +27,12 @@ export interface CertificateOptions {
 export async function neededSecrets(
   set: Deployment,
   host: string,
-  { files }: HostFacts,
+  facts: HostFacts,
   options: CertificateOptions,
 ): Promise<HostFile[]> {
   if (set.security === 'open') return []
   const { directory, tlsNames, administrator, renewsAll, nowMs } = options
+  const { files } = facts
   const installed = (name: string): X509Certificate[] => certificatesIn(files.get(secretPath(name)))
   const caPath = join(directory, SECRET_FILES.ca)
   const [authorities, trusted] = [certificatesIn(readFileSync(caPath, 'utf8')), installed(SECRET_FILES.ca)]
@@ -62,7 +65,6 @@ export async function neededSecrets(
   })
   const isMissing = (name: string): boolean => !files.has(secretPath(name))
   const names = [
-    ...[SECRET_FILES.firstUser].filter(isMissing),
     ...(set.security === 'renewing' && (renewsAll || isMissing(SECRET_FILES.caKey))
       ? [SECRET_FILES.caKey]
       : []),
@@ -72,7 +74,8 @@ export async function neededSecrets(
   const text = authorities.join('')
   const bundle: HostFile[] =
     text === trusted.join('') ? [] : [{ path: secretPath(SECRET_FILES.ca), text, access: 'public' }]
-  if (names.length === 0) return bundle
+  const copied = [...bundle, ...neededFirstUser(facts, options)]
+  if (names.length === 0) return copied
   if (!existsSync(join(directory, SECRET_FILES.caKey)))
     refuse(`${host} needs ${names.join(', ')}: put ${SECRET_FILES.caKey} into ${directory}`)
   const all = await hostFiles(
@@ -86,7 +89,18 @@ export async function neededSecrets(
     !issued.flatMap((file) => certificatesIn(file.text)).every((one) => isSignedBy(one, trusted))
   )
     refuse(`${host} does not trust the new CA yet: deploy ${caPath} before any certificate changes`)
-  return [...bundle, ...issued]
+  return [...copied, ...issued]
+}
+
+/** The backup service signs in with this file, and a new group takes its first user from it. */
+function neededFirstUser(
+  { firstUserHash }: HostFacts,
+  { administrator, replacesFirstUser }: CertificateOptions,
+): HostFile[] {
+  if (administrator === undefined || (firstUserHash !== undefined && !replacesFirstUser)) return []
+  const text = firstUserText(administrator)
+  if (createHash('sha256').update(text).digest('hex') === firstUserHash) return []
+  return [{ path: secretPath(SECRET_FILES.firstUser), text, access: 'secret' }]
 }
 
 /** A damaged file counts as empty, and is therefore replaced. */

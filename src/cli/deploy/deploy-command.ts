@@ -142,6 +142,13 @@ export async function openSite(directory: string, ssh: Hosts, dryRun: boolean): 
   return site
 }
 
+/** Whether `deploy` has steps to run. Rejects if it cannot plan. */
+export async function hasSteps(run: Omit<Run, 'flags' | 'cluster'>): Promise<boolean> {
+  using cluster = openSiteCluster(run.site)
+  const { steps } = await prepare({ ...run, cluster, flags: { wait: 0, allowDowntime: true } })
+  return steps.length > 0
+}
+
 /** The file is written even if a host is lost, so that the operator can replace that host in it. */
 async function adopt(directory: string, hosts: Hosts, dryRun: boolean): Promise<string> {
   const generated = generatedDeployment(directory)
@@ -176,6 +183,8 @@ async function prepare({ directory, flags, site, release, hosts, cluster }: Run)
     directory,
     tlsNames: site.tlsNames,
     administrator: memberSecurity().credentials,
+    replacesFirstUser:
+      facts.groups.size > 0 || [...facts.hosts.values()].every(({ identities }) => identities.size === 0),
     renewsAll: flags.renewCertificates === true,
     nowMs: Date.now(),
   }

@@ -16,7 +16,7 @@ import { brokerUnitOf } from '../init/deployment.ts'
 import { obstacleTo, pollUntil } from '../status/status-wait.ts'
 import type { Plan } from './plan.ts'
 import { stepText } from './plan-text.ts'
-import type { SiteCluster } from './site-cluster.ts'
+import { checkCredentials, type SiteCluster } from './site-cluster.ts'
 import type { Admission, FoundedState, HostStep, Member, Step, Update } from './steps.ts'
 
 /** Without steps, the groups get only the time to get over an election or a brief lag. */
@@ -208,6 +208,7 @@ async function awaitGroups(
 ): Promise<readonly GroupVerdict[]> {
   const check = async (): Promise<readonly GroupVerdict[] | string> => {
     const all = await execution.cluster.check()
+    checkCredentials(all)
     for (const name of names) {
       const group = all.find((one) => one.group === name)
       const causes = all.filter((one) => one.group === '').flatMap(({ reasons }) => reasons.slice(-1))

@@ -10,6 +10,7 @@ import {
   type Deployment,
   GROUPS_SUFFIX,
   NAMESRV_UNIT,
+  SECRET_FILES,
   SECRETS_DIRECTORY,
   TARGET_UNIT,
 } from '../init/deployment.ts'
@@ -38,6 +39,8 @@ export interface HostFacts {
   readonly version: string
   /** Configurations, units and certificates by path. The text of a secret is empty. */
   readonly files: ReadonlyMap<string, string>
+  /** The SHA-256 of the first user's file. */
+  readonly firstUserHash: string | undefined
   /** By group. A data directory without a member has no entry. */
   readonly identities: ReadonlyMap<string, MemberIdentity>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
@@ -80,6 +83,8 @@ if program=$(command -v dledger); then echo "program $(readlink "$program" || ec
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*; do show file "$path" "$path"; done
 for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done
+path=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}
+if [ -f $path ]; then echo "first-user $(sha256sum <$path)"; fi
 for path in ${PENDING_DIRECTORY}/*; do echo "pending \${path##*/}"; done
 data=${set.dataDirectory}
 if [ -d $data ] && ! [ -d \${data}${GROUPS_SUFFIX} ] && [ $(stat -c %d $data/) != $(stat -c %d \${data%/*}/) ]; then echo lacks groups-disk; fi
@@ -111,6 +116,7 @@ function parseFacts(host: string, output: string): HostFacts {
     program: names('program')[0] ?? '',
     version: names('version')[0] ?? '',
     files: new Map(entries('file')),
+    firstUserHash: names('first-user')[0],
     identities: new Map(
       entries('identity').map(([group, text]) => [group, parseIdentity(host, group, text)]),
     ),

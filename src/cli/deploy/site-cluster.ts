@@ -7,7 +7,7 @@ import type { MemberList, MembersCalls } from '../../rpc/generated/members-types
 import { openFailoverClient } from '../clients/connections.ts'
 import { callCluster } from '../cluster/cluster-client.ts'
 import { joinGroups } from '../cluster/join.ts'
-import { endpointsOf } from '../init/deployment.ts'
+import { endpointsOf, SECRET_FILES } from '../init/deployment.ts'
 import type { Site } from '../init/site.ts'
 import { cliCommand } from '../program-path.ts'
 import { openStatusClient } from '../status/status-client.ts'
@@ -90,7 +90,9 @@ export function openSiteCluster({ sets }: Site): SiteCluster & Disposable {
 /** The state of every group that a member knows of. */
 export async function observeGroups(cluster: SiteCluster): Promise<Map<string, GroupState>> {
   const states = new Map<string, GroupState>()
-  for (const verdict of await cluster.check()) {
+  const verdicts = await cluster.check()
+  checkCredentials(verdicts)
+  for (const verdict of verdicts) {
     const { group, members, reasons } = verdict
     if (group === '') continue
     if (states.has(group)) refuse(`the hosts lead to two different groups named ${group}`)
@@ -98,4 +100,16 @@ export async function observeGroups(cluster: SiteCluster): Promise<Map<string, G
     states.set(group, { list: await cluster.list(verdict), answering, reasons })
   }
   return states
+}
+
+/** Throws ILLEGAL_OPERATION if a group refuses the credentials. Waiting cannot help: a member in doubt answers "unavailable". */
+export function checkCredentials(groups: readonly GroupVerdict[]): void {
+  for (const { members } of groups) {
+    const refusing = members.find(({ denied }) => denied === 'credentials')
+    if (refusing === undefined || members.some(({ status }) => status !== undefined)) continue
+    throw new BrokerError(
+      'ILLEGAL_OPERATION',
+      `${refusing.endpoint} refuses the credentials in ${SECRET_FILES.profile}, which must be those of a super user: ${refusing.error}`,
+    )
+  }
 }

@@ -98,7 +98,7 @@ export class Secrets {
       this.#caFile(),
       ...(security === 'renewing' ? [this.#caKeyFile()] : []),
       ...pairs,
-      { name: SECRET_FILES.firstUser, text: stringify(this.#user), access: 'secret' },
+      { name: SECRET_FILES.firstUser, text: firstUserText(this.#user), access: 'secret' },
     ]
   }
 
@@ -119,6 +119,10 @@ export class Secrets {
   #caKeyFile(): GeneratedFile {
     return { name: SECRET_FILES.caKey, text: this.#authority.key, access: 'secret' }
   }
+}
+
+export function firstUserText({ accessKey, secretKey }: Credentials): string {
+  return stringify({ accessKey, secretKey })
 }
 
 /** The names beside its host's in the certificate of a server for `groups`. */

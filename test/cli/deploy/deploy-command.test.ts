@@ -1,5 +1,6 @@
 /** The parts of `deploy` that read and write real files: the deployment file, adoption, certificates and scripts. */
 import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -117,6 +118,21 @@ test('a certificate is issued only for a new name or before its expiry, and a fo
   const { files } = hosts.get('a')
   files.set('/etc/dledger/secrets/ca.crt', files.get('/etc/dledger/secrets/member.crt'))
   await expect(needed()).rejects.toThrow('trusts a CA certificate')
+})
+
+test('the first user follows credentials that the cluster accepts, without the CA key', async () => {
+  const { directory, set, hosts } = await init('--hosts a --offline-ca --name-servers n:9876')
+  rmSync(join(directory, 'ca.key'))
+  const [facts, path] = [hosts.get('a'), '/etc/dledger/secrets/first-user.yaml']
+  facts.firstUserHash = createHash('sha256').update(facts.files.get(path)).digest('hex')
+  const { credentials } = await resolveSecurity({ profile: directory }, {})
+  const needed = (administrator, replacesFirstUser: boolean) =>
+    neededSecrets(set, 'a', facts, { directory, tlsNames: [], nowMs: 0, administrator, replacesFirstUser })
+  const rotated = { ...credentials, secretKey: 'rotated' }
+  expect([await needed(credentials, true), await needed(rotated, false)]).toEqual([[], []])
+  expect(await needed(rotated, true)).toEqual([
+    { path, text: expect.stringContaining('rotated'), access: 'secret' },
+  ])
 })
 
 test('the directory follows a replaced host', async () => {

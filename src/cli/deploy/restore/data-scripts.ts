@@ -8,6 +8,13 @@ const DIRECTORIES = 'log tables index'
 const FILES = 'identity.json* restore.json* meta meta.*'
 const CONTENTS = 'find "$name/" -mindepth 1 -maxdepth 1 ! -name lost+found'
 const KIB = z.coerce.number().transform((kib) => kib * 1_024)
+/** A younger copy stays, because after several attempts at a restore only the first copy has the original data. */
+export const COPY_DAYS = 7
+const COPY_NAME = /^before-[\w.@-]+-[\da-f]{8}(?:\.part)?$/
+
+/** The data that an earlier restore moved aside. */
+export const COPY = z.object({ name: z.string().regex(COPY_NAME), bytes: z.int(), isExpired: z.boolean() })
+export type Copy = z.output<typeof COPY>
 
 export interface Room {
   /** Free on the disk of the log. */
@@ -15,6 +22,7 @@ export interface Room {
   readonly usedBytes: number
   /** Free in the data directory once the present data has moved aside. */
   readonly asideFreeBytes: number
+  readonly copies: readonly Copy[]
 }
 
 /** Prints what `parseRoom` reads. The directory need not exist. */
@@ -28,6 +36,10 @@ for name in ${DIRECTORIES}; do
   used=$((used + size))
   [ "$(stat -c %d "$data/$name/")" = "$(stat -c %d "$data/")" ] || foreign=$((foreign + size))
 done
+for path in "$data"/before-*; do
+  [ -d "$path" ] || continue
+  echo "copy $(du -sk "$path" | cut -f 1) $((($(date +%s) - $(stat -c %Y "$path")) / 86400)) \${path##*/}"
+done
 echo "$(free "$data/log") $used $(($(free "$data") - foreign))"`
 }
 
@@ -35,7 +47,20 @@ export function parseRoom(output: string): Room {
   const [freeBytes, usedBytes, asideFreeBytes] = z
     .tuple([KIB, KIB, KIB])
     .parse(output.trim().split(/\s/).slice(-3))
-  return { freeBytes, usedBytes, asideFreeBytes }
+  const copies = [...output.matchAll(/^copy (\d+) (-?\d+) (.+)$/gm)]
+    .map(([, kib, days, name = '']) => ({
+      name,
+      bytes: KIB.parse(kib),
+      isExpired: Number(days) >= COPY_DAYS,
+    }))
+    .filter(({ name }) => COPY_NAME.test(name))
+  return { freeBytes, usedBytes, asideFreeBytes, copies }
+}
+
+/** Deletes the expired copies. */
+export function pruneScript(data: string, copies: readonly Copy[] = []): string {
+  const paths = copies.filter(({ isExpired }) => isExpired).map(({ name }) => shellWord(`${data}/${name}`))
+  return `rm -rf --one-file-system ${paths.join(' ')}`
 }
 
 /** Where the data from before the restore to `clusterId` is kept. */

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import type { PointChoice } from '../../../admin/backup/backup-reader.ts'
 import { BrokerError, messageOf } from '../../../base/errors.ts'
 import { shellWord } from '../../../base/text/shell-word.ts'
+import { accessFailureOf } from '../../../client/access-failure.ts'
 import type { ClientSecurity } from '../../../rpc/client-security.ts'
 import { RealClock } from '../../../store/real-clock.ts'
 import { joinGroups } from '../../cluster/join.ts'
@@ -18,7 +19,7 @@ import { progressFor } from '../../output/progress.ts'
 import { note, say } from '../../output/terminal.ts'
 import { serverCommand } from '../../program-path.ts'
 import { obstacleTo, pollUntil } from '../../status/status-wait.ts'
-import { openSite } from '../deploy-command.ts'
+import { hasSteps, openSite } from '../deploy-command.ts'
 import { recordFounded } from '../founded-record.ts'
 import { lockHosts } from '../host-locks.ts'
 import { scriptOf } from '../host-scripts.ts'
@@ -26,7 +27,7 @@ import { type Hosts, onAll, sshHosts } from '../hosts.ts'
 import { refuse } from '../plan-group.ts'
 import { stepText } from '../plan-text.ts'
 import { archiveRelease, ownRelease, type Release } from '../release.ts'
-import { openSiteCluster } from '../site-cluster.ts'
+import { checkCredentials, openSiteCluster } from '../site-cluster.ts'
 import { refreshDirectory } from '../site-directory.ts'
 import { type BackupLocation, backupSource, locationOption } from './backup-source.ts'
 import { parseRoom, roomScript } from './data-scripts.ts'
@@ -133,10 +134,16 @@ async function restore(directory: string, flags: RestoreFlags): Promise<void> {
     })
     await removeJournal(directory)
   }
-  if (json) say(JSON.stringify({ groups: journal.groups, dryRun }))
+  // The restore has succeeded even if `deploy` cannot plan, and `deploy` then reports why.
+  const needsDeploy = dryRun ? undefined : await hasSteps(run).catch(() => true)
+  if (json) say(JSON.stringify({ groups: journal.groups, dryRun, needsDeploy }))
   else
     say(
       dryRun ? 'Dry run: the backups restore, and nothing was changed.' : 'The restored groups are healthy.',
+    )
+  if (needsDeploy === true)
+    run.report(
+      `Next, run "${serverCommand()} deploy ${shellWord(directory)}": a restore does not update the other units and files of the hosts.`,
     )
 }
 
@@ -274,17 +281,23 @@ async function rejoin({ site, flags, otherSecurity, report }: Run, jobs: readonl
   let needsJoin = targets.length > 1
   report(needsJoin ? 'Rejoining the groups' : 'Waiting for the group')
   const attempt = async (): Promise<string | undefined> => {
-    if (needsJoin)
-      for (const warning of (await joinGroups({ targets, otherSecurity })).warnings)
-        note(`warning: ${warning}`)
+    try {
+      if (needsJoin)
+        for (const warning of (await joinGroups({ targets, otherSecurity })).warnings)
+          note(`warning: ${warning}`)
+    } catch (error) {
+      if (accessFailureOf(error) === 'unauthenticated') throw error
+      return messageOf(error)
+    }
     needsJoin = false
     const all = await cluster.check()
+    checkCredentials(all)
     const restored = all.filter(({ clusterId }) => jobs.some(({ plan }) => plan.clusterId === clusterId))
     if (restored.length === jobs.length) return obstacleTo('healthy', restored)
     return obstacleTo('healthy', all) ?? 'a restored group does not answer'
   }
   const check = async (): Promise<string | undefined> => {
-    const obstacle = await attempt().catch(messageOf)
+    const obstacle = await attempt()
     if (obstacle !== undefined) progress.update(`Waiting: ${obstacle}`)
     return obstacle
   }

@@ -34,6 +34,7 @@ export async function planInstallations(
     directory,
     tlsNames: site.tlsNames,
     administrator: memberSecurity().credentials,
+    replacesFirstUser: false,
     renewsAll: false,
     nowMs: Date.now(),
   }

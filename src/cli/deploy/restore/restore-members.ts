@@ -10,7 +10,7 @@ import { INSTALL_OPTIONS } from '../../init/install-script.ts'
 import { type Hosts, onAll } from '../hosts.ts'
 import { PENDING_DIRECTORY } from '../observe.ts'
 import { type BackupSource, COPY_MS_MAX } from './backup-source.ts'
-import { clearScript } from './data-scripts.ts'
+import { clearScript, pruneScript } from './data-scripts.ts'
 import type { GroupPlan, Target } from './restore-plan.ts'
 
 const IDENTITY = z.object({ clusterId: z.string(), memberId: z.int() })
@@ -44,6 +44,12 @@ export async function restoreMembers(jobs: readonly Job[], ports: RestorePorts):
   for (const [job, names] of remaining) {
     report(`Stopping ${job.group.name} on ${names.join(', ')}`)
     await onAll(names, (host) => hosts.run(host, stopScript(job)))
+  }
+  for (const [{ set, plan }, names] of remaining) {
+    const data = dataDirectoryOf(set, plan.group)
+    await onAll(names, (host) =>
+      hosts.run(host, pruneScript(data, plan.copies[host]), { timeoutMs: COPY_MS_MAX }),
+    )
   }
   for (const [job, names] of remaining) {
     report(`Restoring ${job.group.name} on ${names.join(', ')}`)

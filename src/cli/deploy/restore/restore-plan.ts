@@ -7,7 +7,7 @@ import { memberConfig } from '../../init/host-files.ts'
 import { bytesText } from '../../output/format.ts'
 import { refuse } from '../plan-group.ts'
 import { type Point, POINT } from './backup-source.ts'
-import { asidePathOf, type Room } from './data-scripts.ts'
+import { asidePathOf, COPY, type Copy, COPY_DAYS, type Room } from './data-scripts.ts'
 
 /** The old data stays only if this multiple of the needed space is free, so that the restored group can grow. */
 const HEADROOM = 1.25
@@ -16,6 +16,7 @@ export const GROUP_PLAN = POINT.extend({
   /** New, so that old and restored members reject each other. A member that has this id is restored. */
   clusterId: z.string().regex(/^[\w.@-]+$/),
   oldData: z.record(z.string(), z.enum(['none', 'kept', 'deleted'])),
+  copies: z.record(z.string(), z.array(COPY)),
 })
 export type GroupPlan = z.output<typeof GROUP_PLAN>
 
@@ -46,20 +47,30 @@ export function planRestore(surveys: readonly Survey[]): GroupPlan[] {
         (sum, other) => sum + (other.rooms.get(host)?.usedBytes ?? 0),
         freeBytes,
       )
+      const earlier = neighbors.flatMap((other) =>
+        (other.rooms.get(host)?.copies ?? []).map((copy) => ({
+          ...copy,
+          text: copyText(set, other.group.name, copy),
+        })),
+      )
+      const hints = earlier.map(({ text }) => `\n  To make room, delete ${text}.`).join('')
       if (roomBytes < restoredBytes)
         refuse(
-          `${host} has room for ${bytesText(roomBytes)}, but its backups need ${bytesText(restoredBytes)}`,
+          `${host} has room for ${bytesText(roomBytes)}, but its backups need ${bytesText(restoredBytes)}${hints}`,
         )
-      const fits = asideFreeBytes >= HEADROOM * (restoredBytes + set.groups.length * log.diskReserveBytes)
+      const expiredBytes = earlier.reduce((sum, { bytes, isExpired }) => sum + (isExpired ? bytes : 0), 0)
+      const fits =
+        asideFreeBytes + expiredBytes >= HEADROOM * (restoredBytes + set.groups.length * log.diskReserveBytes)
       oldData[host] = usedBytes === 0 ? 'none' : fits ? 'kept' : 'deleted'
     }
-    return { ...point, clusterId, oldData }
+    const copies = Object.fromEntries([...rooms].map(([host, room]) => [host, [...room.copies]]))
+    return { ...point, clusterId, oldData, copies }
   })
 }
 
 export function planText(
   set: Deployment,
-  { group, savedAtMs, bytes, clusterId, oldData }: GroupPlan,
+  { group, savedAtMs, bytes, clusterId, oldData, copies }: GroupPlan,
 ): string {
   const fates = {
     none: 'has no data',
@@ -68,6 +79,17 @@ export function planText(
   }
   return [
     `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)}):`,
-    ...Object.entries(oldData).map(([host, fate]) => `  ${host} ${fates[fate]}`),
+    ...Object.entries(oldData).flatMap(([host, fate]) => [
+      `  ${host} ${fates[fate]}`,
+      ...(copies[host] ?? []).map((copy) =>
+        copy.isExpired
+          ? `  ${host} DELETES ${copyText(set, group, copy)}, which is over ${COPY_DAYS} days old`
+          : `  ${host} keeps ${copyText(set, group, copy)}${fate === 'deleted' ? ': delete it first to make room' : ''}`,
+      ),
+    ]),
   ].join('\n')
+}
+
+function copyText(set: Deployment, group: string, { name, bytes }: Copy): string {
+  return `${dataDirectoryOf(set, group)}/${name} (${bytesText(bytes)}, from an earlier restore)`
 }

@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sshHosts } from '../../../../src/cli/deploy/hosts.ts'
-import { clearScript, parseRoom, roomScript } from '../../../../src/cli/deploy/restore/data-scripts.ts'
+import {
+  clearScript,
+  parseRoom,
+  pruneScript,
+  roomScript,
+} from '../../../../src/cli/deploy/restore/data-scripts.ts'
 
 const STORED = ['identity.json', 'log/segment', 'meta', 'tables/CURRENT']
 const OTHERS = ['notes', 'tls/ca.crt']
@@ -50,4 +55,14 @@ test('a data directory is measured whether or not it exists', async () => {
   expect(parseRoom(await run(roomScript('data'))).usedBytes).toBeGreaterThan(0)
   const missing = parseRoom(await run(roomScript('missing/data')))
   expect([missing.usedBytes, missing.freeBytes > 0]).toEqual([0, true])
+})
+
+test('only the expired copies of earlier restores are pruned', async () => {
+  await run(`cd data; mkdir before-{g-0000000a,g-0000000b.part,g-0000000c,upgrade}
+touch -d '8 days ago' before-*; touch -d '6 days ago' before-*c`)
+  const { copies } = parseRoom(await run(roomScript('data')))
+  expect(copies).toHaveLength(3)
+  expect(await run(`${pruneScript('data', copies)}\ncd data; echo before-*`)).toBe(
+    'before-g-0000000c before-upgrade\n',
+  )
 })

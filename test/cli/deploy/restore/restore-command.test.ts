@@ -1,5 +1,5 @@
 /** What `restore` asks of a host, through an `--ssh` command that records each script and runs none. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
@@ -25,12 +25,13 @@ case $script in
   *'systemctl stop dledger-broker'*) echo 'asked to stop' >&2; exit 1 ;;
 esac`
 
-async function restore(...flags: string[]): Promise<{ error: string; scripts: string }> {
+async function restore(flags: string[], journal?: string): Promise<{ error: string; scripts: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-restore-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const ssh = join(directory, 'ssh')
   writeFileSync(ssh, SSH)
   writeFileSync(join(directory, 'deployment.yaml'), FILE)
+  if (journal) copyFileSync(journal, join(directory, 'unfinished-restore.json'))
   using _ = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   const program = new Command().exitOverride()
   addRestoreCommand(program)
@@ -40,7 +41,7 @@ async function restore(...flags: string[]): Promise<{ error: string; scripts: st
 }
 
 test('a damaged backup of any group ends the restore before a member stops, and the backups resume', async () => {
-  const { error, scripts } = await restore('--yes')
+  const { error, scripts } = await restore(['--yes'])
   expect(error).toContain('no data was changed: a: damaged backup')
   expect(scripts).not.toContain('stop dledger-broker')
   expect(scripts).toContain(RESUME_BACKUPS)
@@ -51,7 +52,16 @@ test.each([
   [['--backup', 'older'], '--backup older'],
   [[], '--backup newest'],
 ])('the flags %j select the point %s', async (flags, point) => {
-  const { error, scripts } = await restore('--dry-run', '--broker-group', 'g0', ...flags)
+  const { error, scripts } = await restore(['--dry-run', '--broker-group', 'g0', ...flags])
   expect(error).toBe('')
   expect(scripts.match(/snapshot (inspect|verify).*/g)).toEqual(Array(2).fill(expect.stringContaining(point)))
+})
+
+test('a journal of version 1 is continued with its own backup', async () => {
+  const { error, scripts } = await restore(
+    ['--dry-run', '--broker-group', 'g0'],
+    'test/formats/unfinished-restore-1.json',
+  )
+  expect(error).toBe('')
+  expect(scripts).toMatch(/snapshot verify.* --backup older/)
 })
