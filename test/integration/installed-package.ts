@@ -53,9 +53,10 @@ export async function installPackage(tarball?: string): Promise<InstalledPackage
 
 /**
  * Copies the built checkout into the layout of a global installation, which costs far less than npm does.
- * package.test.ts checks that npm installs every file that the copy can load.
+ * package.test.ts checks that npm installs every file that the copy can load. The program of `release`, a directory
+ * of `releaseBuild`, replaces that of the checkout. npm cannot pack such a directory, whose `node_modules` is a link.
  */
-export async function copyPackage(): Promise<InstalledPackage> {
+export async function copyPackage(release?: string): Promise<InstalledPackage> {
   const prefix = publicDirectory()
   const [bin, root] = [join(prefix, 'bin'), join(prefix, 'lib', 'node_modules', 'dledger')]
   for (const directory of [bin, root]) mkdirSync(directory, { recursive: true })
@@ -68,9 +69,14 @@ export async function copyPackage(): Promise<InstalledPackage> {
   )
   const paths = ['package.json', ...manifest.files, ...dependencies]
   await exec('cp', ['-R', '--parents', ...paths, root], { cwd: CHECKOUT })
+  if (release !== undefined) {
+    const program = ['package.json', 'bin', 'dist', 'proto']
+    for (const name of program) rmSync(join(root, name), { recursive: true })
+    await exec('cp', ['-R', ...program, root], { cwd: release })
+  }
   for (const [name, script] of Object.entries(manifest.bin)) {
     chmodSync(join(root, script), 0o755)
-    symlinkSync(join(root, script), join(bin, name))
+    symlinkSync(join('../lib/node_modules/dledger', script), join(bin, name))
   }
   await exec('chmod', ['-R', 'a+rX', prefix])
   return installation(prefix, bin, root)

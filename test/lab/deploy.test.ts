@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { type Document, parseDocument } from 'yaml'
 import { releaseBuild } from '../../jepsen-like/builds/build.ts'
-import { pack } from '../integration/installed-package.ts'
+import { copyPackage } from '../integration/installed-package.ts'
 import { Lab, SERVERS } from './lab.ts'
 
 /** The last release whose `init` wrote no deployment file. */
@@ -67,10 +67,7 @@ describe('a site of an earlier release', () => {
   beforeAll(async () => {
     lab = new Lab([...SERVERS, 'vm4'])
     await lab.open()
-    await lab.install(
-      [...SERVERS, 'workstation'],
-      await pack(releaseBuild(RELEASE), lab.share, '--ignore-scripts'),
-    )
+    await lab.install([...SERVERS, 'workstation'], () => copyPackage(releaseBuild(RELEASE)))
     const printed = await lab.run('workstation', 'dledger init --hosts vm1,vm2,vm3 --out conf')
     // The disks are small.
     await operate(

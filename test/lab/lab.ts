@@ -9,7 +9,12 @@ import { basename, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { vi } from 'vitest'
 import { isAlive, tailOf } from '../../harness/processes.ts'
-import { CHECKOUT, installPackage, publicDirectory } from '../integration/installed-package.ts'
+import {
+  CHECKOUT,
+  type InstalledPackage,
+  installPackage,
+  publicDirectory,
+} from '../integration/installed-package.ts'
 import { type Job, jobOf } from '../integration/machines/machines.ts'
 
 export const SERVERS = ['vm1', 'vm2', 'vm3'] as const
@@ -69,8 +74,11 @@ export class Lab {
   }
 
   /** The hosts have no registry, so they get a copy of an installation, with Node. The default is the built checkout. */
-  async install(hosts: readonly string[] = this.#hosts, tarball?: string): Promise<void> {
-    const installed = await installPackage(tarball)
+  async install(
+    hosts: readonly string[] = this.#hosts,
+    create: () => Promise<InstalledPackage> = installPackage,
+  ): Promise<void> {
+    const installed = await create()
     const archive = ['--owner=0', '--group=0', '-cf', join(this.share, 'dledger.tar'), 'bin', 'lib']
     await execute('tar', ['-C', join(installed.bin, '..'), ...archive]).finally(() => installed.remove())
     const script = `rm -rf /usr/local/lib/node_modules/dledger
