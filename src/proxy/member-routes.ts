@@ -62,14 +62,22 @@ export class MemberRoutes {
     if (method.type !== 'unary') return method
     const handle = async (call: CallContext, bytes: Buffer): Promise<Uint8Array> => {
       const request = acceptsAddressList(call) ? decoded(codec, bytes) : undefined
-      const endpoints = request?.endpoints && (await this.#allMembers(call, request.endpoints.addresses))
+      // Java asks any member of its route for assignments, but still names the configured endpoints.
+      const followsRoute =
+        method.path.endsWith('/QueryAssignment') && call.metadata('x-mq-language') === 'JAVA'
+      const asked = request?.endpoints?.addresses
+      const endpoints = asked && (await this.#allMembers(call, asked, followsRoute))
       return method.handle(call, endpoints ? Buffer.from(codec.encode({ ...request, endpoints })) : bytes)
     }
     return { ...method, handle }
   }
 
   /** Returns `undefined` if the client must keep the endpoints that it `asked` with. */
-  async #allMembers(call: CallContext, asked: readonly Address[]): Promise<Endpoints | undefined> {
+  async #allMembers(
+    call: CallContext,
+    asked: readonly Address[],
+    followsRoute: boolean,
+  ): Promise<Endpoints | undefined> {
     const local = socketAddress(call.localAddress)
     // A connection to loopback may come from a tunnel that forwards only this port.
     if (isIP(local.host) === 0 || isLoopback(local.host)) return undefined
@@ -79,10 +87,12 @@ export class MemberRoutes {
     const named = asked.map(({ host, port }) =>
       members.find((one) => one.port === port && (one.ip === host || one.host === host.toLowerCase())),
     )
-    if (!named.includes(own) || named.some((one) => one?.ip === undefined)) return undefined
+    const reached = followsRoute ? named : named.filter((one) => one === own)
+    if (reached.length === 0 || named.some((one) => one?.ip === undefined)) return undefined
     // Outside the members' network, a member's name can resolve to a public address that is translated.
     const isDirect =
-      asked.some(({ host }) => host === local.host) || isNeighbor(socketAddress(call.peer).host, local.host)
+      asked.some(({ host }) => reached.some((one) => one?.ip === host)) ||
+      isNeighbor(socketAddress(call.peer).host, local.host)
     const addresses = members.flatMap(({ ip, port }) => (ip === undefined ? [] : { host: ip, port }))
     const isComplete = asked.length >= addresses.length && asked.every(({ host }) => isIP(host) !== 0)
     return isDirect && !isComplete && addresses.length > 1 ? accessPoint(addresses) : undefined

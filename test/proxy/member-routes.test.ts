@@ -63,6 +63,15 @@ test.each([
   expect(await world().ask(asked, call)).toBe(asked)
 })
 
+test('an assignment lists every member whichever member of the route Java asks for it', async () => {
+  const { ask } = world()
+  const remote = { peer: '192.0.2.7:4000' }
+  expect(await ask('vm2:8081', {}, 'QueryAssignment')).toBe(ALL)
+  expect(await ask('10.0.0.2:8081', remote, 'QueryAssignment')).toBe(ALL)
+  expect(await ask('vm2:8081', remote, 'QueryAssignment')).toBe('vm2:8081')
+  expect(await ask('mq:8081', {}, 'QueryAssignment')).toBe('mq:8081')
+})
+
 test('a member whose own name resolves to loopback lists the address that the client reached', async () => {
   const { state, ask } = world()
   state.resolve = async (host) => [host === 'vm1' ? '127.0.1.1' : `10.0.0.${host.at(-1)}`]
