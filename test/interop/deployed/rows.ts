@@ -37,13 +37,14 @@ const NEWEST_JAVA: Language = {
   steps: (folder) =>
     JAVA.steps(folder).map((step) => (step[0] === 'mvn' ? [...step, '-Dclient.version=5.2.2'] : step)),
 }
+/** The consumer of the first release, 5.0.1, has no TLS. */
 const OLDEST_PYTHON: Language = {
   ...PYTHON,
-  library: 'rocketmq-python-client 5.0.1',
+  library: 'rocketmq-python-client 5.0.6',
   paths: { source: 'python', build: 'python-oldest' },
   steps: (folder) => [
     ...PYTHON.steps(folder),
-    [join(folder, 'venv', 'bin', 'pip'), 'install', '-q', '--no-deps', 'rocketmq-python-client==5.0.1'],
+    [join(folder, 'venv', 'bin', 'pip'), 'install', '-q', '--no-deps', 'rocketmq-python-client==5.0.6'],
   ],
 }
 const ONE_HOST = { endpoints: `${HOSTS[0]}:8081` }

@@ -36,6 +36,8 @@ export class Site {
   /** Starts the members of the output directory `conf`. Only their paths change, and `tls.mode` if it is given. */
   async open(tlsMode: string | undefined): Promise<void> {
     await run('ip', 'link', 'set', 'lo', 'up')
+    // Rust derives message ids from a MAC address, and panics on a host that has only loopback.
+    await run('ip', 'link', 'add', 'type', 'veth')
     for (const address of ADDRESSES) await run('ip', 'address', 'add', `${address}/32`, 'dev', 'lo')
     // Python's resolver, c-ares, finds only one address of a name whose addresses already appear in earlier lines.
     const names = [

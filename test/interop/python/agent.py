@@ -134,7 +134,7 @@ def producer(request):
 
 def send(request):
     receipt = clients[request["producer"]].send(message_of(request))
-    return {"id": receipt.message_id, "handle": receipt.recall_handle}
+    return {"id": receipt.message_id, "handle": getattr(receipt, "recall_handle", None)}
 
 
 def transaction(request):

@@ -63,6 +63,7 @@ public final class Agent {
 
   private static ClientConfiguration configuration(Request r) {
     return ClientConfiguration.newBuilder().setEndpoints(endpoints)
+        .setRequestTimeout(Duration.ofMillis(Long.parseLong(System.getenv().getOrDefault("REQUEST_TIMEOUT_MS", "3000"))))
         .setCredentialProvider(new StaticSessionCredentialsProvider(r.accessKey, r.secretKey)).build();
   }
 
