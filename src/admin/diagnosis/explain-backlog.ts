@@ -138,7 +138,10 @@ async function explainShare(calls: DiagnosisCalls, name: string): Promise<Diagno
         })
     }
   }
-  const lag = filters.reduce((sum, { backlog }) => sum + backlog, 0)
+  const held = details
+    .flatMap(({ subscriptions }) => subscriptions)
+    .reduce((sum, { inFlight }) => sum + inFlight, 0)
+  const lag = filters.reduce((sum, { backlog }) => sum + backlog, held)
   const warnings = isPartial ? ['only the filters and sessions with the largest backlogs were examined'] : []
   return { kind: 'share', name, lag, deadLetters: 0, findings: diagnoseMqtt(lag, details), warnings }
 }

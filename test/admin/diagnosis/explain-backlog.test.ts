@@ -5,6 +5,7 @@ import { diagnoseMqtt } from '../../../src/admin/diagnosis/diagnose-mqtt.ts'
 import { type DiagnosisCalls, explainBacklog } from '../../../src/admin/diagnosis/explain-backlog.ts'
 import type { Finding } from '../../../src/admin/diagnosis/finding.ts'
 import { inspectGroup } from '../../../src/admin/diagnosis/inspect-group.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
 import { cliProgram } from '../../../src/cli/cli-program.ts'
 import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
@@ -176,4 +177,26 @@ test.each([
   const findings = diagnoseMqtt(5, [{ session: { clientId: 'car', connected }, subscriptions } as never])
   expect(findings).toMatchObject([{ cause }])
   await parseCommands(findings)
+})
+
+test('the backlog of an MQTT share includes the messages that its members hold', async () => {
+  const filter = '$share/work/s/#'
+  const session = { clientId: 'w1', connected: true }
+  const calls = {
+    InspectGroup: () => Promise.reject(new BrokerError('GROUP_NOT_FOUND', 'no group')),
+    ListFilters: async () => ({ filters: [{ filter, share: 'work', connected: 1, backlog: 8 }], next: '' }),
+    ListSessions: async () => ({ sessions: [session], next: '' }),
+    GetSession: async () => ({
+      session,
+      subscriptions: [filter, 'other'].map((one) => ({
+        filter: one,
+        suspension: '',
+        backlog: 0,
+        inFlight: 2,
+      })),
+    }),
+  }
+  const { lag, findings } = await explainBacklog(calls, 'work')
+  expect(lag).toBe(10)
+  expect(findings[0].text.en).toContain('has 2 unacknowledged messages of')
 })
