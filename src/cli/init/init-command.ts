@@ -254,7 +254,7 @@ async function init(given: InitOptions): Promise<void> {
     )
     return
   }
-  const steps = remainingSteps(deployment, options.out, cliCommand())
+  const steps = remainingSteps(deployment, options.out, cliCommand(), serverCommand())
   const text = deploymentText(fileOf(deployment, options.tlsNames ?? [], options.clusterId !== undefined))
   // The hosts' files come from the text, so that `deploy` finds nothing to change in them.
   const [described] = parseSite(text, DEPLOYMENT_FILE).sets
@@ -263,7 +263,7 @@ async function init(given: InitOptions): Promise<void> {
     { name: DEPLOYMENT_FILE, text, access: 'public' },
   ])
   say(
-    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run all these steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
+    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
   )
   if (secrets !== undefined && options.nameServers !== undefined && options.caDir === undefined) {
     note(

@@ -22,9 +22,10 @@ import {
   SERVICE_USER,
   TARGET_UNIT,
 } from './deployment.ts'
+import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
-/** The steps for files that were written to `out`. `cli` is how this user runs `dledger-cli`. */
-export function remainingSteps(deployment: Deployment, out: string, cli: string): string {
+/** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
+export function remainingSteps(deployment: Deployment, out: string, cli: string, server: string): string {
   const { hosts, groups, nameServers, namesrvPort, security, joins } = deployment
   const endpoints = shellWord(endpointsOf(deployment, groups[0]).join(','))
   const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
@@ -46,7 +47,9 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     ? `${joins === undefined ? 'joined --timeout 3m' : 'healthy'} -e ${shellWord(oneOfEach.join(','))}${access}`
     : `healthy${access || ` -e ${endpoints}`}`
   return [
-    `Each host needs Node.js and the dledger package, and must accept TCP ports ${opened.join(', ')} from the others.`,
+    `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
+    'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
+    `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...streamNotes(deployment, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
     ...deployment.groups
@@ -92,8 +95,8 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string)
     consoleNote(deployment),
     ...(joins === undefined
       ? [
-          `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host, and enable ${BACKUP_UNIT}.timer there.`,
-          'Then set backup.ageHoursMax to 1 with "config set", so that a backup that never succeeds is reported.',
+          `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host, name that host as backupHost in ${DEPLOYMENT_FILE}, and deploy.`,
+          `Without deploy, enable ${BACKUP_UNIT}.timer there. Then set backup.ageHoursMax to 1 with "config set", so that a backup that never succeeds is reported.`,
         ]
       : []),
     ...(security === 'open'

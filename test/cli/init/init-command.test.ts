@@ -68,6 +68,13 @@ test.each([['a'], ['a,b,c'], ['a;b;c;d;e']])(
   },
 )
 
+test('the saved steps begin with deploy, and put settings where deploy keeps them', async () => {
+  await init('--hosts', 'a,b,c', '--insecure', '--classic-address', '10.0.0.9/24')
+  expect(textOf('README').split('\n')[0]).toContain(`deploy ${out}`)
+  expect(textOf('README')).toMatch(/failover\.hook.*deployment\.yaml/)
+  expect(textOf('README')).toContain('backupHost')
+})
+
 test('no file of a host can found a group, and each run proposes a new cluster id', async () => {
   const clusterIds = (steps: string): Set<string> => new Set(steps.match(/(?<=--cluster-id )\S+/g))
   const steps = await init('--hosts', 'a,b,c')
