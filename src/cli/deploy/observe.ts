@@ -14,6 +14,7 @@ import {
   SECRETS_DIRECTORY,
   TARGET_UNIT,
 } from '../init/deployment.ts'
+import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
 import { type Hosts, onAll } from './hosts.ts'
 
 /** Has a file for each unit whose process may be older than its files. */
@@ -45,6 +46,8 @@ export interface HostFacts {
   readonly identities: ReadonlyMap<string, MemberIdentity>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
   readonly lacksGroupsDisk: boolean
+  /** Why the host cannot hold the floating addresses of its groups. */
+  readonly failoverFaults: readonly string[]
   /** Units by their state. Services are named without `.service`. */
   readonly active: ReadonlySet<string>
   readonly enabled: ReadonlySet<string>
@@ -61,13 +64,13 @@ export async function observeHosts(
   const observe = (set: Deployment): Promise<[string, HostFacts][]> =>
     onAll(set.hosts, async (host) => [
       host,
-      parseFacts(host, await hosts.run(host, factsScript(set, skipsData))),
+      parseFacts(set, host, await hosts.run(host, factsScript(set, host, skipsData))),
     ])
   return new Map((await Promise.all(sets.map(observe))).flat())
 }
 
 /** Prints lines of `KIND NAME BASE64`. */
-function factsScript(set: Deployment, skipsData: boolean): string {
+function factsScript(set: Deployment, host: string, skipsData: boolean): string {
   const units = [
     BROKER_UNIT,
     NAMESRV_UNIT,
@@ -96,10 +99,11 @@ for unit in $units; do
   echo "$(systemctl is-enabled "$unit" 2>/dev/null) $unit"
 done
 ${skipsData ? '' : set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
+${floatingAddressScript(set, host)}
 echo end facts`
 }
 
-function parseFacts(host: string, output: string): HostFacts {
+function parseFacts(set: Deployment, host: string, output: string): HostFacts {
   const lines = output.split('\n').map((line) => line.split(' '))
   const entries = (kind: string): [string, string][] =>
     lines
@@ -121,6 +125,7 @@ function parseFacts(host: string, output: string): HostFacts {
       entries('identity').map(([group, text]) => [group, parseIdentity(host, group, text)]),
     ),
     lacksGroupsDisk: names('lacks').includes('groups-disk'),
+    failoverFaults: floatingAddressFaults(set, host, output),
     active: new Set(names('active')),
     enabled: new Set(names('enabled')),
     masked: new Set(names('masked')),

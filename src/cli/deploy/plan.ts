@@ -30,6 +30,10 @@ interface SetPlan {
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function plan(desired: Desired, facts: Facts): Plan {
+  const faults = [...facts.hosts].flatMap(([host, { failoverFaults }]) =>
+    failoverFaults.map((fault) => `${host}: ${fault}`),
+  )
+  if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
   const plans = desired.site.sets.map((set): SetPlan => {
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))

@@ -9,6 +9,7 @@ import {
   MQTT_DEFAULTS,
   REMOTING_DEFAULTS,
 } from '../../config/config.ts'
+import { configErrorText } from '../../config/config-errors.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
 import { type Deployment, endpointOf, type Group, type Ports } from './deployment.ts'
 import {
@@ -33,7 +34,13 @@ export function parseSite(text: string, path: string): Site {
     const { data: file, error } = deploymentSchema.safeParse(parse(text))
     if (file === undefined)
       throw new Error(
-        error.issues.map((issue) => `${issue.path.join('.') || 'top level'}: ${issue.message}`).join('\n'),
+        error.issues
+          .flatMap((issue) =>
+            issue.code === 'unrecognized_keys'
+              ? configErrorText(issue, undefined, deploymentSchema)
+              : `${issue.path.join('.') || 'top level'}: ${issue.message}`,
+          )
+          .join('\n'),
       )
     const [first = broken('a file has a host set'), ...others] = file.hostSets.map((set) =>
       hostSetOf(file, set),

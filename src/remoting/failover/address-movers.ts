@@ -100,7 +100,10 @@ export function interfaceFor(host: string, interfaces: ReturnType<typeof network
   throw new Error(`no network interface is in the network of ${host}: set remoting.failover.interface`)
 }
 
-function isInNetwork(host: string, addresses: readonly NetworkInterfaceInfo[]): boolean {
+export function isInNetwork(
+  host: string,
+  addresses: readonly Pick<NetworkInterfaceInfo, 'address' | 'cidr'>[],
+): boolean {
   const family = isIPv6(host) ? 'ipv6' : 'ipv4'
   const networks = new BlockList()
   for (const { address, cidr } of addresses) {

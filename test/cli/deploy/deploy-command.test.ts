@@ -1,7 +1,15 @@
 /** The parts of `deploy` that read and write real files: the deployment file, adoption, certificates and scripts. */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
@@ -59,7 +67,8 @@ test('a file of version 1 keeps its meaning', () => {
 })
 
 test.each([
-  ['', 'mqt: true,', 'mqt'],
+  ['', 'mqt: true,', 'did you mean "mqtt"'],
+  ['{name: g1, classicAdress: x}', '', 'did you mean "hostSets[0].groups[1].classicAddress"'],
   ['', 'settings: {retention: {huors: 1}},', 'huors'],
   ['', 'settings: {bootstrap: x},', 'cannot be set'],
   ['', 'backupHost: z,', 'not one of the hosts'],
@@ -165,6 +174,35 @@ test('a data directory on another file system needs the directory of further gro
   expect(await lacksDisk(data)).toBe(true)
   mkdirSync(`${data}-groups`)
   expect(await lacksDisk(data)).toBe(false)
+})
+
+test.each([
+  ['address: 10.0.0.9/24', 'ip arping', undefined],
+  ['address: 10.0.0.9/24', 'ip', 'install iputils-arping'],
+  ['address: 10.0.0.9/24', 'arping', 'install iproute2'],
+  ['address: "fd00::9/64"', 'ip arping', 'install libndp-tools'],
+  ['address: 10.0.1.9/24', 'ip arping', 'no network interface is in the network of 10.0.1.9'],
+  ['address: 10.0.1.9/24, interface: eth0', 'ip arping', undefined],
+  ['address: 10.0.0.9/24, interface: eth1', 'ip arping', 'eth1 does not exist'],
+  ['address: 10.0.1.9/24, hook: /bin/sh', '', undefined],
+  ['address: 10.0.1.9/24, hook: /no/such hook', '', '/no/such hook is missing'],
+])('the plan checks the floating %s on a host with "%s"', async (failover, programs, fault) => {
+  const site = siteOf('a', '', `settings: {remoting: {listen: "[::]:10911", failover: {${failover}}}},`)
+  const bin = mkdtempSync(join(root, 'bin'))
+  for (const name of programs.match(/\w+/g) ?? [])
+    writeFileSync(join(bin, name), '#!/bin/sh\necho "eth0@if3   UP   10.0.0.1/24 metric 100 fd00::1/64 "', {
+      mode: 0o755,
+    })
+  // The other lines of the script need systemd.
+  const run = (host, script) =>
+    sshHosts('env NAME={host}').run(
+      host,
+      [`PATH=${bin}`, ...script.match(/.*type -P.*|^echo end.*/gm)].join('\n'),
+    )
+  const model = new SiteModel()
+  model.hosts.set('a', (await observeHosts(site.sets, { run })).get('a'))
+  if (fault === undefined) await model.plan(site)
+  else await expect(model.plan(site)).rejects.toThrow(fault)
 })
 
 test('a script gets its input, and ends at the first failure', async () => {

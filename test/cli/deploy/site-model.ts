@@ -51,6 +51,7 @@ export class SiteModel {
         enabled: new Set(),
         masked: new Set(),
         pending: new Set(),
+        failoverFaults: [],
       })
     return this.hosts.get(name)
   }
