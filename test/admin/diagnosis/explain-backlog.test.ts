@@ -180,11 +180,11 @@ test.each([
 })
 
 test('the backlog of an MQTT share includes the messages that its members hold', async () => {
-  const filter = '$share/work/s/#'
+  const filter = '$share/fleet/s/#'
   const session = { clientId: 'w1', connected: true }
   const calls = {
     InspectGroup: () => Promise.reject(new BrokerError('GROUP_NOT_FOUND', 'no group')),
-    ListFilters: async () => ({ filters: [{ filter, share: 'work', connected: 1, backlog: 8 }], next: '' }),
+    ListFilters: async () => ({ filters: [{ filter, share: 'fleet', connected: 1, backlog: 8 }], next: '' }),
     ListSessions: async () => ({ sessions: [session], next: '' }),
     GetSession: async () => ({
       session,
@@ -196,7 +196,7 @@ test('the backlog of an MQTT share includes the messages that its members hold',
       })),
     }),
   }
-  const { lag, findings } = await explainBacklog(calls, 'work')
+  const { lag, findings } = await explainBacklog(calls, 'fleet')
   expect(lag).toBe(10)
   expect(findings[0].text.en).toContain('has 2 unacknowledged messages of')
 })
