@@ -105,7 +105,10 @@ function memberSecurity(deployment: Deployment, { name }: Group): Record<string,
 
 /** The keys of a member that shares its host. Priorities name addresses, so that they outlast a replacement. */
 function sharingKeys({ hosts, groups }: Deployment, group: Group): Record<string, unknown> {
-  const preferred = preferredHosts(hosts, groups.indexOf(group))
+  const preferred = preferredHosts(
+    hosts,
+    groups.findIndex(({ name }) => name === group.name),
+  )
   const priorities = preferred.map((host, at) => [endpointOf(host, group.ports.peer), preferred.length - at])
   return {
     log: { diskSharedBy: groups.length },

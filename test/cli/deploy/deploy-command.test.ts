@@ -22,7 +22,7 @@ import { sshHosts } from '../../../src/cli/deploy/hosts.ts'
 import { observeHosts } from '../../../src/cli/deploy/observe.ts'
 import { installedConfig } from '../../../src/cli/deploy/plan-group.ts'
 import { refreshDirectory } from '../../../src/cli/deploy/site-directory.ts'
-import { configurationFiles } from '../../../src/cli/init/host-files.ts'
+import { configurationFiles, memberConfig } from '../../../src/cli/init/host-files.ts'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
 import { parseSite } from '../../../src/cli/init/site.ts'
 import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
@@ -216,4 +216,10 @@ test('a script gets its input, and ends at the first failure', async () => {
       .map(scriptOf)
       .join('\n'),
   })
+})
+
+test('a group with the member ids of a restore keeps its preferred leaders', () => {
+  const [set] = siteOf('a, b, c', '{name: g1}').sets
+  for (const group of set.groups)
+    expect(memberConfig(set, { ...group, memberIds: [1, 2, 3] }, 'a')).toBe(memberConfig(set, group, 'a'))
 })
