@@ -19,6 +19,7 @@ const STALLED_MS = 30_000
 /** A backlog of at least `UNEVEN_LAG_MIN` is uneven if one queue or consumer has this share of it. */
 const UNEVEN_SHARE = 0.8
 const UNEVEN_LAG_MIN = 10
+const NAMED_QUEUES_MAX = 8
 
 export interface GroupFacts extends GroupInspection {
   readonly group: string
@@ -159,8 +160,8 @@ function staleLock(facts: GroupFacts, { lockHolder }: LaggingQueue): Finding | u
 /** A queue that no subscription covers, or whose messages no selector takes. */
 function unwanted(facts: GroupFacts, queue: LaggingQueue): Finding | undefined {
   const { clients, receivers } = facts
-  const isKnown =
-    facts.hasAllClients && receivers.every((id) => clients.some(({ clientId }) => clientId === id))
+  const listed = new Set(clients.map(({ clientId }) => clientId))
+  const isKnown = facts.hasAllClients && receivers.every((id) => listed.has(id))
   if (!isKnown || clients.length === 0 || isRetryTopic(queue.topic) || Object.keys(queue.holdings).length > 0)
     return undefined
   const topic = displayName(queue.topic)
@@ -196,13 +197,13 @@ function noSubscriber({ group }: GroupFacts, topic: string): Finding {
 }
 
 function blockingMessage(facts: GroupFacts, queue: LaggingQueue): Finding | undefined {
-  const { attempts, heldMs, lockHolder } = queue
+  const { attempts, failing, heldMs, lockHolder } = queue
   const place = `${queueText(queue)}@${queue.offset}`
   const time = timeText(heldMs)
   if (attempts > 1)
     return aboutMessage(facts, queue, 'failing', {
-      en: `Message ${place} keeps failing: attempt ${attempts} of ${facts.attemptsMax}.`,
-      zh: `消息 ${place} 反复失败：第 ${attempts} 次投递，最多 ${facts.attemptsMax} 次。`,
+      en: `Message ${place} keeps failing: attempt ${attempts} of ${facts.attemptsMax}.${failing > 1 ? ` It is one of ${failing} failing messages in its queue.` : ''}`,
+      zh: `消息 ${place} 反复失败：第 ${attempts} 次投递，最多 ${facts.attemptsMax} 次。${failing > 1 ? `该队列共有 ${failing} 条消息反复失败。` : ''}`,
     })
   if (heldMs < STALLED_MS) return undefined
   if (queue.progress === 'claims')
@@ -272,7 +273,8 @@ function* unevenQueues(facts: GroupFacts): Generator<Finding> {
     const count = [...counts.values()].reduce((sum, one) => sum + one, 0)
     const lag = behind.reduce((sum, one) => sum + one.lag, 0)
     if (2 * behind.length > count || !isMostOf(lag, facts.lag)) continue
-    const names = behind.map(queueText).join(', ')
+    const more = behind.splice(NAMED_QUEUES_MAX).length
+    const names = behind.map(queueText).join(', ') + (more === 0 ? '' : ` (+${more})`)
     yield finding(
       'uneven',
       {

@@ -74,7 +74,11 @@ export async function explainSession(calls: DiagnosisCalls, clientId: string): P
 
 async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagnosis> {
   const inspection = await calls.InspectGroup({ group })
-  const { clients, unreachable, omitted, coverage } = await calls.List({ group })
+  const { clients, unreachable, omitted, coverage } = await calls.List({ group }).catch((error: unknown) => {
+    if (!(error instanceof BrokerError)) throw error
+    const warnings = [`the clients could not be listed: ${error.message}`]
+    return { clients: [], unreachable: [], omitted: [], coverage: { missing: [], warnings } }
+  })
   const holders = new Map(inspection.receivers.map((id) => [hex(clientHash(id)), id]))
   for (const { clientId, connectionId } of clients)
     holders.set(
@@ -106,7 +110,10 @@ async function withMessageId(calls: DiagnosisCalls, finding: Finding): Promise<F
   const brokerGroups = brokerGroup === undefined ? [] : [brokerGroup]
   const page = await calls
     .BrowseMessages({ topic, queueId, offset, brokerGroups, messagesMax: 1 })
-    .catch(ruledOut)
+    .catch((error: unknown): undefined => {
+      // The finding stands without the id, which a deletion or a failover can make unreadable.
+      if (!(error instanceof BrokerError)) throw error
+    })
   const stored = page?.messages[0]
   if (stored?.queueOffset !== offset) return finding
   return { ...finding, message: { ...finding.message, messageId: stored.messageId, keys: stored.keys } }

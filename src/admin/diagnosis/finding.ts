@@ -38,7 +38,7 @@ export interface BlockingMessage {
   readonly attempts: number
   /** A client id; empty if the holder is unknown. */
   readonly holder: string
-  /** The id and the keys are absent if the user may not read the topic. */
+  /** The id and the keys are absent if the message could not be read. */
   readonly messageId?: string
   readonly keys?: readonly string[]
 }

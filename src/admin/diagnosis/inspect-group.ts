@@ -102,6 +102,7 @@ function inspectQueue(broker: Broker, group: GroupView, status: GroupQueueStatus
     heldMs: progress === 'claims' ? 0 : Math.max(0, Math.min(lagMs, now - (storedAtMs ?? 0))),
     isOrdered: group.fifo,
     holdings: {},
+    failing: 0,
     ...(liteTopic !== undefined && { liteTopic }),
     ...(progress === 'claims' && claimFacts(machine.claimDetails(group.id, queue), now)),
   }
@@ -127,10 +128,12 @@ function claimFacts(claims: Iterable<ClaimDetail>, now: number): Partial<Lagging
   const heldMs = (claim: ClaimDetail): number =>
     claim.visibleAt > now ? Math.max(0, now - claim.firstClaimedAt) : 0
   let worst: ClaimDetail | undefined
+  let failing = 0
   for (const claim of claims) {
     const holder = holderOf(claim)
     if (holder !== '' && claim.visibleAt > now) holdings[holder] = (holdings[holder] ?? 0) + 1
     if (claim.isBehindInLane) continue
+    if (claim.countedAttempts > 1) failing++
     if (
       worst === undefined ||
       (claim.countedAttempts - worst.countedAttempts || heldMs(claim) - heldMs(worst)) > 0
@@ -140,6 +143,7 @@ function claimFacts(claims: Iterable<ClaimDetail>, now: number): Partial<Lagging
   if (worst === undefined) return { holdings }
   return {
     holdings,
+    failing,
     offset: worst.offset,
     attempts: worst.countedAttempts,
     holder: holderOf(worst),

@@ -121,10 +121,12 @@ function memberFindings(
   )
   if (quorum.missing !== '' || quorum.replicating.includes(member) || isCutOff) return found
   const view = state.leaderId === 0 ? 'knows no leader' : `follows member ${state.leaderId}`
+  const agrees = state.leaderId === quorum.leaderId && state.term === quorum.term
+  const cause = agrees ? 'the leader has no recent response from it' : `it ${view} in term ${state.term}`
   return [
     ...found,
     {
-      reason: `${who} does not replicate from member ${quorum.leaderId}, the leader of term ${quorum.term}: it ${view} in term ${state.term}`,
+      reason: `${who} does not replicate from member ${quorum.leaderId}, the leader of term ${quorum.term}: ${cause}`,
       advice: `if this persists, read the log of ${who}, and check its disk and its peer port`,
     },
   ]

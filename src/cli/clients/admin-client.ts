@@ -91,7 +91,8 @@ export async function withGroupHint<T>(
   }
 }
 
-function unknownName(
+/** Rewords `cause`, with the nearest known name and the advice `make`. */
+export function unknownName(
   what: string,
   name: string,
   known: readonly string[],

@@ -1,6 +1,7 @@
 /** `group skip`: ends one message for a consumer group. */
 import type { Command } from 'commander'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { scopeOf } from '../clients/cluster-scope.ts'
 import { confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
@@ -29,7 +30,8 @@ export function addGroupSkip(group: Command): void {
 
 async function skip(group: string, options: SkipOptions): Promise<void> {
   const { topic, queue: queueId, offset, deadLetter = false } = options
-  const message = `message ${topic}[${queueId}]@${offset}`
+  const scope = scopeOf(options).brokerGroups.join(',')
+  const message = `message ${topic}[${scope === '' ? '' : `${scope}/`}${queueId}]@${offset}`
   const preview = async (): Promise<string[] | undefined> =>
     deadLetter ? undefined : [`Group ${group} will not get this message again. --dead-letter would keep it.`]
   if (!(await confirmOnTerminal(options, `Skip ${message}?`, preview))) return

@@ -5,7 +5,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
-import { type AdminClient, withAdmin, withGroupHint } from '../clients/admin-client.ts'
+import { type AdminClient, namesOrNone, unknownName, withAdmin } from '../clients/admin-client.ts'
 import { query } from '../clients/query-client.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
@@ -29,7 +29,9 @@ export function addGroupWhy(group: Command): void {
 async function why(name: string, options: CommonOptions, command: Command): Promise<void> {
   const { explainBacklog } = await import('../../admin/diagnosis/explain-backlog.ts')
   const diagnosis = await withAdmin(options, (admin) =>
-    withGroupHint(admin, name, () => explainBacklog(callsOf(admin, options), name).catch(withUpgradeHint)),
+    explainBacklog(callsOf(admin, options), name)
+      .catch(withUpgradeHint)
+      .catch((error: unknown) => unknownSubject(admin, name, error)),
   )
   const flags = connectionFlags(command)
   const findings = diagnosis.findings.map((one) => ({
@@ -42,6 +44,28 @@ async function why(name: string, options: CommonOptions, command: Command): Prom
     )
   say(diagnosisText({ ...diagnosis, findings }))
   for (const warning of diagnosis.warnings) note(`warning: ${warning}`)
+}
+
+/** Rethrows `error`. For an unknown name, the message says where to find the right one. */
+export async function unknownSubject(
+  admin: Pick<AdminClient, 'topicNames' | 'groupNames'>,
+  name: string,
+  error: unknown,
+): Promise<never> {
+  if (!(error instanceof BrokerError) || error.code !== 'GROUP_NOT_FOUND') throw error
+  const list = `${cliCommand()} group list`
+  if ((await namesOrNone(admin.topicNames())).includes(name))
+    throw new BrokerError(error.code, `"${name}" is a topic; name a consumer group that reads it: ${list}`, {
+      cause: error,
+    })
+  const advice = `see ${list} and ${cliCommand()} mqtt session list`
+  throw unknownName(
+    'consumer group, JMS queue, MQTT share or MQTT client',
+    name,
+    await namesOrNone(admin.groupNames()),
+    advice,
+    error,
+  )
 }
 
 /** Explains the error of a member that lacks the calls of `group why` and `group skip`. */

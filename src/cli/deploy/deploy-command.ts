@@ -91,7 +91,16 @@ export function addDeployCommand(program: Command): void {
     .option('--allow-degraded', 'continue although an updated member reports a problem')
     .option('--allow-downgrade', 'install an older version than the hosts have')
     .addHelpText('before', examples)
-    .action(deploy)
+    .action(async (directory: string, flags: DeployFlags) => {
+      process.once('SIGINT', exitInterrupted)
+      await deploy(directory, flags).finally(() => process.off('SIGINT', exitInterrupted))
+    })
+}
+
+/** Raises the signal again, so that a calling shell stops too. */
+function exitInterrupted(): void {
+  note('Interrupted. Repeat the command to continue.')
+  process.kill(process.pid, 'SIGINT')
 }
 
 async function deploy(directory: string, flags: DeployFlags): Promise<void> {

@@ -13,17 +13,20 @@ export interface Progress extends Disposable {
   end(): void
 }
 
-/** A terminal shows one line that is rewritten; a pipe or file gets a new line every two seconds at most. */
+/** A terminal shows one line that is rewritten; a pipe or file gets a changed line every two seconds at most. */
 export function startProgress(
   stream: OutputStream = process.stderr,
   nowMs: () => number = () => performance.now(),
 ): Progress {
   const isTerminal = stream.isTTY === true
   let shownMs = nowMs()
+  let shownText: string | undefined
   return {
     update(text) {
+      if (!isTerminal && text === shownText) return
       if (nowMs() - shownMs < (isTerminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS)) return
       shownMs = nowMs()
+      shownText = text
       if (isTerminal) writeTransient(stream, text)
       else writeText(stream, `${text}\n`)
     },

@@ -760,6 +760,8 @@ export interface LaggingQueue {
   readonly isOrdered: boolean
   /** The number of invisible messages of each holder. */
   readonly holdings: Readonly<Record<string, number>>
+  /** The number of unacknowledged messages with more than one attempt. */
+  readonly failing: number
   readonly liteTopic?: string
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string

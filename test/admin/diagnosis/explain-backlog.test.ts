@@ -200,3 +200,18 @@ test('the backlog of an MQTT share includes the messages that its members hold',
   expect(lag).toBe(10)
   expect(findings[0].text.en).toContain('has 2 unacknowledged messages of')
 })
+
+test('the other failing messages are counted, even without the clients and the message', async () => {
+  await start(false, 3)
+  await receive(1_000, 3)
+  await sim.run(1_500, 100)
+  await receive(1_000, 3)
+  const calls = {
+    InspectGroup: () => inspectGroup(sim.broker, sim.admin, 'g'),
+    List: () => Promise.reject(new BrokerError('FORBIDDEN', 'no permission')),
+    BrowseMessages: () => Promise.reject(new BrokerError('TOPIC_NOT_FOUND', 'deleted')),
+  }
+  const { findings, warnings } = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, 'g'))
+  expect(findings.find(({ cause }) => cause === 'failing')?.text.en).toContain('one of 3 failing messages')
+  expect(warnings).toEqual(['the clients could not be listed: no permission'])
+})

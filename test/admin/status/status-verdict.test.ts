@@ -107,6 +107,20 @@ describe('degraded', () => {
       [up(1), up(2), up(3, { leaderId: 0, role: 'candidate' })],
       /member 3 .* knows no leader/,
     ],
+    [
+      'a follower that its leader does not hear',
+      [
+        up(1, {
+          peers: [
+            { id: 2, connected: true },
+            { id: 3, connected: true, silentMs: 9_000 },
+          ],
+        }),
+        up(2),
+        up(3),
+      ],
+      /member 3 .* the leader has no recent response from it/,
+    ],
     ['a refused member', [up(1), up(2), up(3, { role: 'refused' })], /member 3 .* is refused/],
     [
       'a leader that only its followers reach',

@@ -223,3 +223,16 @@ test('a group with the member ids of a restore keeps its preferred leaders', () 
   for (const group of set.groups)
     expect(memberConfig(set, { ...group, memberIds: [1, 2, 3] }, 'a')).toBe(memberConfig(set, group, 'a'))
 })
+
+test('Ctrl-C advises repeating the command, and still ends the process', async () => {
+  const { directory } = await init('--hosts a,b,c --insecure')
+  using kill = vi.spyOn(process, 'kill').mockReturnValue(true)
+  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  using once = vi.spyOn(process, 'once')
+  await expect(run('deploy', directory, '--ssh', 'false {host}')).rejects.toThrow('locked')
+  const listener = once.mock.calls.find(([event]) => event === 'SIGINT')?.[1]
+  expect(process.listeners('SIGINT')).not.toContain(listener)
+  listener?.()
+  expect(write).toHaveBeenCalledWith(expect.stringContaining('Repeat the command'))
+  expect(kill).toHaveBeenCalledWith(process.pid, 'SIGINT')
+})

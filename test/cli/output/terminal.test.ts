@@ -73,3 +73,12 @@ test('progress in bytes has a percentage when the total is known', () => {
     '1.0 KB of 4.0 KB (25%)',
   ])
 })
+
+test('a pipe gets no progress line twice in a row', () => {
+  let nowMs = 0
+  const output = written(false, (to) => {
+    const progress = startProgress(to, () => (nowMs += 5_000))
+    for (const text of 'aaba') progress.update(text)
+  })
+  expect(output.toString()).toBe('a\nb\na\n')
+})

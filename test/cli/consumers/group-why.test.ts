@@ -1,0 +1,27 @@
+/** What `group why` and `group skip` print, for given responses. */
+import { Command } from 'commander'
+import { afterEach, expect, test, vi } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { AdminClient } from '../../../src/cli/clients/admin-client.ts'
+import { addGroupSkip } from '../../../src/cli/consumers/group-skip.ts'
+import { unknownSubject } from '../../../src/cli/consumers/group-why.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+test.each([
+  ['orders', /is a topic.* group list$/],
+  ['biling', /MQTT client.*did you mean "billing".* mqtt session list$/],
+])('the unknown name %s leads to the known ones', async (name, text) => {
+  const admin = { topicNames: async () => ['orders'], groupNames: async () => ['billing'] }
+  await expect(unknownSubject(admin, name, new BrokerError('GROUP_NOT_FOUND', ''))).rejects.toThrow(text)
+})
+
+test('a skipped message is named with its broker group', async () => {
+  vi.spyOn(AdminClient.prototype, 'call').mockResolvedValue({ skipped: true })
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const group = new Command()
+  addGroupSkip(group)
+  group.commands[0].setOptionValue('brokerGroups', ['b'])
+  await group.parseAsync('skip g --topic t --queue 0 --offset 7 --yes'.split(' '), { from: 'user' })
+  expect(write).toHaveBeenCalledWith('Skipped message t[b/0]@7 for group g.\n')
+})
