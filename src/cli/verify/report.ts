@@ -53,8 +53,13 @@ export function reportOf(observed: Observations, outageMsMax: number | null = nu
   const order = orderViolations(history)
   const keysOf = (type: 'overtaken' | 'repeated'): string[] =>
     order.filter((one) => one.type === type).map(({ key }) => key)
-  // The result of a send does not name its broker group, but the delivery does.
-  const truncated = truncatedSends(history, (key) => observed.brokerGroups.get(key))
+  // The result of a send does not name its broker group, but its delivery does, or else the last one of its lane.
+  const laneOf = (key: string): string => key.slice(0, key.indexOf(':'))
+  const laneGroups = new Map(Array.from(observed.brokerGroups, ([key, group]) => [laneOf(key), group]))
+  const truncated = truncatedSends(
+    history,
+    (key) => observed.brokerGroups.get(key) ?? laneGroups.get(laneOf(key)),
+  )
   const lost = new Set([...(drained ? queue.lost : []), ...truncated])
   const deliveredTwice = new Set([...queue.doubled, ...keysOf('repeated')])
   const duplicated = new Set([...deliveredTwice, ...observed.storedTwice])

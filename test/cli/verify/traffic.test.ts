@@ -264,3 +264,10 @@ test('a copy at the same offset of another group is a duplicate, but a group may
   })
   expect(await run(joining)).toMatchObject({ ...CLEAN, verdict: 'pass' })
 })
+
+test('dropped messages fail a run that cannot deliver them', async () => {
+  const cluster = new ModelCluster()
+  cluster.failsReceive = () => cluster.clock.mono() > 5_000
+  cluster.clock.timer(9_950, () => cluster.offsets.set('b', (cluster.offsets.get('b') ?? 0) - 5))
+  expect(await run(cluster)).toMatchObject({ verdict: 'fail', drained: false, lost: 5 })
+})
