@@ -23,14 +23,14 @@ function site(namespace: string) {
     /** Waits until the pods have these image tags. */
     runs: (tags: string, name = 'dledger') =>
       vi.waitFor(() => expect(images(name).replaceAll('dledger:', '')).toBe(tags), WAIT),
-    setReady(status: 'True' | 'False', ...pods: number[]) {
+    setReady: (status: 'True' | 'False', ...pods: number[]) => {
       const conditions = [{ type: 'Ready', status, lastTransitionTime: '2020-01-01T00:00:00Z' }]
       const patch = JSON.stringify({ status: { phase: 'Running', conditions } })
       for (const pod of pods)
         kubectl(`patch pod dledger-${pod} --subresource status --type merge -p '${patch}'`)
     },
     /** Runs the deployed script with its own account. Returns a function that waits for its latest report. */
-    startRollout(check: string) {
+    startRollout: (check: string) => {
       plane.run(`mkdir ${namespace}`)
       plane.write(`${namespace}/namespace`, namespace)
       plane.write(`${namespace}/token`, kubectl('create token dledger-rollout').trim())
