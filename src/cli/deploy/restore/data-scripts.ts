@@ -7,7 +7,7 @@ const DIRECTORIES = 'log tables index'
 /** The identity is first: a member does not start on what remains without it. */
 const FILES = 'identity.json* restore.json* meta meta.*'
 const CONTENTS = 'find "$name/" -mindepth 1 -maxdepth 1 ! -name lost+found'
-const KIB = z.coerce.number().transform((kib) => kib * 1_024)
+const KIB_AS_BYTES = z.coerce.number().transform((kib) => kib * 1_024)
 /** A younger copy stays, because after several attempts at a restore only the first copy has the original data. */
 export const COPY_DAYS = 7
 const COPY_NAME = /^before-[\w.@-]+-[\da-f]{8}(?:\.part)?$/
@@ -45,12 +45,12 @@ echo "$(free "$data/log") $used $(($(free "$data") - foreign))"`
 
 export function parseRoom(output: string): Room {
   const [freeBytes, usedBytes, asideFreeBytes] = z
-    .tuple([KIB, KIB, KIB])
+    .tuple([KIB_AS_BYTES, KIB_AS_BYTES, KIB_AS_BYTES])
     .parse(output.trim().split(/\s/).slice(-3))
   const copies = [...output.matchAll(/^copy (\d+) (-?\d+) (.+)$/gm)]
     .map(([, kib, days, name = '']) => ({
       name,
-      bytes: KIB.parse(kib),
+      bytes: KIB_AS_BYTES.parse(kib),
       isExpired: Number(days) >= COPY_DAYS,
     }))
     .filter(({ name }) => COPY_NAME.test(name))
