@@ -66,6 +66,9 @@ const RELEASE = ['test/release/**/*.test.ts']
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
 
+/** Backups in SeaweedFS. Only `.ci/run --full` runs them. */
+const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
+
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
 
@@ -97,6 +100,7 @@ export default defineConfig({
           ...LAB,
           ...RELEASE,
           ...KUBERNETES,
+          ...OBJECT_STORAGE,
           ...MIGRATION,
           ...DIFFERENTIAL,
           ...PROGRAMS,
@@ -114,6 +118,7 @@ export default defineConfig({
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
+      project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),

@@ -105,6 +105,7 @@ function campaigns() {
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
     part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
+    part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),
     part('differential', 1800, `${LTS} ${VITEST} differential`),
     ...RECOMMENDED_NODES.map((major) =>

@@ -3,25 +3,24 @@
  * are immutable, and a manifest is written after the files that it needs and deleted before them. A copy may arrive in
  * any order, so a manifest alone is never taken as proof that its files are there.
  */
-import { readdir, readFile, rm, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { makeDirectoryDurably } from '../../store/durable-files.ts'
-import { hasCode } from '../../store/has-code.ts'
-import { tryKernelLock } from '../../store/kernel-lock.ts'
-import { NodeDisk } from '../../store/node-disk.ts'
 import {
   type Backup,
   decodeBackup,
   isDataName,
+  LOCK_NAME,
   type LogFile,
   logFileOf,
   manifestIdOf,
   manifestName,
   stateName,
 } from './backup-manifest.ts'
+import { type BackupStore, isMissing, StoreError } from './storage/backup-store.ts'
+import { storeAt } from './storage/directory-store.ts'
+import { ENCRYPTED_MAGIC } from './storage/encrypted-store.ts'
 
-const LOCK = 'lock'
+const CONCURRENT_READS = 16
 const MANIFEST_BYTES_MAX = 64 * 1024
 
 /** A manifest in the directory. `fault` says why the backup cannot be restored. */
@@ -40,6 +39,7 @@ export interface Pruned {
 
 /** The contents of a group's directory at one moment. */
 export class BackupDirectory {
+  readonly store: BackupStore
   readonly path: string
   /** Oldest first. */
   readonly listed: readonly Listed[]
@@ -49,8 +49,9 @@ export class BackupDirectory {
   /** The ranges of entries in `#logFiles`, by chain. */
   readonly #runs: ReadonlyMap<string, readonly Run[]>
 
-  private constructor(path: string, sizes: ReadonlyMap<string, number>, manifests: readonly Listed[]) {
-    this.path = path
+  private constructor(store: BackupStore, sizes: ReadonlyMap<string, number>, manifests: readonly Listed[]) {
+    this.store = store
+    this.path = store.path
     this.#sizes = sizes
     this.#logFiles = [...sizes]
       .flatMap(([name, size]) => {
@@ -66,22 +67,18 @@ export class BackupDirectory {
   }
 
   /** Reads the names, the sizes and the manifests, but no data. */
-  static async read(path: string): Promise<BackupDirectory> {
-    const sizes = new Map<string, number>()
+  static async read(place: BackupStore | string): Promise<BackupDirectory> {
+    const store = storeAt(place)
+    const sizes = await store.sizes(isBackupEntry)
+    const ids = [...sizes.keys()].flatMap((name) => manifestIdOf(name) ?? []).sort()
     const manifests: Listed[] = []
-    for (const name of (await readdir(path)).sort()) {
-      const id = manifestIdOf(name)
-      if (id === undefined && !isDataName(name)) continue
-      try {
-        const { size } = await stat(join(path, name))
-        if (id === undefined) sizes.set(name, size)
-        else manifests.push(await readManifest(join(path, name), id, size))
-      } catch (error) {
-        // A concurrent backup has renamed or pruned the file.
-        if (!hasCode(error, 'ENOENT')) throw error
-      }
+    while (ids.length > 0) {
+      const reads = ids
+        .splice(0, CONCURRENT_READS)
+        .map((id) => readManifest(store, id, sizes.get(manifestName(id)) ?? 0))
+      manifests.push(...(await Promise.all(reads)).filter((listed) => listed !== undefined))
     }
-    return new BackupDirectory(path, sizes, manifests)
+    return new BackupDirectory(store, new Map([...sizes].filter(([name]) => isDataName(name))), manifests)
   }
 
   /** The total size of the `.state` and log files. */
@@ -118,7 +115,7 @@ export class BackupDirectory {
   async prune(keepMs: number, nowMs = Date.now()): Promise<Pruned> {
     const backups = this.listed.map(({ id, backup, fault }) => {
       if (backup !== undefined) return backup
-      const message = `nothing was pruned, because backup ${id} is unusable: ${fault}. If it is lost, delete ${join(this.path, manifestName(id))}.`
+      const message = `nothing was pruned, because backup ${id} is unusable: ${fault}. If it is lost, delete ${this.path}/${manifestName(id)}.`
       throw new BrokerError('DATA_DAMAGED', message)
     })
     const { complete } = this
@@ -126,12 +123,12 @@ export class BackupDirectory {
     const oldestId = complete.findLast(({ savedAtMs }) => savedAtMs <= startMs)?.id ?? ''
     const kept = backups.filter(({ id }) => id >= oldestId)
     const expired = backups.filter(({ id }) => id < oldestId)
-    for (const { id } of expired) await rm(join(this.path, manifestName(id)))
-    await new NodeDisk(this.path).syncFolder('.')
+    await this.store.remove(expired.map(({ id }) => manifestName(id)))
     const states = new Set(kept.map(({ state }) => stateName(state.id)))
     const needed = merged(
       kept.map(({ chain, base, last }) => ({ chain, first: base.index + 1, last: last.index })),
     )
+    const unneeded: string[] = []
     let bytes = 0
     for (const [name, size] of this.#sizes) {
       const file = logFileOf(name)
@@ -141,9 +138,10 @@ export class BackupDirectory {
           : states.has(name)
       )
         continue
-      await rm(join(this.path, name))
+      unneeded.push(name)
       bytes += size
     }
+    await this.store.remove(unneeded)
     return { backups: expired.length, bytes }
   }
 
@@ -162,52 +160,38 @@ export class BackupDirectory {
 }
 
 /** The directory of a group within a backup directory. The name comes from a member, so it is escaped. */
-export function groupPath(root: string, group: string): string {
-  return join(root, encodeURIComponent(group).replace(/^\./, '%2E'))
+export function groupStore(root: BackupStore, group: string): BackupStore {
+  return root.child(encodeURIComponent(group).replace(/^\./, '%2E'))
 }
 
 /** The directories within a backup directory that hold at least one manifest. */
-export async function groupPaths(root: string): Promise<string[]> {
-  const paths: string[] = []
-  for (const name of (await readdir(root)).sort()) {
-    const names = await readdir(join(root, name)).catch((error: unknown) => {
-      // The root of a file system has an unreadable lost+found.
-      if (hasCode(error, 'ENOTDIR') || name === 'lost+found') return []
-      throw error
-    })
-    if (names.some((one) => manifestIdOf(one) !== undefined)) paths.push(join(root, name))
+export async function groupStores(root: BackupStore): Promise<BackupStore[]> {
+  const stores: BackupStore[] = []
+  for (const name of (await root.children()).sort()) {
+    const store = root.child(name)
+    if ((await store.sizes((file) => manifestIdOf(file) !== undefined)).size > 0) stores.push(store)
   }
-  return paths
+  return stores
 }
 
 /** Whether a file of this name in a group's directory belongs to the backups. */
 export function isBackupEntry(name: string): boolean {
-  return name === LOCK || isDataName(name) || manifestIdOf(name) !== undefined
+  return name === LOCK_NAME || isDataName(name) || manifestIdOf(name) !== undefined
 }
 
-/**
- * Runs `change` as the only writer of a group's directory, which is created if needed. Throws BUSY if another writer holds the
- * lock.
- */
-export async function withBackupLock<T>(path: string, change: () => Promise<T>): Promise<T> {
-  await makeDirectoryDurably(path)
-  const lock = await tryKernelLock(join(path, LOCK))
-  if (lock === undefined) throw new BrokerError('BUSY', `another backup or prune is running in ${path}`)
-  try {
-    return await change()
-  } finally {
-    await lock.release()
-  }
-}
-
-async function readManifest(path: string, id: string, size: number): Promise<Listed> {
+/** Resolves to `undefined` if a concurrent backup has pruned the manifest. */
+async function readManifest(store: BackupStore, id: string, size: number): Promise<Listed | undefined> {
   if (size > MANIFEST_BYTES_MAX) return { id, backup: undefined, fault: 'its manifest is too large' }
-  const text = await readFile(path, 'utf8')
   try {
+    const text = (await buffer(store.read(manifestName(id)))).toString()
+    if (text.startsWith(ENCRYPTED_MAGIC))
+      throw new StoreError('refused', `the backups in ${store.path} are encrypted: give --backup-key-file`)
     const backup = decodeBackup(text)
     if (backup.id === id) return { id, backup, fault: undefined }
     return { id, backup: undefined, fault: `its manifest is that of backup ${backup.id}` }
   } catch (error) {
+    if (isMissing(error)) return undefined
+    if (error instanceof StoreError || !(error instanceof BrokerError)) throw error
     return { id, backup: undefined, fault: messageOf(error) }
   }
 }

@@ -14,6 +14,7 @@ import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { PEERS_SCHEMA } from '../../dledger/snapshot/backup-frames.ts'
 
+export const LOCK_NAME = 'lock'
 const VERSION = 1
 const ID = String.raw`\d{8}T\d{6}Z`
 const MANIFEST_NAME = new RegExp(`^(${ID})\\.json$`)
@@ -95,6 +96,11 @@ export function stateName(id: string): string {
 
 export function logName({ chain, first, last, bytes }: LogFile): string {
   return `${chain}.${first}-${last}.${bytes}.records`
+}
+
+/** The name of a file while it is being written to a directory. */
+export function partName(name: string): string {
+  return `${name.replace(/\..*\./, '.')}.part`
 }
 
 /** Parses the name of a log file; `undefined` for any other name. */

@@ -1,13 +1,9 @@
 /** Reads one point of a backup directory as the frames of a backup file, so that there is one way to restore. */
-import { createReadStream } from 'node:fs'
-import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
 import { readBackup, type BackupFrame, tailFields } from '../../dledger/snapshot/backup-frames.ts'
 import type { BackupDirectory } from './backup-directory.ts'
 import { type Backup, type LogPoint, logName, stateName } from './backup-manifest.ts'
 import { follow, pointOf, type RawRecord, splitRawRecords, stampOf } from './record-chain.ts'
-
-const READ_BYTES = 1024 * 1024
 
 /** A backup by its id, or a time. With neither, the newest backup. */
 export interface PointChoice {
@@ -83,7 +79,7 @@ export async function* framesAt(
     },
   }
   let rows = 0
-  for await (const frame of readBackup(chunksOf(join(directory.path, stateName(state.id))))) {
+  for await (const frame of readBackup(directory.store.read(stateName(state.id)))) {
     if (frame.type !== 'rows') continue
     rows += frame.rows.length
     yield frame
@@ -134,9 +130,9 @@ async function* recordsBetween(
 ): AsyncGenerator<readonly RawRecord[]> {
   let reached = after
   for (const file of directory.logFiles(chain, after.index + 1, last.index)) {
-    const path = join(directory.path, logName(file))
+    const path = `${directory.path}/${logName(file)}`
     let rest: Uint8Array = new Uint8Array(0)
-    for await (const chunk of chunksOf(path)) {
+    for await (const chunk of directory.store.read(logName(file))) {
       const split = splitRawRecords(Buffer.concat([rest, chunk]), path)
       rest = split.rest
       const records = split.records.filter(
@@ -150,10 +146,6 @@ async function* recordsBetween(
     const message = `The log files in ${directory.path} do not lead from entry ${reached.index} to the saved entry ${last.index}.`
     throw new BrokerError('DATA_DAMAGED', message)
   }
-}
-
-function chunksOf(path: string): AsyncIterable<Uint8Array> {
-  return createReadStream(path, { highWaterMark: READ_BYTES })
 }
 
 function iso(ms: number): string {

@@ -3,9 +3,6 @@
  * if it cannot. Rows are stored again once the log after the stored ones is as large as they are, so they at most
  * double what is copied, and a restore has little to apply.
  */
-import { createReadStream } from 'node:fs'
-import { type FileHandle, open, rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
 import { segmentStart } from '../../dledger/log/files/segment.ts'
 import {
@@ -15,7 +12,6 @@ import {
   type BackupManifest,
   type BackupRow,
 } from '../../dledger/snapshot/backup-frames.ts'
-import { renameDurably } from '../../store/durable-files.ts'
 import { BackupDirectory, type Pruned } from './backup-directory.ts'
 import {
   type Backup,
@@ -29,9 +25,13 @@ import {
 import { follow, splitRawRecords } from './record-chain.ts'
 import type { Continuation } from './backup-online.ts'
 import { verifyBackup } from './backup-verify.ts'
+import { type BackupStore, type NewFile, putFile } from './storage/backup-store.ts'
+import { storeAt } from './storage/directory-store.ts'
 
 /** The rows are stored again at this age even if the group writes little, because the log after them cannot be pruned. */
 const STATE_AGE_MS_MAX = 24 * 3_600_000
+/** A log file is gathered in memory up to this size: its name depends on its end, and an object cannot be renamed. */
+const LOG_FILE_BYTES = 32 * 1024 * 1024
 const SOURCE = 'the data from the member'
 
 /** Copies the committed log of the group: all of it, or what follows `after`. Throws as `copyCommitted` does. */
@@ -55,30 +55,31 @@ export interface AddOptions {
 
 /** Resolves when the backup is durable. The caller holds the lock. */
 export async function addBackup(
-  path: string,
+  place: BackupStore | string,
   copy: CopySource,
   { isFull = false, keepMs = Infinity }: AddOptions = {},
 ): Promise<AddedBackup> {
-  const directory = await BackupDirectory.read(path)
+  const store = storeAt(place)
+  const directory = await BackupDirectory.read(store)
   const pruned = await makeRoom(directory, keepMs)
   const newest = directory.listed.at(-1)
-  const store = async (previous: Backup | undefined, fullReason?: string): Promise<AddedBackup> => {
+  const add = async (previous: Backup | undefined, fullReason?: string): Promise<AddedBackup> => {
     const frames = copy(previous && continuationOf(previous))
-    return { ...(await storeFrames(path, frames, previous, newest?.id)), fullReason, pruned }
+    return { ...(await storeFrames(store, frames, previous, newest?.id)), fullReason, pruned }
   }
   try {
-    if (isFull) return await store(undefined, 'it was requested')
-    if (newest === undefined) return await store(undefined, 'it is the first')
+    if (isFull) return await add(undefined, 'it was requested')
+    if (newest === undefined) return await add(undefined, 'it is the first')
     if (newest.fault !== undefined) {
-      return await store(undefined, `backup ${newest.id} is unusable: ${newest.fault}`)
+      return await add(undefined, `backup ${newest.id} is unusable: ${newest.fault}`)
     }
-    return await store(newest.backup).catch((error: unknown) => {
+    return await add(newest.backup).catch((error: unknown) => {
       if (!(error instanceof BrokerError) || error.code !== 'ILLEGAL_OPERATION') throw error
-      return store(undefined, error.message)
+      return add(undefined, error.message)
     })
   } catch (error) {
     // Removes the partial files. A failure to do so must not hide the original error, and the next backup tries again.
-    await BackupDirectory.read(path)
+    await BackupDirectory.read(store)
       .then((left) => makeRoom(left, Infinity))
       .catch(() => undefined)
     throw error
@@ -98,7 +99,7 @@ function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continua
 }
 
 async function storeFrames(
-  path: string,
+  store: BackupStore,
   frames: AsyncIterable<BackupFrame>,
   previous: Backup | undefined,
   newestId: string | undefined,
@@ -108,7 +109,7 @@ async function storeFrames(
     for await (const frame of frames) {
       if (frame.type === 'manifest') {
         writer ??= new BackupWriter(
-          path,
+          store,
           backupId(frame.manifest.savedAtMs, newestId),
           frame.manifest,
           previous,
@@ -128,19 +129,22 @@ async function storeFrames(
 class BackupWriter {
   /** The bytes written to the `.state` and log files. */
   bytes = 0
-  readonly #path: string
+  readonly #store: BackupStore
   readonly #id: string
   readonly #manifest: BackupManifest
   readonly #previous: Backup | undefined
   readonly #base: LogPoint
   readonly #encoder = new BackupEncoder()
-  #state: PartFile | undefined
+  #state: NewFile | undefined
+  #stateBytes = 0
   #rows = 0
-  #log: { readonly file: PartFile; readonly first: number; readonly segment: number } | undefined
+  #log:
+    | { readonly chunks: Uint8Array[]; bytes: number; readonly first: number; readonly segment: number }
+    | undefined
   #last: LogPoint
 
-  constructor(path: string, id: string, manifest: BackupManifest, previous: Backup | undefined) {
-    this.#path = path
+  constructor(store: BackupStore, id: string, manifest: BackupManifest, previous: Backup | undefined) {
+    this.#store = store
     this.#id = id
     this.#manifest = manifest
     this.#previous = previous
@@ -156,23 +160,24 @@ class BackupWriter {
 
   async addRows(rows: readonly BackupRow[]): Promise<void> {
     if (this.#state === undefined) {
-      this.#state = await PartFile.create(this.#path, stateName(this.#id))
-      await this.#state.write(this.#encoder.start(this.#manifest))
+      this.#state = await this.#store.create(stateName(this.#id))
+      await this.#writeState(this.#state, this.#encoder.start(this.#manifest))
     }
-    await this.#state.write(this.#encoder.frame({ type: 'rows', rows }))
+    await this.#writeState(this.#state, this.#encoder.frame({ type: 'rows', rows }))
     this.#rows += rows.length
   }
 
   async addRecords(position: number, bytes: Uint8Array): Promise<void> {
     const { segmentBytes } = this.#manifest
     const segment = segmentStart(position, segmentBytes)
-    if (this.#log?.segment !== segment) await this.#finishLogFile()
+    if (this.#log?.segment !== segment || this.#log.bytes >= LOG_FILE_BYTES) await this.#finishLogFile()
     const first = this.#last.index + 1
-    this.#log ??= { file: await PartFile.create(this.#path, `${this.#id}.records`), first, segment }
+    this.#log ??= { chunks: [], bytes: 0, first, segment }
     const { records, rest } = splitRawRecords(bytes, SOURCE)
     if (rest.byteLength > 0) throw incomplete('a record is cut off')
     for (const record of records) this.#last = follow(this.#last, record, segmentBytes, SOURCE)
-    await this.#log.file.write([bytes])
+    this.#log.chunks.push(Buffer.from(bytes))
+    this.#log.bytes += bytes.byteLength
   }
 
   /** Makes the data durable, and then writes the manifest. */
@@ -188,73 +193,35 @@ class BackupWriter {
     const { base, state } = stored
     const names = { id: this.#id, chain: this.#chain, clusterId, group, members, peers }
     const backup = { ...names, savedAtMs, segmentBytes, base, state, last }
-    const file = await PartFile.create(this.#path, manifestName(this.#id))
-    try {
-      await file.write([encodeBackup(backup)])
-      await file.publish(manifestName(this.#id))
-    } finally {
-      await file.close()
-    }
+    await putFile(this.#store, manifestName(this.#id), [encodeBackup(backup)])
     return backup
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#state?.close(), this.#log?.file.close()])
+    await this.#state?.close()
   }
 
-  async #finishState(file: PartFile, last: Backup['last']): Promise<Pick<Backup, 'base' | 'state'>> {
-    await file.write(this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
-    await verifyBackup(readBackup(createReadStream(file.path)))
-    await file.publish(stateName(this.#id))
-    this.bytes += file.bytes
+  async #writeState(file: NewFile, chunks: readonly Uint8Array[]): Promise<void> {
+    const bytes = Buffer.concat(chunks)
+    await file.write(bytes)
+    this.#stateBytes += bytes.byteLength
+  }
+
+  async #finishState(file: NewFile, last: Backup['last']): Promise<Pick<Backup, 'base' | 'state'>> {
+    await this.#writeState(file, this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
+    await file.publish()
+    await verifyBackup(readBackup(this.#store.read(stateName(this.#id))))
+    this.bytes += this.#stateBytes
     const { savedAtMs } = this.#manifest
-    return { base: this.#base, state: { ...last, id: this.#id, savedAtMs, bytes: file.bytes } }
+    return { base: this.#base, state: { ...last, id: this.#id, savedAtMs, bytes: this.#stateBytes } }
   }
 
   async #finishLogFile(): Promise<void> {
     if (this.#log === undefined) return
-    const { file, first } = this.#log
-    await file.publish(logName({ chain: this.#chain, first, last: this.#last.index, bytes: file.bytes }))
-    this.bytes += file.bytes
+    const { chunks, first, bytes } = this.#log
+    await putFile(this.#store, logName({ chain: this.#chain, first, last: this.#last.index, bytes }), chunks)
+    this.bytes += bytes
     this.#log = undefined
-  }
-}
-
-/** A file that gets its final name when it is durable. */
-class PartFile {
-  bytes = 0
-  readonly path: string
-  readonly #directory: string
-  readonly #file: FileHandle
-
-  private constructor(directory: string, path: string, file: FileHandle) {
-    this.#directory = directory
-    this.path = path
-    this.#file = file
-  }
-
-  static async create(directory: string, name: string): Promise<PartFile> {
-    const path = join(directory, `${name}.part`)
-    await rm(path, { force: true })
-    return new PartFile(directory, path, await open(path, 'wx', 0o600))
-  }
-
-  async write(chunks: readonly Uint8Array[]): Promise<void> {
-    for (const chunk of chunks) {
-      await this.#file.writeFile(chunk)
-      this.bytes += chunk.byteLength
-    }
-  }
-
-  async publish(name: string): Promise<void> {
-    await this.#file.sync()
-    await this.close()
-    await renameDurably(this.path, join(this.#directory, name))
-  }
-
-  /** Closing twice is harmless. */
-  close(): Promise<void> {
-    return this.#file.close()
   }
 }
 

@@ -6,10 +6,9 @@ import { basename, dirname } from 'node:path'
 import { type Command, Option } from 'commander'
 import {
   BackupDirectory,
-  groupPath,
-  groupPaths,
+  groupStore,
+  groupStores,
   isBackupEntry,
-  withBackupLock,
 } from '../../admin/backup/backup-directory.ts'
 import {
   choosePoint,
@@ -18,6 +17,7 @@ import {
   type RestorePoint,
 } from '../../admin/backup/backup-reader.ts'
 import { verifyBackup } from '../../admin/backup/backup-verify.ts'
+import type { BackupStore } from '../../admin/backup/storage/backup-store.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
@@ -26,6 +26,7 @@ import { EXIT, UsageError } from '../exit-codes.ts'
 import { giveFilesAtEnd, memberUser } from '../member-user.ts'
 import { timeOption } from '../options/time-option.ts'
 import { bytesProgressText, progressFor } from '../output/progress.ts'
+import { isStoreUrl, openStore, type StoreOptions, withStoreOptions } from './store-options.ts'
 
 /** In place of a file: standard input or standard output. */
 export const STANDARD_STREAM = '-'
@@ -34,7 +35,7 @@ export interface OutputOptions {
   readonly json?: true
 }
 
-export interface SourceOptions extends OutputOptions, PointChoice {
+export interface SourceOptions extends OutputOptions, PointChoice, StoreOptions {
   readonly brokerGroup?: string
 }
 
@@ -48,7 +49,7 @@ export interface BackupSource {
 
 /** Adds the options that select from a backup directory. */
 export function withSourceOptions(command: Command): Command {
-  return command
+  return withStoreOptions(command)
     .option('--broker-group <NAME>', 'with a directory: the broker group whose backup is used')
     .option('--backup <ID>', 'with a directory: use this backup (default: the newest)')
     .addOption(
@@ -65,15 +66,19 @@ export async function openSources(
   options: SourceOptions,
   defaultGroup?: string,
 ): Promise<BackupSource[]> {
-  const found = path === STANDARD_STREAM ? undefined : await stat(path).catch(failed(path, 'read'))
-  if (found?.isDirectory() !== true) {
+  const isDirectory =
+    isStoreUrl(path) ||
+    (path !== STANDARD_STREAM && (await stat(path).catch(failed(path, 'read'))).isDirectory())
+  if (!isDirectory) {
+    if (options.backupKeyFile !== undefined)
+      throw new UsageError('--backup-key-file applies to a backup directory, not to a file')
     if ((options.brokerGroup ?? options.backup ?? options.time) !== undefined) {
       throw new UsageError('--broker-group, --backup and --time apply to a backup directory, not to a file')
     }
     return [{ frames: (activity) => fileFrames(path, activity, options) }]
   }
   const sources: BackupSource[] = []
-  for (const directory of await readDirectories(path, options.brokerGroup ?? defaultGroup)) {
+  for (const directory of await readDirectories(path, options.brokerGroup ?? defaultGroup, options)) {
     const point = await choosePoint(directory, options).catch(failed(directory.path, 'read'))
     sources.push({ point, frames: (activity) => pointFrames(directory, point, activity, options) })
   }
@@ -92,27 +97,34 @@ export async function openSource(
 }
 
 /** The directory of `group`, or those of all groups. Throws unless there is at least one. */
-export async function readDirectories(root: string, group: string | undefined): Promise<BackupDirectory[]> {
-  const all = await groupPaths(root).catch(failed(root, 'read'))
+export async function readDirectories(
+  root: string,
+  group: string | undefined,
+  options: StoreOptions,
+): Promise<BackupDirectory[]> {
+  const store = await openStore(root, options)
+  const all = await groupStores(store).catch(failed(root, 'read'))
   if (all.length === 0) {
     throw new BrokerError('BAD_REQUEST', `${root} has no backups: give the directory of "snapshot backup"`)
   }
-  const paths = all.filter((path) => group === undefined || path === groupPath(root, group))
-  if (paths.length === 0) {
-    const names = all.map((path) => basename(path)).join(', ')
+  const stores = all.filter(({ path }) => group === undefined || path === groupStore(store, group).path)
+  if (stores.length === 0) {
+    const names = all.map(({ path }) => basename(path)).join(', ')
     throw new UsageError(
       `${root} has no backup of broker group ${group}, only of ${names}: see --broker-group`,
     )
   }
-  return Promise.all(paths.map((path) => BackupDirectory.read(path).catch(failed(path, 'read'))))
+  return Promise.all(stores.map((one) => BackupDirectory.read(one).catch(failed(one.path, 'read'))))
 }
 
 /**
  * Runs `change` as the only writer of a group's directory. What root writes goes to the owner of that directory or of the
  * backup directory, whose scheduled backups could not read it otherwise.
  */
-export function changeBackups<T>(path: string, change: () => Promise<T>): Promise<T> {
-  return withBackupLock(path, async () => {
+export function changeBackups<T>(store: BackupStore, change: () => Promise<T>): Promise<T> {
+  const { path } = store
+  if (isStoreUrl(path)) return store.withLock(change)
+  return store.withLock(async () => {
     const owner = [path, dirname(path)].map(memberUser).find(({ uid }) => uid !== processUser().uid)
     using _ownership = owner && giveFilesAtEnd(path, owner, isBackupEntry)
     return await change()
@@ -125,6 +137,7 @@ export function writeBackup(
   options: OutputOptions,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<BackupManifest> {
+  if (isStoreUrl(path)) throw new UsageError('give a file or -; only "snapshot backup" writes to a bucket')
   return path === STANDARD_STREAM ? writeOutput(options, chunks) : writeFile(path, options, chunks)
 }
 

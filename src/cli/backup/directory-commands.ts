@@ -1,9 +1,10 @@
 /** `snapshot backup|list|prune`: incremental backups of every broker group of a cluster in a directory. */
 import { basename } from 'node:path'
 import type { Command } from 'commander'
-import { BackupDirectory, groupPath, type Pruned } from '../../admin/backup/backup-directory.ts'
+import { BackupDirectory, groupStore, type Pruned } from '../../admin/backup/backup-directory.ts'
 import { timeRanges } from '../../admin/backup/backup-reader.ts'
 import { type AddedBackup, addBackup, type CopySource } from '../../admin/backup/backup-writer.ts'
+import { type BackupStore, StoreError } from '../../admin/backup/storage/backup-store.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { parseList } from '../../base/text/human-input.ts'
 import { readBackup } from '../../dledger/snapshot/backup-frames.ts'
@@ -20,23 +21,26 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { changeBackups, failed, type OutputOptions, readDirectories, withProgress } from './backup-io.ts'
 import { explainOlderMember, listBackupGroups, receiveBackup, recordBackup } from './snapshot-client.ts'
+import { openStore, type StoreOptions, withStoreOptions } from './store-options.ts'
 
 const KEEP_HELP = 'delete what is not needed to restore this long before the newest backup, such as 7d'
 
-interface BackupOptions extends ScopeOptions {
+interface BackupOptions extends ScopeOptions, StoreOptions {
   readonly keep?: number
   readonly full?: true
 }
 
-interface DirectoryOptions extends OutputOptions {
+interface DirectoryOptions extends OutputOptions, StoreOptions {
   readonly brokerGroup?: string
 }
 
 /** Adds the verbs to the command `snapshot`. */
 export function addDirectoryCommands(snapshot: Command): void {
   const keep = (text: string): number => durationMs(text)
-  withCommonOptions(snapshot.command('backup <DIR>'))
-    .description('add an incremental backup of every broker group of the cluster to a directory')
+  withCommonOptions(withStoreOptions(snapshot.command('backup <DIR>')))
+    .description(
+      'add an incremental backup of every broker group of the cluster to a directory or to s3://BUCKET/PREFIX',
+    )
     .option('--keep <DURATION>', KEEP_HELP, keep)
     .option('--full', 'copy everything again, so that the backup depends on no earlier file')
     .option('--broker-groups <NAME,...>', 'broker groups to back up (default: all)', (text) =>
@@ -44,8 +48,7 @@ export function addDirectoryCommands(snapshot: Command): void {
     )
     .action(backUp)
   const local = (name: string, description: string): Command =>
-    snapshot
-      .command(`${name} <DIR>`)
+    withStoreOptions(snapshot.command(`${name} <DIR>`))
       .description(description)
       .option('--broker-group <NAME>', 'only this broker group')
       .option('--json', 'print the result as JSON')
@@ -59,24 +62,25 @@ export function addDirectoryCommands(snapshot: Command): void {
 async function backUp(root: string, options: BackupOptions): Promise<void> {
   if (root === '' || root === '-')
     throw new UsageError('give a directory; "snapshot save -" writes to standard output')
+  const rootStore = await openStore(root, options)
   const results: object[] = []
   for (const group of await selectedGroups(options)) {
-    const path = groupPath(root, group.name)
+    const store = groupStore(rootStore, group.name)
     const result = { group: group.name }
     results.push(result)
     try {
-      await changeBackups(path, async () => {
-        const added = await backUpGroup(path, group, options)
+      await changeBackups(store, async () => {
+        const added = await backUpGroup(store, group, options)
         const { id, savedAtMs, last } = added.backup
         const { copiedBytes, fullReason, recorded } = added
         Object.assign(result, { id, savedAtMs, lastIndex: last.index, copiedBytes, fullReason, recorded })
         if (options.json !== true) say(addedText(added))
         if (options.keep === undefined) return
-        const { backups, bytes } = await (await BackupDirectory.read(path)).prune(options.keep)
+        const { backups, bytes } = await (await BackupDirectory.read(store)).prune(options.keep)
         const pruned = { backups: added.pruned.backups + backups, bytes: added.pruned.bytes + bytes }
         Object.assign(result, { pruned })
         if (options.json !== true && pruned.backups > 0) say(prunedText(group.name, pruned))
-      }).catch(failed(path, 'written'))
+      }).catch(failed(store.path, 'written'))
     } catch (error) {
       Object.assign(result, { error: sentenceOf(error) })
       note(`error: group ${group.name}: ${sentenceOf(error)}`)
@@ -103,7 +107,7 @@ async function selectedGroups(options: BackupOptions): Promise<readonly BackupGr
 
 /** Any member can serve a backup, so one that fails is replaced by the next. */
 async function backUpGroup(
-  path: string,
+  store: BackupStore,
   { name, endpoints }: BackupGroup,
   options: BackupOptions,
 ): Promise<AddedBackup & { readonly recorded: boolean }> {
@@ -114,11 +118,11 @@ async function backUpGroup(
       return readBackup(withProgress(chunks, `Copying ${name}`, options))
     }
     try {
-      const added = await addBackup(path, copy, { isFull: options.full, keepMs: options.keep })
+      const added = await addBackup(store, copy, { isFull: options.full, keepMs: options.keep })
       return { ...added, recorded: await recordBackup(address, added.backup) }
     } catch (error) {
-      // Any other error is one of the local file system.
-      if (!(error instanceof BrokerError)) throw error
+      // Another member cannot help if the storage has failed.
+      if (error instanceof StoreError || !(error instanceof BrokerError)) throw error
       note(`warning: ${address} did not serve the backup: ${sentenceOf(explainOlderMember(error))}`)
       failure = error
     }
@@ -132,7 +136,7 @@ function addedText({ backup, copiedBytes, fullReason }: AddedBackup): string {
 }
 
 async function list(root: string, options: DirectoryOptions): Promise<void> {
-  const groups = (await readDirectories(root, options.brokerGroup)).map((directory) => ({
+  const groups = (await readDirectories(root, options.brokerGroup, options)).map((directory) => ({
     group: basename(directory.path),
     bytes: directory.bytes,
     times: timeRanges(directory),
@@ -175,11 +179,11 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
 
 async function prune(root: string, options: DirectoryOptions & { readonly keep: number }): Promise<void> {
   const groups: object[] = []
-  for (const { path } of await readDirectories(root, options.brokerGroup)) {
-    const pruning = changeBackups(path, async () => (await BackupDirectory.read(path)).prune(options.keep))
-    const pruned = await pruning.catch(failed(path, 'written'))
-    groups.push({ group: basename(path), pruned })
-    if (options.json !== true) say(prunedText(basename(path), pruned))
+  for (const { store } of await readDirectories(root, options.brokerGroup, options)) {
+    const pruning = changeBackups(store, async () => (await BackupDirectory.read(store)).prune(options.keep))
+    const pruned = await pruning.catch(failed(store.path, 'written'))
+    groups.push({ group: basename(store.path), pruned })
+    if (options.json !== true) say(prunedText(basename(store.path), pruned))
   }
   if (options.json === true) say(JSON.stringify({ groups }))
 }

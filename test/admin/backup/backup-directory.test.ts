@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { BackupDirectory, groupPath, withBackupLock } from '../../../src/admin/backup/backup-directory.ts'
+import { BackupDirectory, groupStore } from '../../../src/admin/backup/backup-directory.ts'
 import {
   choosePoint,
   framesAt,
@@ -25,6 +25,9 @@ import { type AddedBackup, addBackup, type CopySource } from '../../../src/admin
 import { copyCommitted } from '../../../src/admin/backup/backup-online.ts'
 import { replayBackup } from '../../../src/admin/backup/backup-replay.ts'
 import { restoreBackup } from '../../../src/admin/backup/backup-restore.ts'
+import type { BackupStore } from '../../../src/admin/backup/storage/backup-store.ts'
+import { encryptedStore } from '../../../src/admin/backup/storage/encrypted-store.ts'
+import { storeAt } from '../../../src/admin/backup/storage/directory-store.ts'
 import { changeBackups } from '../../../src/cli/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../../src/dledger/membership/restore-record.ts'
 import { readBackup } from '../../../src/dledger/snapshot/backup-frames.ts'
@@ -96,7 +99,7 @@ async function replayed(choice: PointChoice = {}, savedDigest?: string): Promise
 }
 
 /** Restores a point, starts a broker on it and consumes everything. */
-async function delivered(choice: PointChoice = {}, from = path): Promise<string[]> {
+async function delivered(choice: PointChoice = {}, from: BackupStore | string = path): Promise<string[]> {
   const directory = await BackupDirectory.read(from)
   const folder = spareFolder()
   const shape = { ...SMALL_LOG, segmentBytes: SEGMENT_BYTES }
@@ -229,7 +232,7 @@ test('a copy that has missed pruned backups restores the times on both sides of 
   const next = async (): Promise<number> => {
     await fill()
     await sim.run(12_000, 500)
-    const { backup } = await withBackupLock(original, () => addBackup(original, sourceOf(sim)))
+    const { backup } = await storeAt(original).withLock(() => addBackup(original, sourceOf(sim)))
     await (await BackupDirectory.read(original)).prune(1)
     return backup.savedAtMs
   }
@@ -276,7 +279,7 @@ test.runIf(process.geteuid?.() === 0)('a backup by root belongs to the owner of 
     [path, 4_242],
     [join(path, 'new'), 0],
   ] as const) {
-    const group = groupPath(root, 'g')
+    const group = groupStore(storeAt(root), 'g')
     await changeBackups(group, () => addBackup(group, sourceOf(sim)))
     expect(owners(root)).toEqual(new Set([uid]))
   }
@@ -347,11 +350,29 @@ test('pruning keeps the last complete backup before the kept period, even if a d
 })
 
 test('a directory has one writer, and a group name cannot leave it', async () => {
-  const nested = withBackupLock(path, () => withBackupLock(path, () => Promise.resolve()))
+  const nested = storeAt(path).withLock(() => storeAt(path).withLock(() => Promise.resolve()))
   await expect(nested).rejects.toMatchObject({ code: 'BUSY' })
-  expect(['..', '../a'].map((name) => groupPath('/b', name))).toEqual(['/b/%2E.', '/b/%2E.%2Fa'])
+  expect(['..', '../a'].map((name) => groupStore(storeAt('/b'), name).path)).toEqual([
+    '/b/%2E.',
+    '/b/%2E.%2Fa',
+  ])
 })
 
 test('the fixture of version 1 restores', async () => {
   expect(await delivered({}, FIXTURE)).toEqual([...names(20), 'later'])
+})
+
+test('the encrypted fixture restores, and is continued only with its key', async () => {
+  const withKey = (root: string, byte: number): BackupStore =>
+    encryptedStore(storeAt(root), Buffer.alloc(32, byte)).child('g')
+  cpSync(join(FIXTURE, '../../encrypted-backups-1'), path, { recursive: true })
+  const store = withKey(path, 1)
+  await expect(addBackup(withKey(path, 2), sourceOf(sim))).rejects.toThrow('with another key')
+  await expect(addBackup(store.path, sourceOf(sim))).rejects.toThrow('give --backup-key-file')
+  await expect(BackupDirectory.read(withKey(join(FIXTURE, '..'), 1))).rejects.toThrow('is not encrypted')
+  expect(await delivered({}, store)).toEqual([...names(20), 'later'])
+  await addBackup(store, sourceOf(sim))
+  await sim.send('t', ['new'])
+  expect((await addBackup(store, sourceOf(sim))).fullReason).toBeUndefined()
+  expect(await delivered({}, store)).toEqual([...names(20), 'new'])
 })

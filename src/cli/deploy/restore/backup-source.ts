@@ -4,6 +4,7 @@ import type { Writable } from 'node:stream'
 import { z } from 'zod'
 import type { PointChoice } from '../../../admin/backup/backup-reader.ts'
 import { shellWord } from '../../../base/text/shell-word.ts'
+import { storeFilesOf, type StoreOptions } from '../../backup/store-options.ts'
 import { hostOption } from '../../init/init-options.ts'
 import { PROGRAM_PATH } from '../../program-path.ts'
 import { type Hosts, sshHosts } from '../hosts.ts'
@@ -35,19 +36,28 @@ export interface BackupLocation {
 
 /** Parses `[HOST:]DIRECTORY` as scp does: a colon before the first slash ends the name of a host. */
 export function locationOption(text: string): BackupLocation {
+  if (text.startsWith('s3://')) return { host: undefined, path: text }
   const [, address, name, path] = /^(?:\[(.+?)\]|([^/:]+)):(.+)$/.exec(text) ?? []
   const host = address ?? name
   if (host === undefined || path === undefined) return { host: undefined, path: resolve(text) }
   return { host: hostOption(host), path }
 }
 
-/** `scratch` is a directory on the machine of the backups. */
-export function backupSource({ host, path }: BackupLocation, scratch: string, hosts: Hosts): BackupSource {
+/** The paths in `options` are on the machine that reads the backups. */
+export function backupSource(
+  { host, path }: BackupLocation,
+  options: StoreOptions & { readonly scratch: string },
+  hosts: Hosts,
+): BackupSource {
   const isLocal = host === undefined
   const shell = isLocal ? sshHosts('HOST={host}') : hosts
   const cli = isLocal ? [process.execPath, join(dirname(PROGRAM_PATH), 'dledger-cli.cjs')] : ['dledger-cli']
+  const pathFlag = (flag: string, file: string | undefined): string[] =>
+    file === undefined ? [] : [flag, isLocal ? resolve(file) : file]
+  const { s3Config, backupKeyFile } = storeFilesOf(options, isLocal ? process.env : {})
+  const place = [path, ...pathFlag('--s3-config', s3Config), ...pathFlag('--backup-key-file', backupKeyFile)]
   const snapshot = (verb: string, flags: readonly string[], output?: Writable): Promise<string> =>
-    shell.run(host ?? 'localhost', [...cli, 'snapshot', verb, path, ...flags].map(shellWord).join(' '), {
+    shell.run(host ?? 'localhost', [...cli, 'snapshot', verb, ...place, ...flags].map(shellWord).join(' '), {
       timeoutMs: COPY_MS_MAX,
       ...(output && { output }),
     })
@@ -61,8 +71,7 @@ export function backupSource({ host, path }: BackupLocation, scratch: string, ho
       const covering = backups.find(({ savedAtMs }) => savedAtMs >= manifest.savedAtMs)
       return { ...manifest, group, backup, bytes: covering?.restoredBytes ?? 0 }
     },
-    verify: (point) =>
-      snapshot('verify', [...flagsOf(point), '--scratch', isLocal ? resolve(scratch) : scratch]),
+    verify: (point) => snapshot('verify', [...flagsOf(point), ...pathFlag('--scratch', options.scratch)]),
     export: (point, output) => snapshot('export', ['-', ...flagsOf(point)], output),
   }
 }

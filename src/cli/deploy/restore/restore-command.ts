@@ -6,6 +6,7 @@ import { shellWord } from '../../../base/text/shell-word.ts'
 import { accessFailureOf } from '../../../client/access-failure.ts'
 import type { ClientSecurity } from '../../../rpc/client-security.ts'
 import { RealClock } from '../../../store/real-clock.ts'
+import { type StoreOptions, withStoreOptions } from '../../backup/store-options.ts'
 import { joinGroups } from '../../cluster/join.ts'
 import { UsageError } from '../../exit-codes.ts'
 import { bracketed, dataDirectoryOf, endpointsOf, SECRETS_DIRECTORY } from '../../init/deployment.ts'
@@ -38,7 +39,7 @@ import { planRestore, planText, type Survey, type Target } from './restore-plan.
 
 const WAIT_SECONDS = 900
 
-interface RestoreFlags extends PointChoice {
+interface RestoreFlags extends PointChoice, StoreOptions {
   readonly from: BackupLocation
   readonly brokerGroup?: string
   readonly scratch: string
@@ -67,13 +68,12 @@ export function addRestoreCommand(program: Command): void {
   ${serverCommand()} restore conf --from vm1:/var/lib/dledger-backups --time 2026-11-01T12:00:00Z
   ${serverCommand()} restore conf --from /srv/backups --broker-group broker-1 --dry-run
 `
-  program
-    .command('restore')
+  withStoreOptions(program.command('restore'))
     .description('replace the data of a cluster with verified backups, over ssh')
     .argument('<DIR>', 'output directory of init')
     .requiredOption(
       '--from <[HOST:]DIR>',
-      'directory of "snapshot backup", here or on a host',
+      'directory or s3:// URL of "snapshot backup", read here or on a host',
       locationOption,
     )
     .option('--time <TIME>', 'restore everything up to this time (default: the newest backups)', timeOption)
@@ -111,7 +111,7 @@ async function restore(directory: string, flags: RestoreFlags): Promise<void> {
     site,
     involved,
     hosts: locked ?? ssh,
-    source: backupSource(from, flags.scratch, ssh),
+    source: backupSource(from, flags, ssh),
     release: flags.package === undefined ? ownRelease() : archiveRelease(flags.package),
     otherSecurity: profile === undefined ? undefined : await resolveSecurity({ profile }, {}),
     report: json ? note : say,

@@ -1,0 +1,30 @@
+/** How commands name a bucket. Opening one sends no request. */
+import { expect, test } from 'vitest'
+import { openStore } from '../../src/cli/backup/store-options.ts'
+import { locationOption } from '../../src/cli/deploy/restore/backup-source.ts'
+
+const ENV = { AWS_ENDPOINT_URL: 'https://s3.invalid', AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
+
+test.each(Object.keys(ENV))('%s has no default', async (name) => {
+  await expect(openStore('s3://b', {}, { ...ENV, [name]: undefined })).rejects.toThrow(name)
+})
+
+test.each(['s3://', 'gs://b', 's3://a:b@c', 's3://b//p', 's3://b/../p'])('%s is refused', async (url) => {
+  await expect(openStore(url, {}, ENV)).rejects.toThrow('must be s3://BUCKET')
+})
+
+test('an empty or wrong key file never means no encryption', async () => {
+  await expect(openStore('d', { backupKeyFile: '' }, {})).rejects.toThrow('could not be read')
+  await expect(openStore('d', {}, { DLEDGER_BACKUP_KEY_FILE: import.meta.filename })).rejects.toThrow(
+    '64 hexadecimal',
+  )
+})
+
+test('a URL names no host, and may end with a slash', async () => {
+  expect((await openStore('s3://b/p/', {}, ENV)).child('g').path).toBe('s3://b/p/g')
+  expect(['s3://b', 'vm1:s3://b', 'vm1://b'].map(locationOption)).toEqual([
+    { host: undefined, path: 's3://b' },
+    { host: 'vm1', path: 's3://b' },
+    { host: 'vm1', path: '//b' },
+  ])
+})
