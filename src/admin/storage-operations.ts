@@ -1,9 +1,10 @@
-/** Purges and compaction, on any member. Every operation runs on the leader. */
+/** Purges, restores of topics and compaction, on any member. Every operation runs on the leader. */
 import { z } from 'zod'
 import { unless } from '../base/tasks/unless.ts'
 import type { Broker } from '../broker/broker.ts'
+import { type RestoreBatch, type Scan, type ScanPage, TopicRestore } from '../broker/restore/topic-restore.ts'
 import type { Calls } from '../routing/calls/calls.ts'
-import { json } from '../routing/calls/codecs.ts'
+import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {
   CompactionPlan,
   CompactRequest,
@@ -29,6 +30,9 @@ const COMPACT = {
   ...LONG,
 }
 const MEMBER_LOGS = leaderRead('storage/memberLogs', json(z.object({})), json<MemberLog[]>())
+const SCAN = { ...leaderCall('storage/scanTopic', json<Scan>(), json<ScanPage>()), ...LONG }
+const base64Batch = json<Omit<RestoreBatch, 'messages'> & { readonly messages: readonly string[] }>()
+const RESTORE = { ...leaderCall('storage/restoreMessages', base64Batch, EMPTY_JSON), ...LONG }
 
 export class StorageOperations {
   readonly #calls: Calls
@@ -41,6 +45,21 @@ export class StorageOperations {
     calls.serve(PLAN, (request) => retention.compaction.plan(request))
     calls.serve(COMPACT, (request) => retention.compaction.step(request))
     calls.serve(MEMBER_LOGS, () => memberLogs(broker))
+    const restore = new TopicRestore(broker)
+    calls.serve(SCAN, (request) => restore.scan(request))
+    calls.serve(RESTORE, (batch) =>
+      restore.append({ ...batch, messages: batch.messages.map((text) => Buffer.from(text, 'base64')) }),
+    )
+  }
+
+  scanTopic(request: Scan): Promise<ScanPage> {
+    return this.#calls.toLeader(SCAN, request)
+  }
+
+  async restoreMessages(batch: RestoreBatch): Promise<Record<string, never>> {
+    const messages = batch.messages.map((stored) => Buffer.from(stored).toString('base64'))
+    await this.#calls.toLeader(RESTORE, { ...batch, messages })
+    return {}
   }
 
   purgeTopic({ name, dryRun }: PurgeTopicRequest): Promise<PurgeTopicResponse> {

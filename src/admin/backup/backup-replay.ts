@@ -2,6 +2,8 @@
 import { logIndex, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { loadVerifiedMachine } from '../../broker/load-machine.ts'
+import type { Pointer } from '../../broker/machine/commands.ts'
+import type { MachineView } from '../../broker/machine/machine-view.ts'
 import { EntryBodies } from '../../dledger/log/entry-bodies.ts'
 import { LogStore } from '../../dledger/log/log-store.ts'
 import type { LogShape } from '../../dledger/log/files/segment.ts'
@@ -22,11 +24,19 @@ export interface Replayed {
   readonly digest: string
 }
 
+/** A verified backup after its last entry. It is valid only during the callback that receives it. */
+export interface ReplayedState extends Pick<SpareFolder, 'kv'> {
+  readonly manifest: BackupManifest
+  readonly view: MachineView
+  readonly read: (pointer: Pointer) => Promise<Uint8Array>
+}
+
 /** `savedDigest` is what the saved member had after the last entry, if that is known. Throws DATA_DAMAGED. */
 export async function replayBackup(
   frames: AsyncGenerator<BackupFrame>,
   folder: SpareFolder,
   savedDigest: string | undefined,
+  use?: (state: ReplayedState) => Promise<void>,
 ): Promise<Replayed> {
   const { disk, kv, clock, logger, limits } = folder
   const first = await frames.next()
@@ -47,13 +57,17 @@ export async function replayBackup(
       machine.takeEffects()
       if (index % ENTRIES_PER_DRAIN === 0) await kv.batch(machine.drain())
     }
+    const { index, digest } = machine.digests().applied
+    if (digest !== (savedDigest ?? digest)) {
+      const message = `The restored log gives digest ${digest} at entry ${index}, but the saved member had ${savedDigest}.`
+      throw new BrokerError('DATA_DAMAGED', message)
+    }
+    await kv.batch(machine.drain())
+    await use?.({ manifest, view: machine, kv, read: ({ position, size }) => log.bytes.read(position, size) })
+    return { manifest, digest }
   } finally {
     await log.close()
   }
-  const { index, digest } = machine.digests().applied
-  if (digest === (savedDigest ?? digest)) return { manifest, digest }
-  const message = `The restored log gives digest ${digest} at entry ${index}, but the saved member had ${savedDigest}.`
-  throw new BrokerError('DATA_DAMAGED', message)
 }
 
 async function* prepended<Item>(first: Item, rest: AsyncIterable<Item>): AsyncGenerator<Item> {

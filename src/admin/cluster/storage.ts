@@ -50,6 +50,26 @@ export async function compact(cluster: GroupClients, request: CompactRequest): P
   return storage(cluster.on(group))('Compact', { target, ignoreLagging })
 }
 
+/** Passes a call of `topic restore` to the one broker group that it names. */
+export function restoreStep<Name extends 'ScanTopic' | 'RestoreMessages'>(
+  name: Name,
+): (
+  cluster: GroupClients,
+  request: StorageCalls[Name]['request'],
+) => Promise<StorageCalls[Name]['response']> {
+  return async (cluster, request) => {
+    const [group, ...others] = selectGroups(cluster, request.brokerGroups)
+    if (group === undefined || others.length > 0)
+      throw new BrokerError('BAD_REQUEST', 'a restore step needs exactly one broker group')
+    const on = cluster
+      .on(group)
+      .service<Record<string, { request: object; response: StorageCalls[Name]['response'] }>>(
+        'dledger.v1.Storage',
+      )
+    return on<string>(name, { ...request, brokerGroups: [] })
+  }
+}
+
 function storage(on: GroupClient): ServiceCaller<StorageCalls> {
   return on.service<StorageCalls>('dledger.v1.Storage')
 }

@@ -1,13 +1,15 @@
-/** The methods of `dledger.v1.Storage`: purges and compaction. */
+/** The methods of `dledger.v1.Storage`: purges, restores of topics and compaction. */
 import { onCluster, onTopic } from '../../auth/permission.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { TOPIC } from '../../rpc/checks/field-limits.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
-import { compact, planCompaction, purgeTopic } from '../cluster/storage.ts'
+import { compact, planCompaction, purgeTopic, restoreStep } from '../cluster/storage.ts'
 
 const STORAGE = { filter: null, target: 'group', console: 'hidden' } as const
 const COMPACTION = { ...STORAGE, requires: () => [onCluster('Update')], limits: {} }
+/** Restored messages bypass the checks and the quotas of a send. */
+const RESTORE = { ...STORAGE, requires: 'superUser', limits: { name: TOPIC } } as const
 
 export function storageService({ admin }: Core): AdminService<StorageCalls> {
   return {
@@ -33,6 +35,18 @@ export function storageService({ admin }: Core): AdminService<StorageCalls> {
         audit: ({ target }) => `Log up to ${target}`,
         merge: compact,
         run: (request) => admin.storage.compact(request),
+      },
+      ScanTopic: {
+        ...RESTORE,
+        audit: ({ name }) => `Topic:${name}`,
+        merge: restoreStep('ScanTopic'),
+        run: (request) => admin.storage.scanTopic(request),
+      },
+      RestoreMessages: {
+        ...RESTORE,
+        audit: ({ name }) => `Topic:${name}`,
+        merge: restoreStep('RestoreMessages'),
+        run: (request) => admin.storage.restoreMessages(request),
       },
     },
   }

@@ -48,7 +48,7 @@ export function forwardedMessage(stored: Uint8Array, to: TopicView, now: Millis)
 }
 
 /** The byte range of a message's topic field; an empty range at the start if it has none. */
-function topicField(raw: Uint8Array): readonly [start: number, end: number] {
+export function topicField(raw: Uint8Array): readonly [start: number, end: number] {
   const reader = new WireReader(raw)
   try {
     while (reader.next()) if (reader.field === TOPIC_FIELD) return [reader.fieldStart, reader.valueEnd]

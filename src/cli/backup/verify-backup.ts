@@ -4,7 +4,7 @@ import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { type Replayed, replayBackup } from '../../admin/backup/backup-replay.ts'
+import { type Replayed, type ReplayedState, replayBackup } from '../../admin/backup/backup-replay.ts'
 import { tailOf } from '../../dledger/snapshot/backup-frames.ts'
 import { openLogger } from '../../observe/logger.ts'
 import { LevelKv } from '../../store/level-kv.ts'
@@ -48,7 +48,11 @@ async function verify(path: string, options: VerifyOptions): Promise<void> {
 }
 
 /** The restored copy holds secrets, so it is also removed after a signal or `--timeout`. */
-async function replayIn(scratch: string, { frames, point }: BackupSource): Promise<Replayed> {
+export async function replayIn(
+  scratch: string,
+  { frames, point }: BackupSource,
+  use?: (state: ReplayedState) => Promise<void>,
+): Promise<Replayed> {
   const folder = await mkdtemp(join(scratch, 'dledger-verify-'))
   const remove = (): void => {
     process.off('exit', remove)
@@ -66,7 +70,7 @@ async function replayIn(scratch: string, { frames, point }: BackupSource): Promi
     const kv = await LevelKv.open(join(folder, 'tables'))
     const spare = { disk: new NodeDisk(folder), kv, clock: new RealClock(), logger, limits: LOG_LIMITS }
     try {
-      return await replayBackup(frames('Restoring'), spare, point?.last.digest)
+      return await replayBackup(frames('Restoring'), spare, point?.last.digest, use)
     } finally {
       await kv.close()
     }

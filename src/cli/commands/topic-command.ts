@@ -18,6 +18,7 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../program-path.ts'
+import { addTopicRestore } from '../topic-restore/restore-command.ts'
 import { addPurgeCommand } from './storage-commands.ts'
 import { unjoinedWarning } from './unjoined-groups.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
@@ -60,6 +61,7 @@ export function addTopicCommand(program: Command): void {
     .action(remove)
   addTopicTail(topic)
   addPurgeCommand(topic)
+  addTopicRestore(topic)
   addExtendCommand(topic)
   addForwardCommands(topic)
 }

@@ -32,7 +32,7 @@ export function resolveNames(command: Command): void {
   for (const option of command.options) {
     const key = option.attributeName()
     const value: unknown = command.getOptionValue(key)
-    const isName = key === 'topic' || key === 'group' || option.flags.endsWith('<TOPIC>')
+    const isName = ['topic', 'group', 'unfinishedBy'].includes(key) || option.flags.endsWith('<TOPIC>')
     if (isName && value !== undefined) command.setOptionValue(key, resolved(value))
   }
   if (command.getOptionValue('json') !== true && !PRINTS_STORED_NAMES.has(noun))

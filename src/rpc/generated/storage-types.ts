@@ -22,6 +22,10 @@ export type StorageCalls = {
    * `floor` reaches the target. A step goes on after a timeout, and a repeat joins it.
    */
   readonly Compact: { readonly request: CompactRequest; readonly response: CompactResponse }
+  /** For `topic restore`: one page of the fingerprints of the queued and delayed messages of a topic. */
+  readonly ScanTopic: { readonly request: ScanTopicRequest; readonly response: ScanTopicResponse }
+  /** For `topic restore`: appends messages of a backup. A repeat of the last batch stores nothing. After an error, scan again. */
+  readonly RestoreMessages: { readonly request: RestoreMessagesRequest; readonly response: RestoreMessagesResponse }
 }
 
 export interface PurgeTopicRequest {
@@ -88,3 +92,43 @@ export interface MemberLog {
   readonly start?: number
   readonly logBytes?: number
 }
+
+export interface ScanTopicRequest {
+  readonly name: string
+  /** A unique text. The first page opens this session and ends the topic's previous one. Empty to only read. */
+  readonly session: string
+  /** The `next` of the previous page. */
+  readonly start?: TopicScanPosition
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface TopicScanPosition {
+  readonly queue: number
+  readonly dueMs: number
+  readonly offset: number
+}
+
+export interface ScanTopicResponse {
+  readonly fingerprints: readonly string[]
+  /** Absent on the last page. */
+  readonly next?: TopicScanPosition
+}
+
+export interface RestoreMessagesRequest {
+  readonly name: string
+  readonly session: string
+  /** Counts the batches of the session from 1. */
+  readonly sequence: number
+  readonly queueId: number
+  /** Replaces `queue_id` in a LITE topic. */
+  readonly liteTopic: string
+  /** The messages were still delayed in the backup. */
+  readonly isPending: boolean
+  /** As the log stores them. */
+  readonly messages: readonly Uint8Array[]
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export type RestoreMessagesResponse = Readonly<Record<string, never>>

@@ -1,5 +1,6 @@
 /** What the calls of an administrator leave behind: topics, groups, messages and where groups are. */
 import { expect } from 'vitest'
+import { storedFor } from '../../support/stored.ts'
 import { WAIT } from '../../../harness/wait.ts'
 import { until } from '../../../jepsen-like/workloads/official-client.ts'
 import {
@@ -222,20 +223,30 @@ const levels: Story = {
 
 /** The stories of administration. */
 const purges: Story = {
-  claim: 'a purged topic holds only what was sent afterwards, and a log of one segment is not compacted',
-  covers: ['PurgeTopic', 'PlanCompaction', 'Compact'].map((name) => `dledger.v1.Storage/${name}`),
+  claim:
+    'a purged topic holds only what was sent or restored afterwards, and a log of one segment is not compacted',
+  covers: ['PurgeTopic', 'ScanTopic', 'RestoreMessages', 'PlanCompaction', 'Compact'].map(
+    (name) => `dledger.v1.Storage/${name}`,
+  ),
   act: async (calls) => {
     const name = 'purged'
     await newTopic(calls, name)
     await send(calls, name, { body: 'before' })
     expect(await calls.ask('dledger.v1.Storage/PurgeTopic', { name })).toMatchObject({ messages: 1 })
     await send(calls, name, { body: 'after' })
+    const session = { name, session: 's' }
+    expect((await calls.ask('dledger.v1.Storage/ScanTopic', session)).fingerprints).toHaveLength(1)
+    await calls.ask('dledger.v1.Storage/RestoreMessages', {
+      ...session,
+      sequence: 1,
+      messages: [storedFor({}, {}, 'restored')],
+    })
     const { plans } = await calls.ask('dledger.v1.Storage/PlanCompaction', {})
     expect(plans).toMatchObject([{ floor: 0, target: 0, limit: 'newestSegment' }])
     expect(await calls.ask('dledger.v1.Storage/Compact', { target: 0 })).toMatchObject({ floor: 0 })
     return async (after) => {
-      expect((await after.ask(`${ADMIN}/DescribeTopic`, { name })).summary.messageCount).toBe(1)
-      expect(bodies(await pulled(after, name, 1))).toEqual(['after'])
+      expect((await after.ask(`${ADMIN}/DescribeTopic`, { name })).summary.messageCount).toBe(2)
+      expect(bodies(await pulled(after, name, 1))).toEqual(['after', 'restored'])
     }
   },
 }

@@ -1,0 +1,177 @@
+/**
+ * The leader's part of `topic restore`. The command scans the topic and then appends what is missing, so no batch of an
+ * earlier run may arrive after the scan has begun. A session ensures that: opening one ends the topic's previous session
+ * and waits for its batch, and a session ends with the term.
+ */
+import { millis } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { messageUnits, QUERIES } from '../../base/scheduler.ts'
+import type { Broker } from '../broker.ts'
+import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import type { Reply, TopicId } from '../machine/commands.ts'
+import {
+  encodeSend,
+  encodeSendToQueue,
+  MESSAGE_TYPE_LITE,
+  readTimer,
+  TIMER_ROWS_END,
+  timerRowKey,
+} from '../machine/index.ts'
+import type { TopicView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
+import { HeldOffsets } from './held-offsets.ts'
+import { fingerprintOf, headerOf, restoredMessage } from './restored-message.ts'
+
+const PAGE_ITEMS_MAX = 4_096
+const PAGE_BYTES_TARGET = 16 * 1024 * 1024
+const FIRST: ScanPosition = { queue: 0, dueMs: 0, offset: 0 }
+
+/** Queue 0 stands for the timers, whose offset is the timer id. */
+export interface ScanPosition {
+  readonly queue: number
+  readonly dueMs: number
+  readonly offset: number
+}
+
+/** As `ScanTopicRequest` in storage.proto. */
+export interface Scan {
+  readonly name: string
+  readonly session: string
+  readonly start?: ScanPosition | undefined
+}
+
+export interface ScanPage {
+  readonly fingerprints: readonly string[]
+  readonly next?: ScanPosition
+}
+
+/** As `RestoreMessagesRequest` in storage.proto. */
+export interface RestoreBatch {
+  readonly name: string
+  readonly session: string
+  readonly sequence: number
+  readonly queueId: number
+  readonly liteTopic: string
+  readonly isPending: boolean
+  readonly messages: readonly Uint8Array[]
+}
+
+interface Session {
+  readonly id: string
+  readonly term: number
+  sequence: number
+  /** The outcome of the batch with `sequence`. */
+  stored: Promise<unknown>
+}
+
+export class TopicRestore {
+  readonly #broker: Broker
+  readonly #sessions = new Map<TopicId, Session>()
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  async scan({ name, session, start }: Scan): Promise<ScanPage> {
+    const { machine, log, scheduler } = this.#broker
+    await readBarrier(log)
+    const topic = requireTopic(machine, name)
+    if (session !== '' && start === undefined) await this.#open(topic, session)
+    const fingerprints: string[] = []
+    let [items, bytes] = [0, 0]
+    for await (const [next, stored] of this.#held(topic, start ?? FIRST)) {
+      if (items++ === PAGE_ITEMS_MAX || bytes >= PAGE_BYTES_TARGET) return { fingerprints, next }
+      if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
+      scheduler.charge(messageUnits(stored?.length ?? 0))
+      if (stored === undefined) continue
+      bytes += stored.length
+      fingerprints.push(fingerprintOf(stored))
+    }
+    return { fingerprints }
+  }
+
+  /** A repeat of the last batch has the outcome of the first attempt. After any failure, the caller must scan again. */
+  async append(batch: RestoreBatch): Promise<void> {
+    const { machine, log } = this.#broker
+    const topic = requireTopic(machine, batch.name)
+    const session = this.#sessions.get(topic.id)
+    if (session?.term !== log.status.term)
+      throw new BrokerError('BUSY', `the leader changed during the restore of topic "${topic.name}"`)
+    if (session.id !== batch.session)
+      throw new BrokerError('ILLEGAL_OPERATION', `another restore of topic "${topic.name}" has started`)
+    if (batch.sequence === session.sequence + 1) {
+      session.sequence++
+      session.stored = session.stored.then(() => this.#store(topic, batch))
+    } else if (batch.sequence !== session.sequence || batch.sequence === 0)
+      throw new BrokerError(
+        'BAD_REQUEST',
+        `batch ${batch.sequence} does not follow batch ${session.sequence}`,
+      )
+    await session.stored
+  }
+
+  async #open(topic: TopicView, id: string): Promise<void> {
+    const { machine, log } = this.#broker
+    for (const known of this.#sessions.keys())
+      if (machine.topicById(known) === undefined) this.#sessions.delete(known)
+    const stored = Promise.allSettled([this.#sessions.get(topic.id)?.stored ?? Promise.resolve()])
+    this.#sessions.set(topic.id, { id, term: log.status.term, sequence: 0, stored })
+    await stored
+  }
+
+  /** Timers come first, because one that fires meanwhile enters a queue. Those of other topics have no bytes. */
+  async *#held(
+    topic: TopicView,
+    start: ScanPosition,
+  ): AsyncGenerator<[ScanPosition, Uint8Array | undefined]> {
+    const { machine, log, reader } = this.#broker
+    if (start.queue === 0 && (machine.timersByTopic.get(topic.id) ?? 0) > 0) {
+      const first = timerRowKey({ dueMs: millis(start.dueMs), id: start.offset })
+      for await (const rows of log.scanRows(first, TIMER_ROWS_END)) {
+        for (const timer of rows.flatMap(([key, value]) => readTimer(key, value) ?? [])) {
+          const stored = timer.topicId === topic.id ? await reader.message(timer) : undefined
+          yield [{ queue: 0, dueMs: timer.dueMs, offset: timer.id }, stored]
+        }
+      }
+    }
+    const held = new HeldOffsets(machine)
+    const queues = [...allQueuesOf(machine, topic)].filter((queue) => queue >= start.queue)
+    for (const queue of queues.sort((one, other) => one - other)) {
+      for (const offset of held.of(queue, queue === start.queue ? start.offset : 0))
+        yield [{ queue, dueMs: 0, offset }, await reader.read(queue, offset)]
+    }
+  }
+
+  /** The topic's permission does not apply, so that an operator can keep producers out during the restore. */
+  async #store(topic: TopicView, batch: RestoreBatch): Promise<void> {
+    const { log, room, lite, groupSpace } = this.#broker
+    const { session, sequence, queueId, liteTopic, isPending } = batch
+    groupSpace.requireSpace()
+    const now = this.#broker.storeTime()
+    const messages = batch.messages.map((stored, at) =>
+      restoredMessage(stored, { topic, now, isPending, identity: `${session}/${sequence}/${at}` }),
+    )
+    const send = {
+      messages,
+      count: messages.length,
+      bytes: messages.reduce((sum, { length }) => sum + length, 0),
+      messageTypes: new Set(messages.map((stored) => headerOf(stored).messageType)),
+    }
+    room.keep(topic, send)
+    const isLite = topic.messageType === MESSAGE_TYPE_LITE
+    const command = isLite
+      ? encodeSend(topic.id, send.count, messages, send.bytes)
+      : encodeSendToQueue(topic.id, queueId, send)
+    const reply = await lite.withOpen(
+      topic.id,
+      isLite && liteTopic !== '' ? [liteTopic] : [],
+      async (): Promise<Reply | undefined> => {
+        const applied = await room.admit(topic.id, send, () => log.propose(command))
+        return applied.reply.type === 'changedMeanwhile' ? undefined : applied.reply
+      },
+    )
+    if (expectReply(reply, 'sent').messages.some(({ repeated }) => repeated))
+      throw new BrokerError('BUSY', 'deduplication dropped a restored message', { outcome: 'unknown' })
+  }
+}

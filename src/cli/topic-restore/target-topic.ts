@@ -1,0 +1,84 @@
+/** Finds or creates the topic into which a restore copies. An existing topic keeps its settings. */
+import { changes, settingsIn } from '../../base/attributes/attribute.ts'
+import { queueCountsOf, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
+import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
+import type { TopicView } from '../../broker/machine/view.ts'
+import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
+import type { AdminClient } from '../clients/admin-client.ts'
+import type { TargetQueues } from './copy-missing.ts'
+
+export interface Place {
+  readonly name: string
+  /** The one broker group; empty if the cluster has no other. */
+  readonly brokerGroups: readonly string[]
+}
+
+interface Target {
+  readonly created: boolean
+  readonly queues: TargetQueues | undefined
+  readonly warnings: readonly string[]
+}
+
+export async function prepareTarget(
+  admin: AdminClient,
+  saved: TopicView,
+  place: Place,
+  clusterGroups: readonly string[],
+  dryRun: boolean,
+): Promise<Target> {
+  const created = (await describe(admin, place)) === undefined
+  if (created && !dryRun) {
+    // The first creation of an ordered topic decides which broker group owns each key.
+    const owners = saved.placement?.groups.filter((group) => clusterGroups.includes(group)) ?? []
+    if (
+      clusterGroups.length > 1 &&
+      owners.length > 0 &&
+      (await describe(admin, { ...place, brokerGroups: [] })) === undefined
+    )
+      await create(admin, saved, { ...place, brokerGroups: owners })
+    if ((await describe(admin, place)) === undefined) await create(admin, saved, place)
+  }
+  const topic = await describe(admin, place)
+  if (topic === undefined) {
+    if (dryRun) return { created, queues: undefined, warnings: [] }
+    throw new BrokerError('TOPIC_NOT_FOUND', `topic "${place.name}" was deleted during its restore`)
+  }
+  if ((topic.messageType === MESSAGE_TYPE_LITE) !== (saved.messageType === MESSAGE_TYPE_LITE))
+    throw new BrokerError(
+      'WRONG_MESSAGE_TYPE',
+      `only one of topic "${place.name}" and its backup has the type LITE: choose another name with --as`,
+    )
+  const warnings = Object.entries(changes(TOPIC_ATTRIBUTES, topic, saved)).map(
+    ([key, value]) => `the setting ${key} differs from the backup, which has ${String(value)}`,
+  )
+  if (saved.jmsPriority && topic.queueCount < saved.queueCount)
+    warnings.push('the restored messages are delivered in the order of their sends, not by JMS priority')
+  const writableCount = queueCountsOf(topic).writeQueueNums
+  return {
+    created,
+    warnings,
+    queues: { writableCount, count: topic.jmsPriority ? topic.queueCount : writableCount },
+  }
+}
+
+async function create(admin: AdminClient, saved: TopicView, place: Place): Promise<void> {
+  // Only an AMQP send can add the queues of JMS priorities.
+  const oneQueue = saved.jmsPriority && { queueCount: 1, writeQueueCount: 0, readQueueCount: 0 }
+  const settings = { ...settingsIn(TOPIC_ATTRIBUTES, saved), ...oneQueue }
+  const { messageType, queueCount, liteExpirationMs, destination } = settings
+  await admin.call('CreateTopic', {
+    ...place,
+    messageType,
+    queueCount,
+    liteExpirationMs,
+    ...(destination > 0 && { destination }),
+  })
+  const rules = changes(TOPIC_RULES, (await describe(admin, place)) ?? {}, settings)
+  if (Object.keys(rules).length > 0) await admin.call('UpdateTopic', { ...place, ...rules })
+}
+
+async function describe(admin: AdminClient, place: Place): Promise<TopicSummary | undefined> {
+  return (await unless(['TOPIC_NOT_FOUND'], admin.call('DescribeTopic', place)))?.summary ?? undefined
+}

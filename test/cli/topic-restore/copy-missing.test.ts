@@ -1,0 +1,154 @@
+/** A topic's messages go from a replayed backup into a simulated group, exactly once. */
+import { expect, test } from 'vitest'
+import { replayBackup } from '../../../src/admin/backup/backup-replay.ts'
+import { saveBackup } from '../../../src/admin/backup/backup-save.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
+import { parseTransactionId } from '../../../src/broker/machine/index.ts'
+import { headerOf } from '../../../src/broker/restore/restored-message.ts'
+import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
+import { copyMissing } from '../../../src/cli/topic-restore/copy-missing.ts'
+import { savedMessages } from '../../../src/cli/topic-restore/saved-topic.ts'
+import { readBackup } from '../../../src/dledger/snapshot/backup-frames.ts'
+import { QuietLogger } from '../../support/manual-clock.ts'
+import { bodyText, groupRequest, requestKey, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
+import { SimDisk } from '../../support/sim-disk.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+import { storedFor } from '../../support/stored.ts'
+
+const name = 'orders'
+
+async function start(type = TOPIC_TYPES.MIXED) {
+  const sim = await SimBroker.start({})
+  await sim.finish(sim.admin.createTopic(name, type, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
+  return sim
+}
+
+async function send(sim, body, system = {}) {
+  const stored = storedFor({ messageId: body, ...system }, {}, body, sim.broker.storeTime())
+  const messageTypes = new Set([headerOf(stored).messageType])
+  const liteTopics = new Set(system.liteTopic ? [system.liteTopic] : [])
+  const request = {
+    topic: name,
+    count: 1,
+    messages: [stored],
+    bytes: stored.length,
+    messageTypes,
+    liteTopics,
+  }
+  return (await sim.finish(sim.broker.operations.send(request)))[0]
+}
+
+/** Takes a backup, restarts the group and purges the topic, all within the deduplication window. */
+async function backUpAndPurge(before, group?: string) {
+  await before.broker.close()
+  const { disk, kv, clock } = before
+  const parts: Uint8Array[] = []
+  const identity = { clusterId: 'c', group: 'g', members: [nodeId(1)] }
+  await saveBackup({ disk, kv, identity, clock, limits: SMALL_LOG }, async (chunks) => {
+    parts.push(...chunks.map((chunk) => chunk.slice()))
+  })
+  const saved = []
+  const spare = { disk: new SimDisk(), kv: new SimKv(), clock, logger: new QuietLogger(), limits: SMALL_LOG }
+  await replayBackup(readBackup(each([Buffer.concat(parts)])), spare, undefined, async (state) => {
+    for await (const one of savedMessages(state, state.view.topic(name), group && state.view.group(group)))
+      saved.push(one)
+  })
+  const sim = await SimBroker.start({ after: { disk, kv, clock } })
+  await sim.finish(sim.broker.retention.purge.run(name))
+  const leader = new TopicRestore(sim.broker)
+  const copying = {
+    name,
+    leader,
+    target: { count: 1, writableCount: 1 },
+    scratch: spare.kv,
+    savedAtMs: 0,
+    dryRun: false,
+    onProgress: () => undefined,
+  }
+  return {
+    sim,
+    saved,
+    leader,
+    restore: (messages = saved) => sim.finish(copyMissing(each(messages), copying)),
+  }
+}
+
+async function* each(items) {
+  yield* items
+}
+
+const receive = (sim) => sim.finish(sim.receive({ topic: name, group: 'g', messagesMax: 100 }))
+
+test('committed and delayed messages return once, and purged, open and rolled-back ones do not', async () => {
+  const before = await start()
+  await send(before, 'purged')
+  await before.finish(before.broker.retention.purge.run(name))
+  await send(before, 'plain')
+  for (const body of ['committed', 'rolledBack', 'open']) {
+    const { transactionId } = await send(before, body, { messageType: TOPIC_TYPES.TRANSACTION })
+    const end = {
+      topic: name,
+      id: parseTransactionId(transactionId),
+      resolution: body === 'committed' ? 'commit' : 'rollback',
+    }
+    if (body !== 'open') await before.finish(before.broker.operations.endTransaction(end))
+  }
+  const deliveryTimestamp = { seconds: Math.ceil(before.broker.now() / 1_000) + 600, nanos: 0 }
+  await send(before, 'later', { messageType: TOPIC_TYPES.DELAY, deliveryTimestamp })
+  const { sim, saved, restore } = await backUpAndPurge(before)
+  await restore(saved.slice(0, 1))
+  expect(await restore()).toMatchObject({ restored: 2, delayed: 1, present: 1 })
+  expect(await restore()).toMatchObject({ restored: 0, present: 3 })
+  expect((await receive(sim)).map(bodyText)).toEqual(['plain', 'committed'])
+  expect(sim.broker.machine.timers.count).toBe(1)
+  // Equal messages are counted.
+  expect(await restore([saved[0], saved[0]])).toMatchObject({ restored: 1, present: 1 })
+})
+
+test('a group gets back what it had in flight or had not received', async () => {
+  const before = await start()
+  for (const body of ['held', 'acked']) await send(before, body)
+  const receipts = [(await receive(before))[1].receipt]
+  await before.finish(
+    before.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }),
+  )
+  await send(before, 'new')
+  const { sim, restore } = await backUpAndPurge(before, 'g')
+  await restore()
+  expect((await receive(sim)).map(bodyText)).toEqual(['held', 'new'])
+})
+
+test('messages return to their lite topics', async () => {
+  const before = await start(TOPIC_TYPES.LITE)
+  for (const liteTopic of ['a', 'b'])
+    await send(before, liteTopic, { messageType: TOPIC_TYPES.LITE, liteTopic })
+  const { sim, restore } = await backUpAndPurge(before)
+  await restore()
+  await restore()
+  const { machine } = sim.broker
+  expect(
+    Array.from(machine.liteTopics(machine.topic(name).id), ({ queue }) => machine.queue(queue).nextOffset),
+  ).toEqual([2, 2])
+})
+
+test('a repeated batch is stored once, and a late batch of an earlier run is refused', async () => {
+  const { sim, leader } = await backUpAndPurge(await start())
+  const batch = {
+    name,
+    session: 'one',
+    sequence: 1,
+    queueId: 0,
+    liteTopic: '',
+    isPending: false,
+    messages: [storedFor({})],
+  }
+  await sim.finish(leader.scan(batch))
+  await sim.finish(Promise.all([leader.append(batch), leader.append(batch)]))
+  expect((await sim.finish(leader.scan({ name, session: 'two' }))).fingerprints).toHaveLength(1)
+  await expect(leader.append({ ...batch, sequence: 2 })).rejects.toThrow('another restore')
+  await expect(leader.append({ ...batch, session: 'two', messages: [Uint8Array.of(1)] })).rejects.toThrow(
+    'not a stored message',
+  )
+})
