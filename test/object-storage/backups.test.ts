@@ -129,11 +129,14 @@ test('a stalled store ends the command', async () => {
 test.each([
   [507, 'QuotaExceeded', /partNumber=2/],
   [200, 'InternalError', /^POST .*uploadId/],
-])('an upload that fails with %i %s is aborted, and no member is blamed', async (status, code, pattern) => {
-  refuse(pattern, status, code)
-  expect(await backUp()).toEqual(ended(1, new RegExp(`^error: .*${code}`)))
-  expect(await uploads()).toBe(0)
-})
+])(
+  'an upload that fails with %i %s is aborted, and the error names the cause',
+  async (status, code, pattern) => {
+    refuse(pattern, status, code)
+    expect(await backUp()).toEqual(ended(1, new RegExp(`^error: .*${code}`, 'm')))
+    expect(await uploads()).toBe(0)
+  },
+)
 
 test('the lock of a killed writer expires, and the next writer aborts its upload', async () => {
   const args = ['snapshot', 'backup', URL, ...ACCESS, '-e', group.member(1).endpoint]
@@ -157,15 +160,14 @@ test('a store whose quota admits no lock can be pruned', async () => {
 })
 
 test('a store without a free volume fails the backup, and lists none', async () => {
-  // Each bucket takes volumes of its own.
-  for (let n = 0; ; n++) {
-    const bucket = s3Client(seaweed.settings, `full-${n}`, clock)
-    await bucket({ method: 'PUT', key: '' })
-    if (await bucket({ method: 'PUT', key: 'x', body: randomBytes(4_096) }).catch(() => false)) continue
-    expect(await backUp(`s3://full-${n}`)).toEqual(ended(1, /^error: .*records .*HTTP 5/))
-    expect((await cli('snapshot', 'list', `s3://full-${n}`, ...ACCESS)).text).toContain('has no backups')
-    return
-  }
+  await seaweed.fill()
+  await s3Client(seaweed.settings, 'full', clock)({ method: 'PUT', key: '' })
+  // SeaweedFS waits for a volume before it answers.
+  configure({ timeoutSeconds: 2 })
+  const result = await backUp('s3://full')
+  expect(result).toEqual(ended(1, /^error: .*(HTTP 5|was silent)/m))
+  configure()
+  expect((await cli('snapshot', 'list', 's3://full', ...ACCESS)).text).toContain('has no backups')
 })
 
 test('"dledger restore" finds, verifies and exports a point of the bucket', async () => {

@@ -17,6 +17,8 @@ export interface Seaweed {
   fault: ((incoming: IncomingMessage, response: ServerResponse) => boolean) | undefined
   /** Added to the store's `Date` header. */
   aheadMs: number
+  /** Takes all free volumes, so that a new bucket can store no data. */
+  fill(): Promise<void>
   signal(name: NodeJS.Signals): void
   close(): Promise<void>
 }
@@ -33,12 +35,12 @@ export async function startSeaweed(folder: string): Promise<Seaweed> {
   }))
   writeFileSync(join(folder, 'users.json'), JSON.stringify({ identities }))
   mkdirSync(join(folder, 'weed'))
-  const [port, proxyPort] = [await freePort(), await freePort()]
+  const [port, proxyPort, masterPort] = [await freePort(), await freePort(), await freePort()]
   const flags =
-    `server -dir=weed -ip=${HOST} -ip.bind=${HOST} -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=16 -volume.minFreeSpace=0 -s3 -s3.port=${port} -s3.port.iceberg=0 -s3.config=users.json`.split(
+    `server -dir=weed -ip=${HOST} -ip.bind=${HOST} -master.port=${masterPort} -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=16 -volume.minFreeSpace=0 -s3 -s3.port=${port} -s3.port.iceberg=0 -s3.config=users.json`.split(
       ' ',
     )
-  for (const part of ['master', 'volume', 'filer']) flags.push(`-${part}.port=${await freePort()}`)
+  for (const part of ['volume', 'filer']) flags.push(`-${part}.port=${await freePort()}`)
   for (const part of ['master', 'volume', 'filer', 's3']) flags.push(`-${part}.port.grpc=${await freePort()}`)
   const weed = spawn('weed', flags, {
     cwd: folder,
@@ -48,7 +50,10 @@ export async function startSeaweed(folder: string): Promise<Seaweed> {
   await once(weed, 'spawn')
   const exited = once(weed, 'exit')
   const proxy = createServer((incoming, response) => {
-    if (seaweed.fault?.(incoming, response) === true) return void incoming.resume()
+    if (seaweed.fault?.(incoming, response) === true) {
+      incoming.resume()
+      return
+    }
     const { method, url: path, headers } = incoming
     const outgoing = request({ host: HOST, port, method, path, headers }, (answer) => {
       const date = new Date(Date.parse(answer.headers.date ?? '') + seaweed.aheadMs).toUTCString()
@@ -68,6 +73,10 @@ export async function startSeaweed(folder: string): Promise<Seaweed> {
     fault: undefined,
     aheadMs: 0,
     signal: (name) => void weed.kill(name),
+    async fill() {
+      const url = `http://${HOST}:${masterPort}/vol/grow?collection=filler&count=1`
+      for (let isGrown = true; isGrown; ) isGrown = (await fetch(url)).ok
+    },
     async close() {
       weed.kill('SIGKILL')
       proxy.close().closeAllConnections()

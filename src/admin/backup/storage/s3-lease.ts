@@ -69,8 +69,8 @@ export class S3Lease {
   #schedule(): void {
     if (this.#isReleased) return
     // `permit` reports renewals that keep failing.
-    const next = (): void => this.#schedule()
-    this.#cancel = this.#clock.timer(RENEW_MS, () => void this.#renew().then(next, next))
+    const reschedule = (): void => this.#schedule()
+    this.#cancel = this.#clock.timer(RENEW_MS, () => void this.#renew().then(reschedule, reschedule))
   }
 
   #renew(): Promise<void> {
