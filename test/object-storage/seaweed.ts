@@ -1,7 +1,7 @@
 /** A private SeaweedFS on loopback, behind a proxy that injects faults. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { vi } from 'vitest'
@@ -81,6 +81,10 @@ export async function startSeaweed(folder: string): Promise<Seaweed> {
       weed.kill('SIGKILL')
       proxy.close().closeAllConnections()
       await exited
+      // SeaweedFS leaves a socket for each port.
+      for (const flag of flags.filter((one) => one.includes('.port'))) {
+        rmSync(`/tmp/seaweedfs${flag.replace('.port', '').replaceAll(/[.=]/g, '-')}.sock`, { force: true })
+      }
     },
   }
   const call = s3Client(seaweed.settings, 'backups', new RealClock())
