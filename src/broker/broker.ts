@@ -187,6 +187,7 @@ export class Broker {
   readonly retention: Retention
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
+  readonly delays: MessageRecall
   readonly room: RetainedBudget
   readonly timerMetrics = new TimerMetrics()
   readonly traffic: Traffic
@@ -404,6 +405,7 @@ export class Broker {
     this.offsetReset = new OffsetReset({ ...context, names, resets, arrivals: this.arrivals })
     this.lite = new LiteOperations({ ...context, names, receivers: this.receivers })
     const delays = new MessageRecall({ ...context, metrics: this.timerMetrics, time: this.time })
+    this.delays = delays
     this.operations = new Operations({
       ...context,
       directory: this.brokerGroups,

@@ -217,7 +217,7 @@ test('made-up requests to the Admin service get an answer each, and refused ones
   await facade.proxy.close()
 })
 
-test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger'])(
+test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger', 'Storage'])(
   'made-up requests to dledger.v1.%s get an answer each, and refused ones change nothing',
   { timeout: 300_000 },
   async (service) => {

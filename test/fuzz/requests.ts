@@ -24,7 +24,7 @@ interface Scope {
 
 const FILES = [
   ...['service', 'admin'].map((name) => `apache/rocketmq/v2/${name}.proto`),
-  ...['admin', 'clients', 'ledger', 'members', 'namesrv', 'query', 'transactions'].map(
+  ...['admin', 'clients', 'ledger', 'members', 'storage', 'namesrv', 'query', 'transactions'].map(
     (name) => `dledger/v1/${name}.proto`,
   ),
 ]

@@ -29,7 +29,8 @@ const ADDRESSES = {
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets planRedrive redrive redriveSelected access/change transactions/list
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
-    storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage`,
+    storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
+    storage/scanTopic storage/restoreMessages`,
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place

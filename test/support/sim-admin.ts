@@ -25,6 +25,7 @@ import { clientsService } from '../../src/admin/grpc/clients-service.ts'
 import { membersService } from '../../src/admin/grpc/members-service.ts'
 import { queryService } from '../../src/admin/grpc/query-service.ts'
 import { settingsService } from '../../src/admin/grpc/settings-service.ts'
+import { storageService } from '../../src/admin/grpc/storage-service.ts'
 import { transactionsService } from '../../src/admin/grpc/transactions-service.ts'
 import { Administration } from '../../src/admin/administration.ts'
 import { localClients } from '../../src/proxy/session/local-clients.ts'
@@ -123,6 +124,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
         transactionsService,
         settingsService,
         membersService,
+        storageService,
       ].flatMap((serviceOf) => bindHandlers(serviceOf(core), calls)),
       ...ledgers.grpc.methods,
     ],

@@ -12,6 +12,7 @@ import {
   writeStoredHeader,
 } from '../machine/queue/stored-message.ts'
 import type { TopicView } from '../machine/view.ts'
+import { requireWellFormed } from './well-formed.ts'
 
 interface Restoring {
   readonly topic: TopicView
@@ -26,7 +27,9 @@ export function restoredMessage(
   stored: Uint8Array,
   { topic, now, identity, isPending }: Restoring,
 ): Uint8Array {
-  const { messageType, headerBytes, value, hash, isAddressed } = headerOf(stored)
+  const saved = headerOf(stored)
+  requireWellFormed(stored, saved)
+  const { messageType, headerBytes, value, hash, isAddressed } = saved
   // A retry or dead letter names the topic that it was first sent to.
   const renamed = holdsOldMessages(topic.name) ? stored : forwardedMessage(stored, topic, now)
   const header = headerOf(renamed)

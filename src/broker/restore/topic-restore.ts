@@ -9,16 +9,18 @@ import { messageUnits, QUERIES } from '../../base/scheduler.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import type { Reply, TopicId } from '../machine/commands.ts'
+import type { Reply, Timer, TopicId } from '../machine/commands.ts'
 import {
   encodeSend,
   encodeSendToQueue,
+  MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_LITE,
   readTimer,
   TIMER_ROWS_END,
   timerRowKey,
 } from '../machine/index.ts'
 import type { TopicView } from '../machine/view.ts'
+import { liteTopicOf } from '../queue/stored-field.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { HeldOffsets } from './held-offsets.ts'
 import { fingerprintOf, headerOf, restoredMessage } from './restored-message.ts'
@@ -96,13 +98,12 @@ export class TopicRestore {
     const { machine, log } = this.#broker
     const topic = requireTopic(machine, batch.name)
     const session = this.#sessions.get(topic.id)
-    if (session?.term !== log.status.term)
-      throw new BrokerError('BUSY', `the leader changed during the restore of topic "${topic.name}"`)
+    if (session?.term !== log.status.term) throw leaderChanged(topic)
     if (session.id !== batch.session)
       throw new BrokerError('ILLEGAL_OPERATION', `another restore of topic "${topic.name}" has started`)
     if (batch.sequence === session.sequence + 1) {
       session.sequence++
-      session.stored = session.stored.then(() => this.#store(topic, batch))
+      session.stored = session.stored.then(() => this.#store(topic, batch, session.term))
     } else if (batch.sequence !== session.sequence || batch.sequence === 0)
       throw new BrokerError(
         'BAD_REQUEST',
@@ -130,7 +131,7 @@ export class TopicRestore {
       const first = timerRowKey({ dueMs: millis(start.dueMs), id: start.offset })
       for await (const rows of log.scanRows(first, TIMER_ROWS_END)) {
         for (const timer of rows.flatMap(([key, value]) => readTimer(key, value) ?? [])) {
-          const stored = timer.topicId === topic.id ? await reader.message(timer) : undefined
+          const stored = timer.topicId === topic.id ? await this.#delayed(timer) : undefined
           yield [{ queue: 0, dueMs: timer.dueMs, offset: timer.id }, stored]
         }
       }
@@ -143,10 +144,20 @@ export class TopicRestore {
     }
   }
 
+  async #delayed(timer: Timer): Promise<Uint8Array> {
+    try {
+      return await this.#broker.reader.message(timer)
+    } catch (cause) {
+      if (timer.position >= this.#broker.machine.floors.position) throw cause
+      throw new BrokerError('BUSY', 'retention moved a delayed message during the scan', { cause })
+    }
+  }
+
   /** The topic's permission does not apply, so that an operator can keep producers out during the restore. */
-  async #store(topic: TopicView, batch: RestoreBatch): Promise<void> {
+  async #store(topic: TopicView, batch: RestoreBatch, term: number): Promise<void> {
     const { log, room, lite, groupSpace } = this.#broker
     const { session, sequence, queueId, liteTopic, isPending } = batch
+    if (batch.messages.length === 0) return
     groupSpace.requireSpace()
     const now = this.#broker.storeTime()
     const messages = batch.messages.map((stored, at) =>
@@ -158,7 +169,10 @@ export class TopicRestore {
       bytes: messages.reduce((sum, { length }) => sum + length, 0),
       messageTypes: new Set(messages.map((stored) => headerOf(stored).messageType)),
     }
+    if (liteTopic !== '' && messages.some((stored) => liteTopicOf(stored) !== liteTopic))
+      throw new BrokerError('BAD_REQUEST', 'a message to restore belongs to another lite topic')
     room.keep(topic, send)
+    if (send.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#broker.delays.admit(send)
     const isLite = topic.messageType === MESSAGE_TYPE_LITE
     const command = isLite
       ? encodeSend(topic.id, send.count, messages, send.bytes)
@@ -167,6 +181,7 @@ export class TopicRestore {
       topic.id,
       isLite && liteTopic !== '' ? [liteTopic] : [],
       async (): Promise<Reply | undefined> => {
+        if (log.status.term !== term) throw leaderChanged(topic)
         const applied = await room.admit(topic.id, send, () => log.propose(command))
         return applied.reply.type === 'changedMeanwhile' ? undefined : applied.reply
       },
@@ -174,4 +189,8 @@ export class TopicRestore {
     if (expectReply(reply, 'sent').messages.some(({ repeated }) => repeated))
       throw new BrokerError('BUSY', 'deduplication dropped a restored message', { outcome: 'unknown' })
   }
+}
+
+function leaderChanged({ name }: TopicView): BrokerError {
+  return new BrokerError('BUSY', `the leader changed during the restore of topic "${name}"`)
 }

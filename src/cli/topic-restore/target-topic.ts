@@ -1,6 +1,11 @@
-/** Finds or creates the topic into which a restore copies. An existing topic keeps its settings. */
-import { changes, settingsIn } from '../../base/attributes/attribute.ts'
-import { queueCountsOf, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
+/** Finds or creates the topic into which a restore copies. A used or configured topic keeps its settings. */
+import { changes, isSame, settingsIn } from '../../base/attributes/attribute.ts'
+import {
+  queueCountsOf,
+  TOPIC_ATTRIBUTES,
+  TOPIC_RULES,
+  type TopicSettings,
+} from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
@@ -39,7 +44,7 @@ export async function prepareTarget(
     )
       await create(admin, saved, { ...place, brokerGroups: owners })
     if ((await describe(admin, place)) === undefined) await create(admin, saved, place)
-  }
+  } else if (!dryRun && (await isHalfCreated(admin, saved, place))) await update(admin, saved, place)
   const topic = await describe(admin, place)
   if (topic === undefined) {
     if (dryRun) return { created, queues: undefined, warnings: [] }
@@ -64,19 +69,34 @@ export async function prepareTarget(
 }
 
 async function create(admin: AdminClient, saved: TopicView, place: Place): Promise<void> {
+  await admin.call('CreateTopic', { ...place, ...creationOf(saved) })
+  await update(admin, saved, place)
+}
+
+async function update(admin: AdminClient, saved: TopicView, place: Place): Promise<void> {
+  const rules = changes(TOPIC_RULES, (await describe(admin, place)) ?? {}, settingsOf(saved))
+  if (Object.keys(rules).length > 0) await admin.call('UpdateTopic', { ...place, ...rules })
+}
+
+/** Whether the topic is as a run leaves it that was killed between the two calls of `create`. */
+async function isHalfCreated(admin: AdminClient, saved: TopicView, place: Place): Promise<boolean> {
+  const { summary, queues } = await admin.call('DescribeTopic', place)
+  return (
+    summary?.messageCount === 0 &&
+    queues.every(({ nextOffset }) => nextOffset === 0) &&
+    isSame(TOPIC_ATTRIBUTES, summary, creationOf(saved))
+  )
+}
+
+function creationOf(saved: TopicView): Partial<TopicSettings> {
+  const { messageType, queueCount, liteExpirationMs, destination } = settingsOf(saved)
+  return { messageType, queueCount, liteExpirationMs, ...(destination > 0 && { destination }) }
+}
+
+function settingsOf(saved: TopicView): TopicSettings {
   // Only an AMQP send can add the queues of JMS priorities.
   const oneQueue = saved.jmsPriority && { queueCount: 1, writeQueueCount: 0, readQueueCount: 0 }
-  const settings = { ...settingsIn(TOPIC_ATTRIBUTES, saved), ...oneQueue }
-  const { messageType, queueCount, liteExpirationMs, destination } = settings
-  await admin.call('CreateTopic', {
-    ...place,
-    messageType,
-    queueCount,
-    liteExpirationMs,
-    ...(destination > 0 && { destination }),
-  })
-  const rules = changes(TOPIC_RULES, (await describe(admin, place)) ?? {}, settings)
-  if (Object.keys(rules).length > 0) await admin.call('UpdateTopic', { ...place, ...rules })
+  return { ...settingsIn(TOPIC_ATTRIBUTES, saved), ...oneQueue }
 }
 
 async function describe(admin: AdminClient, place: Place): Promise<TopicSummary | undefined> {

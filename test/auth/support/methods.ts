@@ -141,7 +141,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
     ...service(
       'dledger.v1.Storage',
       ['PurgeTopic', ['Delete Topic:t'], { name: 't', dryRun: true }],
-      ['ScanTopic', 'superUser', { name: 't' }],
+      ['ScanTopic', 'superUser', { name: 't', session: 's' }],
       ['RestoreMessages', 'superUser', { name: 't', session: 's', sequence: 1 }],
       ['PlanCompaction', ['Update Cluster:*'], {}],
       ['Compact', ['Update Cluster:*'], { target: 0 }],

@@ -5,11 +5,20 @@ import { saveBackup } from '../../../src/admin/backup/backup-save.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
-import { headerOf } from '../../../src/broker/restore/restored-message.ts'
+import { headerOf, restoredMessage } from '../../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
 import { copyMissing } from '../../../src/cli/topic-restore/copy-missing.ts'
 import { savedMessages } from '../../../src/cli/topic-restore/saved-topic.ts'
 import { readBackup } from '../../../src/dledger/snapshot/backup-frames.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { outgoingOf } from '../../../src/broker/message/amqp-outgoing.ts'
+import { selectorFieldsOf } from '../../../src/broker/message/amqp-fields.ts'
+import { storeTransfer } from '../../../src/broker/message/amqp-transfer.ts'
+import { mqttMessageOf, storePublication } from '../../../src/broker/message/mqtt-message.ts'
+import { storeMessages } from '../../../src/remoting/message/store-message.ts'
+import { messageWords } from '../../../src/broker/query/message-words.ts'
+import { deliverMessage } from '../../../src/proxy/receive/deliver-message.ts'
+import { encodeRecord } from '../../../src/remoting/message/record.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, requestKey, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -151,4 +160,93 @@ test('a repeated batch is stored once, and a late batch of an earlier run is ref
   await expect(leader.append({ ...batch, session: 'two', messages: [Uint8Array.of(1)] })).rejects.toThrow(
     'not a stored message',
   )
+})
+
+const BATCH = { name, session: 's', sequence: 1, queueId: 0, liteTopic: '', isPending: false }
+
+const [NONE, BODY] = [Buffer.alloc(0), Buffer.from('body')]
+const SENT = { topic: { name, messageType: 1 }, nowMs: 9, host: 'h', delayMsMax: 9, properties: NONE }
+const SAMPLES = {
+  gRPC: () =>
+    storedFor({ tag: 't', keys: ['k'], bornTimestamp: { seconds: 9 } }, { MESSAGE_TTL_MS: '90000' }),
+  // A properties section with a message id, and a data section.
+  AMQP: () =>
+    storeTransfer(Buffer.from('005373c00401a10161005375a00162', 'hex'), {
+      ...SENT,
+      address: name,
+      containerId: 'c',
+      fallbackId: 'i',
+    }).stored,
+  MQTT: () =>
+    storePublication(
+      { ...SENT, name, qos: 1, isRetained: false, clientId: 'c', payload: NONE, userProperties: [] },
+      { ...SENT, messageId: 'i' },
+    ).stored,
+  Remoting: () =>
+    Buffer.concat(
+      storeMessages({
+        ...SENT,
+        topic: name,
+        requestKey: requestKey(),
+        producerGroup: 'p',
+        sysFlag: 0,
+        flag: 0,
+        reconsumeTimes: 0,
+        bornMs: 1,
+        bornHost: 'h',
+        bornAddress: new Uint8Array(8),
+        body: BODY,
+      }).messages,
+    ),
+}
+
+test.for(Object.keys(SAMPLES))('a message of %s with any bit flipped is refused or readable', (protocol) => {
+  const valid = SAMPLES[protocol]()
+  restoredMessage(valid, { ...SENT, now: 1, identity: '' })
+  for (const topic of [{ name: 'x', messageType: 1 }, { name: '%DLQ%g' }]) {
+    for (let bit = 0; bit < 8 * valid.length; bit++) {
+      let stored = Uint8Array.from(valid)
+      stored[bit >> 3] ^= 1 << (bit & 7)
+      try {
+        stored = restoredMessage(stored, { topic, now: 1, identity: '', isPending: true })
+      } catch (error) {
+        expect(error.code).toBe('BAD_REQUEST')
+        continue
+      }
+      const place = { stored, queueId: 0, offset: 0, queueOffset: 0, attempt: 1, topic: name }
+      deliverMessage({ ...place, receiptHandle: null, storeHost: '', deadLetterTopic: 'd' })
+      encodeRecord({ ...place, cluster: 'c', commitLogOffset: 0n, storeAddress: new Uint8Array(8) })
+      outgoingOf(stored, 0)
+      selectorFieldsOf(stored)
+      mqttMessageOf(stored)
+      messageWords(stored, 1)
+    }
+  }
+})
+
+test('an empty batch stores nothing, and a lite topic must be that of the messages', async () => {
+  const sim = await start(TOPIC_TYPES.LITE)
+  const leader = new TopicRestore(sim.broker)
+  await sim.finish(leader.scan(BATCH))
+  await sim.finish(leader.append({ ...BATCH, messages: [] }))
+  const messages = [storedFor({ messageType: TOPIC_TYPES.LITE, liteTopic: 'a' })]
+  const wrong = leader.append({ ...BATCH, sequence: 2, liteTopic: 'b', messages })
+  await expect(sim.finish(wrong)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+})
+
+test.for([0, 50])('the next leader completes a restore whose leader crashed after %i ms', async (ms) => {
+  const old = await start()
+  const messages = ['a', 'b'].map((body) => storedFor({}, {}, body))
+  const first = new TopicRestore(old.broker)
+  await old.finish(first.scan(BATCH))
+  first.append({ ...BATCH, messages: messages.slice(0, 1) }).catch(() => undefined)
+  await old.run(ms)
+  old.crash(new Prng(1))
+  const sim = await SimBroker.start({ after: old })
+  const leader = new TopicRestore(sim.broker)
+  await expect(leader.append({ ...BATCH, messages })).rejects.toMatchObject({ code: 'BUSY' })
+  const target = { count: 1, writableCount: 1 }
+  const copying = { name, leader, target, scratch: new SimKv(), savedAtMs: 0, onProgress: () => undefined }
+  await sim.finish(copyMissing(each(messages.map((stored) => ({ ...BATCH, stored }))), copying))
+  expect((await receive(sim)).map(bodyText)).toEqual(['a', 'b'])
 })
