@@ -74,7 +74,8 @@ test('a few seeds pass, and together commit every kind of command', async () => 
     ...AMQP_PARTS.map((part) => `AMQP ${part}`),
   ].map((kind) => `committed: ${kind}`)
   // Each new operation changes what a seed draws, so further seeds run only while a kind is missing.
-  for (let seed = 2; seed <= 6 && kinds.some(isMissing); seed++) {
+  for (const seed of [4, 2, 3, 5, 6]) {
+    if (!kinds.some(isMissing)) break
     verdicts.push(await runServiceSeed(shortened(seed, ['smallSteps', 'mqtt', 'amqp'])))
   }
   expect(verdicts.flatMap(({ failure }) => failure ?? [])).toEqual([])
