@@ -1,5 +1,8 @@
 /** How commands name a bucket. Opening one sends no request. */
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '../../src/cli/backup/store-options.ts'
 import { locationOption } from '../../src/cli/deploy/restore/backup-source.ts'
 
@@ -18,6 +21,14 @@ test('an empty or wrong key file never means no encryption', async () => {
   await expect(openStore('d', {}, { DLEDGER_BACKUP_KEY_FILE: import.meta.filename })).rejects.toThrow(
     '64 hexadecimal',
   )
+})
+
+test('a key file may be saved as UTF-16', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-key-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const backupKeyFile = join(directory, 'backup.key')
+  writeFileSync(backupKeyFile, `\uFEFF${'ab'.repeat(32)}\r\n`, 'utf16le')
+  await expect(openStore(directory, { backupKeyFile }, {})).resolves.toMatchObject({ path: directory })
 })
 
 test('a URL names no host, and may end with a slash', async () => {

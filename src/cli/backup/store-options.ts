@@ -9,6 +9,7 @@ import { DirectoryStore } from '../../admin/backup/storage/directory-store.ts'
 import { encryptedStore } from '../../admin/backup/storage/encrypted-store.ts'
 import type { S3Settings } from '../../admin/backup/storage/s3-client.ts'
 import { messageOf } from '../../base/errors.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -109,7 +110,7 @@ function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Setting
 
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    return decodeSavedText(readFileSync(file))
   } catch (error) {
     throw new UsageError(`${file} could not be read: ${messageOf(error)}`)
   }
