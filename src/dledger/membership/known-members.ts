@@ -23,6 +23,11 @@ export interface KnownMember extends MemberDetails {
   readonly role: 'voter' | 'learner' | 'leaving'
 }
 
+/** Whether a member only copies the log for another site. Rule: no send waits for a standby or is refused because of one. */
+export function isStandby({ role, goal }: Pick<KnownMember, 'role' | 'goal'>): boolean {
+  return role === 'learner' && goal === 'standby'
+}
+
 /**
  * Whether an id may communicate with this member. `newcomer`: higher than any known id, so the local log may be
  * outdated; it may only greet and report its configuration. `removed`: permanently removed. `stranger`: not a member,
