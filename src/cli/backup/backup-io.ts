@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createReadStream, rmSync } from 'node:fs'
 import { open, rm, stat } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
-import { type Command, Option } from 'commander'
 import {
   BackupDirectory,
   groupStore,
@@ -24,9 +23,8 @@ import { renameDurably } from '../../store/durable-files.ts'
 import { processUser } from '../../store/file-owners.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { giveFilesAtEnd, memberUser } from '../member-user.ts'
-import { timeOption } from '../options/time-option.ts'
 import { bytesProgressText, progressFor } from '../output/progress.ts'
-import { isStoreUrl, openStore, type StoreOptions, withStoreOptions } from './store-options.ts'
+import { isStoreUrl, openStore, type StoreOptions } from './store-options.ts'
 
 /** In place of a file: standard input or standard output. */
 export const STANDARD_STREAM = '-'
@@ -45,19 +43,6 @@ export interface BackupSource {
   readonly frames: (activity: string) => AsyncGenerator<BackupFrame>
   /** Only from a directory. */
   readonly point?: RestorePoint
-}
-
-/** Adds the options that select from a backup directory. */
-export function withSourceOptions(command: Command): Command {
-  return withStoreOptions(command)
-    .option('--broker-group <NAME>', 'with a directory: the broker group whose backup is used')
-    .option('--backup <ID>', 'with a directory: use this backup (default: the newest)')
-    .addOption(
-      new Option('--time <TIME>', 'with a directory: use the log up to this time')
-        .argParser(timeOption)
-        .conflicts('backup'),
-    )
-    .option('--json', 'print the result as JSON')
 }
 
 /** One source for a file. For a directory, one for the selected group, else for `defaultGroup`, else for each. */

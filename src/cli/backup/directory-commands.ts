@@ -21,7 +21,8 @@ import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { changeBackups, failed, type OutputOptions, readDirectories, withProgress } from './backup-io.ts'
 import { explainOlderMember, listBackupGroups, receiveBackup, recordBackup } from './snapshot-client.ts'
-import { openStore, type StoreOptions, withStoreOptions } from './store-options.ts'
+import { openStore, type StoreOptions } from './store-options.ts'
+import { withStoreOptions } from './backup-flags.ts'
 
 const KEEP_HELP = 'delete what is not needed to restore this long before the newest backup, such as 7d'
 

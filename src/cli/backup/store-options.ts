@@ -1,7 +1,6 @@
 /** Opens the storage that a command names. Secrets come from a file or the environment, never from arguments or the network. */
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import type { Command } from 'commander'
 import { parseDocument } from 'yaml'
 import { z } from 'zod'
 import type { BackupStore } from '../../admin/backup/storage/backup-store.ts'
@@ -32,15 +31,6 @@ const SETTINGS = z.strictObject({
 export interface StoreOptions {
   readonly s3Config?: string | undefined
   readonly backupKeyFile?: string | undefined
-}
-
-export function withStoreOptions(command: Command): Command {
-  return command
-    .option(
-      '--s3-config <FILE>',
-      'endpoint and credentials for s3://BUCKET/PREFIX (default: DLEDGER_S3_CONFIG, or AWS_*)',
-    )
-    .option('--backup-key-file <FILE>', 'encryption key of the backups (default: DLEDGER_BACKUP_KEY_FILE)')
 }
 
 /** True for any scheme, so that a mistyped one is refused and does not become a local directory. */

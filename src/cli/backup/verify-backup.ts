@@ -12,7 +12,8 @@ import { NodeDisk } from '../../store/node-disk.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { LOG_LIMITS } from '../commands/offline-member.ts'
 import { say } from '../output/terminal.ts'
-import { type BackupSource, failed, openSources, type SourceOptions, withSourceOptions } from './backup-io.ts'
+import { type BackupSource, failed, openSources, type SourceOptions } from './backup-io.ts'
+import { withSourceOptions } from './backup-flags.ts'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
