@@ -54,8 +54,10 @@ const groupSchema = z.strictObject({
   hostSettings: z.record(z.string(), settings).optional(),
 })
 
+const hosts = list.transform(checkedBy(hostsOption))
 const hostSetSchema = z.strictObject({
-  hosts: list.transform(checkedBy(hostsOption)),
+  hosts: hosts.optional(),
+  sites: z.record(z.string(), hosts).optional(),
   data: z.string().transform(checkedBy(dataDirectoryOption)).default('/var/lib/dledger'),
   listen: host.optional(),
   groups: z.array(groupSchema).min(1).max(GROUPS_MAX),

@@ -5,6 +5,11 @@ import type { FailoverConfig } from '../../config/config.ts'
 export interface Deployment {
   /** Host names and IP addresses; IPv6 addresses have no brackets. */
   readonly hosts: readonly string[]
+  /**
+   * Divides `hosts`, in their order. A cluster is founded at the first site. Rule: only the running groups know which
+   * site is active, so no file changes with a switch.
+   */
+  readonly sites?: readonly SiteHosts[] | undefined
   readonly cluster: string
   /** The DNS name by which gRPC clients reach all hosts. Every certificate has it. */
   readonly clientName?: string | undefined
@@ -23,6 +28,11 @@ export interface Deployment {
   readonly joins?: readonly string[] | undefined
   /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
   readonly security: 'open' | 'renewing' | 'offlineCa'
+}
+
+export interface SiteHosts {
+  readonly name: string
+  readonly hosts: readonly string[]
 }
 
 /** A broker group, which has one member on each host. */
@@ -130,6 +140,11 @@ export function brokerUnitOf(deployment: Deployment, group: string): string {
 
 function isNamed(deployment: Deployment, group: string): boolean {
   return isShared(deployment) && group !== deployment.singleGroup
+}
+
+/** `undefined` if the deployment names no sites. */
+export function siteOf({ sites }: Deployment, host: string): string | undefined {
+  return sites?.find(({ hosts }) => hosts.includes(host))?.name
 }
 
 /** The client addresses of a group. */

@@ -62,7 +62,11 @@ export function hostsOf({ sets }: Site): string[] {
   return sets.flatMap(({ hosts }) => hosts)
 }
 
-function hostSetOf(file: DeploymentFile, set: HostSetEntry): Deployment {
+function hostSetOf(file: DeploymentFile, entry: HostSetEntry): Deployment {
+  const sites = entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name, hosts }))
+  const hosts = entry.hosts ?? sites?.flatMap((site) => site.hosts) ?? []
+  if (hosts.length === 0 || (entry.hosts && sites)) throw new Error('a host set needs either "hosts" or "sites"')
+  const set = { ...entry, hosts }
   const [first = broken('a host set has a group'), ...others] = set.groups.map((group) =>
     groupOf(file, set, group),
   )
@@ -72,7 +76,8 @@ function hostSetOf(file: DeploymentFile, set: HostSetEntry): Deployment {
   if (set.hosts.length > 1 && set.hosts.includes(file.clientName ?? ''))
     throw new Error(`the client name ${file.clientName} is one of the hosts: give a name for all of them`)
   return {
-    hosts: set.hosts,
+    hosts,
+    sites,
     cluster: file.cluster,
     clientName: file.clientName ?? undefined,
     groups: [first, ...others],
@@ -87,7 +92,7 @@ function hostSetOf(file: DeploymentFile, set: HostSetEntry): Deployment {
   }
 }
 
-function groupOf(file: DeploymentFile, set: HostSetEntry, group: GroupEntry): Group {
+function groupOf(file: DeploymentFile, set: HostSetEntry & { hosts: string[] }, group: GroupEntry): Group {
   const { name, classicName, classicAddress, hostSettings = {} } = group
   const stranger = Object.keys(hostSettings).find((host) => !set.hosts.includes(host))
   if (stranger !== undefined)
