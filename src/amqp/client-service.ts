@@ -12,6 +12,7 @@ import { levelGate } from '../core/holder/level-gate.ts'
 import { authenticator } from './access/authenticate.ts'
 import { AmqpHolder } from './endpoint/holder.ts'
 import { AmqpListeners } from './listeners.ts'
+import { standbyNotice } from '../routing/standby-clients.ts'
 
 /** The limit on a whole encoded message. The leader also checks the body and the properties against their own limits. */
 const MESSAGE_BYTES_MAX =
@@ -25,13 +26,15 @@ export class ClientService {
     const { config, broker, clock } = core
     const logger = core.logger.child({ part: 'amqp' })
     const levelFault = levelGate('AMQP', AMQP_LEVEL, { view: broker.machine, clock, logger })
+    const redirection = (): string | undefined => standbyNotice(core.members.members, core.ownId)
     this.listeners = new AmqpListeners({ ...core, logger }, amqp, (transport) =>
       this.holder.accept(transport),
     )
     this.holder = new AmqpHolder({
       store,
       member: holderName(config.group, core.ownId),
-      authenticate: this.listeners.admitting(levelFault, authenticator(core)),
+      authenticate: this.listeners.admitting(async () => redirection() ?? levelFault(), authenticator(core)),
+      redirection,
       messageBytesMax: () => MESSAGE_BYTES_MAX,
       idleTimeoutMs: amqp.idleTimeoutMs,
       memory: clientMemoryOf(core.overload.budget),

@@ -8,6 +8,7 @@ import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import type { MemberParts } from './assemble.ts'
 import { budgetWarnings } from '../broker/memory-budgets.ts'
+import { standbyNotice } from '../routing/standby-clients.ts'
 
 export function memberFacts(parts: MemberParts): MemberFacts {
   const { config, storage, broker, link, tls, access, queries, scrub } = parts
@@ -95,14 +96,16 @@ export function metricsPage(parts: MemberParts): MetricsPage {
 /** The reason why the member cannot serve clients, or `undefined` if it can. */
 export function unready({ ownId, broker, cluster, access, link }: MemberParts): string | undefined {
   const { members } = link.members
-  return unreadyReason({
-    place: cluster.leaderPlace(),
-    refusal: broker.log.refusal,
-    isReceivingSnapshot: broker.log.snapshots.progress !== undefined,
-    hasOutdatedUsers: access.isBehind,
-    isMember: members.some(({ id }) => id === ownId),
-    unreachable: members.filter(({ id }) => id !== ownId && !link.transport.connected(id, 'raft')),
-  })
+  return (
+    unreadyReason({
+      place: cluster.leaderPlace(),
+      refusal: broker.log.refusal,
+      isReceivingSnapshot: broker.log.snapshots.progress !== undefined,
+      hasOutdatedUsers: access.isBehind,
+      isMember: members.some(({ id }) => id === ownId),
+      unreachable: members.filter(({ id }) => id !== ownId && !link.transport.connected(id, 'raft')),
+    }) ?? standbyNotice(members, ownId)
+  )
 }
 
 /** Whether the connected voters other than this member are a majority. */

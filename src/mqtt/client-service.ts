@@ -10,6 +10,7 @@ import { levelGate } from '../core/holder/level-gate.ts'
 import { MqttListeners } from './listeners.ts'
 import { clientMemoryOf } from '../core/holder/connection-memory.ts'
 import { MqttHolder } from './session/holder.ts'
+import { standbyNotice } from '../routing/standby-clients.ts'
 
 export class ClientService {
   readonly listeners: MqttListeners
@@ -19,13 +20,19 @@ export class ClientService {
     const { config, broker, clock } = core
     const logger = core.logger.child({ part: 'mqtt' })
     const levelFault = levelGate('MQTT', MQTT_LEVEL, { view: broker.machine, clock, logger })
+    const redirection = (): string | undefined => standbyNotice(core.members.members, core.ownId)
+    const authenticate = authenticator(core)
     this.listeners = new MqttListeners({ ...core, logger }, mqtt, (transport) =>
       this.holder.accept(transport),
     )
     this.holder = new MqttHolder({
       store,
       member: holderName(config.group, core.ownId),
-      authenticate: this.listeners.admitting(levelFault, authenticator(core)),
+      authenticate: this.listeners.admitting(levelFault, async (...request) => {
+        const text = redirection()
+        return text === undefined ? authenticate(...request) : { reason: 'useAnotherServer', text }
+      }),
+      redirection,
       memory: clientMemoryOf(core.overload.budget),
       totals: () => {
         const { sessions, subscriptions, retained } = broker.machine.mqtt

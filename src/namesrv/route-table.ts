@@ -17,6 +17,7 @@ import type {
   RegisterRequest,
   TopicEntry,
 } from '../rpc/generated/namesrv-types.ts'
+import { supersedes } from '../dledger/membership/cluster-lineage.ts'
 
 /** A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). */
 export const ENTRY_MS_MAX = 120_000
@@ -121,7 +122,7 @@ export class RouteTable {
   /** The groups that hold a topic. Several groups that hold it say the same about its type. */
   topicRoute(topic: string, nowMs: number): DescribeTopicRouteResponse {
     this.#expire(nowMs)
-    const holders = [...(this.#byTopic.get(topic) ?? [])].sort(([a], [b]) => a.sequence - b.sequence)
+    const holders = this.#holdersOf(topic).sort(([a], [b]) => a.sequence - b.sequence)
     return {
       groups: holders.map(([group]) => groupOf(group, nowMs)).sort((a, b) => compare(a.group, b.group)),
       topic: holders[0]?.[1] ?? null,
@@ -131,13 +132,25 @@ export class RouteTable {
   /** The registrations of every group. */
   registrations(nowMs: number): GroupRegistrations[] {
     this.#expire(nowMs)
-    return [...this.#groups].map(registrationsOf)
+    return [...this.#groups].filter((group) => this.#isRouted(group)).map(registrationsOf)
   }
 
   /** The registrations of the groups that hold a topic, each with its entry for the topic. */
   holders(topic: string, nowMs: number): [GroupRegistrations, TopicEntry][] {
     this.#expire(nowMs)
-    return [...(this.#byTopic.get(topic) ?? [])].map(([group, entry]) => [registrationsOf(group), entry])
+    return this.#holdersOf(topic).map(([group, entry]) => [registrationsOf(group), entry])
+  }
+
+  #holdersOf(topic: string): [Group, TopicEntry][] {
+    return [...(this.#byTopic.get(topic) ?? [])].filter(([group]) => this.#isRouted(group))
+  }
+
+  /** A group leaves the routes once its successor from a failover has a leader, even if its members still register. */
+  #isRouted({ name, clusterId }: Group): boolean {
+    for (const [otherId, { entries }] of this.#byName.get(name) ?? []) {
+      if (otherId !== clusterId && supersedes(otherId, clusterId) && leaderOf(entries)) return false
+    }
+    return true
   }
 
   #add({ group: name, clusterId }: RegisterRequest, entries: GroupEntries): Group {

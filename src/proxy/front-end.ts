@@ -26,6 +26,7 @@ import { Proxy } from './proxy.ts'
 import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
 import { admitRoutedSend } from './send/send-quotas.ts'
 import { localClients } from './session/local-clients.ts'
+import { isStandby } from '../dledger/membership/known-members.ts'
 
 export function proxyFrontEnd(core: Core): FrontEnd {
   const { config, broker, access, cluster, links, routes, quotas, clock, logger } = core
@@ -103,7 +104,8 @@ function leaderContextOf(core: Core): LeaderContext {
     get checkAfterMs() {
       return broker.settings.value('transactions.checkAfterMs')
     },
-    advertised: () => accessPoint(members.members.map(({ client }) => addressOf(client))),
+    advertised: () =>
+      accessPoint(members.members.filter((one) => !isStandby(one)).map(({ client }) => addressOf(client))),
     get createTopic() {
       return broker.settings.isOn('topics.autoCreate') ? createTopic : null
     },

@@ -1,5 +1,5 @@
 /**
- * Lists every member in the routes of a client that named only some. The Java and Go clients call the endpoints in a
+ * Lists every active member in the routes of a client that named only some. The Java and Go clients call the endpoints in a
  * route and keep a route that they cannot refresh, so they then outlive the member that they were configured with.
  *
  * A client that cannot reach the listed addresses stops working, so a route repeats the client's own endpoints unless
@@ -13,6 +13,7 @@ import type { Address, Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { CallContext, Method } from '../rpc/service.ts'
 import { accessPoint } from './access-point.ts'
 import { assignmentRequests, routeRequests } from './codecs.ts'
+import { isStandby, type KnownMember } from '../dledger/membership/known-members.ts'
 
 const LOOKUP_EVERY_MS = 30_000
 /** The first routes wait this long for the members' addresses. Later lookups run in the background. */
@@ -22,7 +23,7 @@ const GO_VERSION_MIN = '5.1.4'
 
 export interface MemberRoutesOptions {
   readonly ownId: number
-  readonly members: () => readonly { readonly id: number; readonly client: string }[]
+  readonly members: () => readonly Pick<KnownMember, 'id' | 'client' | 'role' | 'goal'>[]
   /** All IP addresses of a host name. */
   readonly resolve: (host: string) => Promise<readonly string[]>
   readonly clock: Pick<Clock, 'mono' | 'timer'>
@@ -93,14 +94,22 @@ export class MemberRoutes {
     const isDirect =
       asked.some(({ host }) => reached.some((one) => one?.ip === host)) ||
       isNeighbor(socketAddress(call.peer).host, local.host)
-    const addresses = members.flatMap(({ ip, port }) => (ip === undefined ? [] : { host: ip, port }))
+    const addresses = members.flatMap(({ ip, port, isActive }) =>
+      ip !== undefined && isActive ? { host: ip, port } : [],
+    )
+    if (isDirect && addresses.length > 0 && named.some((one) => one?.isActive === false))
+      return accessPoint(addresses)
     const isComplete = asked.length >= addresses.length && asked.every(({ host }) => isIP(host) !== 0)
     return isDirect && !isComplete && addresses.length > 1 ? accessPoint(addresses) : undefined
   }
 
   /** The members with their IP addresses in the family of `localIp`. */
-  #resolvedMembers(localIp: string): Promise<(Address & { id: number; ip: string | undefined })[]> {
-    const members = this.#options.members().map(({ id, client }) => ({ id, ...addressOf(client) }))
+  #resolvedMembers(
+    localIp: string,
+  ): Promise<(Address & { id: number; isActive: boolean; ip: string | undefined })[]> {
+    const members = this.#options
+      .members()
+      .map((one) => ({ id: one.id, isActive: !isStandby(one), ...addressOf(one.client) }))
     for (const host of this.#lookups.keys()) {
       if (!members.some((one) => one.host === host)) this.#lookups.delete(host)
     }

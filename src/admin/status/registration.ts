@@ -4,6 +4,7 @@ import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { ClassicRegistration, RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
 import { directoryDigest } from './describe-cluster.ts'
 import type { MemberFacts } from './describe-member.ts'
+import { isStandby } from '../../dledger/membership/known-members.ts'
 
 /** The default value of `apache.rocketmq.v2.Permission`, which a registration omits. */
 const READ_WRITE = 4
@@ -61,7 +62,9 @@ function classicRegistration({
     stableAddress: classic.stableAddress,
     aliasAddress: classic.aliasAddress,
     leaving: classic.isLeaving,
-    unreachableIds: members.members.map(({ id }) => id).filter((id) => id !== config.id && !connected(id)),
+    unreachableIds: members.members
+      .filter((one) => isStandby(one) || (one.id !== config.id && !connected(one.id)))
+      .map(({ id }) => id),
     autoCreateTopics: broker.settings.isOn('remoting.autoCreateTopics'),
     autoCreateGroups: broker.settings.isOn('groups.autoCreate'),
     draining: isGroupClosed(broker.machine),

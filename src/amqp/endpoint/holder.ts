@@ -16,6 +16,7 @@ const AMQP: HolderProtocol<Request, Result, Fault> = {
   batches: { done: DONE, ended: refusedAs('ended', CONNECTION_ENDED.description) },
   stopping: STOPPING,
   unavailable: (text) => faultOf(CONDITION.forced, text),
+  redirected: (text) => faultOf(CONDITION.forced, text),
   describe: ({ condition, description }) => ({ cause: condition, reason: description }),
 }
 

@@ -23,6 +23,8 @@ export interface HolderOptions<Request, Result>
   extends Omit<BatchStreamOptions<Request, Result>, 'protocol' | 'isHolding' | 'lost'> {
   /** By default the memory for clients has no limit. */
   readonly memory?: ClientMemory
+  /** Why clients must use another member. While there is a reason, the holder ends its connections. */
+  readonly redirection?: () => string | undefined
   readonly scheduler: Scheduler
   readonly logger: Logger
 }
@@ -31,9 +33,10 @@ export interface HolderOptions<Request, Result>
 export interface HolderProtocol<Request, Result, Fault> {
   readonly name: string
   readonly batches: BatchProtocol<Request, Result>
-  /** The faults for a stop of the member and for the loss of its lease. */
+  /** The faults for a stop of the member, for the loss of its lease and for a redirection. */
   readonly stopping: Fault
   readonly unavailable: (text: string) => Fault
+  readonly redirected: (text: string) => Fault
   /** `cause` labels the fault in metrics, and `reason` explains it in the process log. */
   readonly describe: (fault: Fault) => { readonly cause: string; readonly reason: string }
 }
@@ -147,11 +150,18 @@ export abstract class Holder<
   }
 
   #tick(): void {
-    const { stream, work } = this.parts
+    const { stream } = this.parts
     stream.tick()
     const needsTicks = this.tick()
-    if (++this.#ticks % REVIEW_TICKS === 0) for (const { review } of this.#connections) work.add(review)
+    if (++this.#ticks % REVIEW_TICKS === 0) this.#review()
     if (this.#connections.size === 0 && !needsTicks) this.#ticker.stop()
+  }
+
+  #review(): void {
+    const text = this.#options.redirection?.()
+    const fault = text === undefined ? undefined : this.#protocol.redirected(text)
+    for (const connection of this.#connections)
+      this.parts.work.add(fault === undefined ? connection.review : () => connection.end(fault))
   }
 
   #ended(connection: HeldConnection<Fault>, ending: Fault | string, logFields: object): void {

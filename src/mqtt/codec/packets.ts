@@ -47,6 +47,7 @@ export const REASON = {
   packetTooLarge: 0x95,
   quotaExceeded: 0x97,
   administrativeAction: 0x98,
+  useAnotherServer: 0x9c,
 } as const
 
 export type Reason = keyof typeof REASON

@@ -22,6 +22,7 @@ const MQTT: HolderProtocol<MqttRequest, Result, Fault> = {
   batches: MQTT_BATCHES,
   stopping: { reason: 'shuttingDown', text: 'this member is stopping' },
   unavailable: (text) => ({ reason: 'unavailable', text }),
+  redirected: (text) => ({ reason: 'useAnotherServer', text }),
   describe: ({ reason, text }) => ({ cause: reason, reason: text }),
 }
 

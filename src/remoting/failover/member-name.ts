@@ -9,6 +9,7 @@ import { addressOf } from '../../routing/peer-link.ts'
 import { reachableAddress } from '../../rpc/bind-address.ts'
 import { DnsServer } from './dns-server.ts'
 import { Substitutes } from './substitutes.ts'
+import { standbyNotice } from '../../routing/standby-clients.ts'
 
 /** The interval at which the host names of the members are resolved. */
 const RESOLVE_EVERY_MS = 30_000
@@ -126,6 +127,7 @@ export class MemberName {
   #directsClients(): boolean {
     if (this.#isConnected === undefined) return false
     const { ownId, cluster, members, logger } = this.#core
+    if (standbyNotice(members.members, ownId) !== undefined) return false
     const directs = !isCutOff({
       ownId,
       isRefused: cluster.leaderPlace() === 'never',

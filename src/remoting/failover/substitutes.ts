@@ -8,6 +8,7 @@ import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import type { Core } from '../../core/core.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import { json } from '../../routing/calls/codecs.ts'
+import { isStandby } from '../../dledger/membership/known-members.ts'
 
 const ASK_EVERY_MS = 1_000
 
@@ -74,7 +75,10 @@ export class Substitutes {
 
   #peers(): number[] {
     const { members, ownId, connections } = this.#core
-    return members.members.map(({ id }) => id).filter((id) => id !== ownId && !connections.hasExited(id))
+    return members.members
+      .filter((one) => !isStandby(one))
+      .map(({ id }) => id)
+      .filter((id) => id !== ownId && !connections.hasExited(id))
   }
 
   async #ask(id: number): Promise<void> {
