@@ -91,28 +91,39 @@ export async function saveBackup(
 export interface VerifiedTables {
   readonly applied: Awaited<ReturnType<typeof examineRows>>
   readonly rows: () => KvRows
+  /** The table store, if it is the source of the rows. */
+  readonly kv: Kv | undefined
 }
 
 /**
  * The first source of rows that matches its digest and from which the log can be replayed: the tables, the checkpoint, or
- * no rows at all. Changes nothing. Throws DATA_DAMAGED when there is none.
+ * no rows at all. A source after `indexMax` is the last resort. Changes nothing. Throws DATA_DAMAGED when there is none.
  */
-export async function verifiedTables(disk: Disk, kv: Kv | undefined): Promise<VerifiedTables> {
+export async function verifiedTables(
+  disk: Disk,
+  kv: Kv | undefined,
+  indexMax = Number.POSITIVE_INFINITY,
+): Promise<VerifiedTables> {
   await refusePartial(disk)
   const base = await readLogBase(disk)
   const sources: (() => KvRows)[] = []
   if (kv !== undefined) sources.push(() => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END))
   if ((await readCheckpointIndex(disk)) !== undefined) sources.push(() => readCheckpointRows(disk))
   let cause: unknown
+  let later: VerifiedTables | undefined
   for (const rows of [...sources, noRows]) {
     try {
       const applied = await examineRows(rows())
-      if (applied.index >= base.index) return { applied, rows }
+      if (applied.index < base.index) continue
+      const tables = { applied, rows, kv: rows === sources[0] ? kv : undefined }
+      if (applied.index <= indexMax) return tables
+      later ??= tables
     } catch (error) {
       // A corrupt row can make the loader fail in any way.
       cause ??= error
     }
   }
+  if (later !== undefined) return later
   const why = cause === undefined ? '' : ` (${messageOf(cause)})`
   const message = `Neither the tables nor the checkpoint of this member are usable${why}, and its log starts after entry ${base.index}. Use another member.`
   throw new BrokerError('DATA_DAMAGED', message, { cause })

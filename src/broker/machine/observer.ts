@@ -1,4 +1,4 @@
-/** Events that the machine reports for metrics while it applies an entry. They never affect its state. */
+/** Events that the machine reports while it applies an entry, for metrics and exports. They never affect its state. */
 import type { LogIndex } from '../../base/brand.ts'
 import type { GroupId, TopicId } from './commands.ts'
 import type { Resolution } from './transaction/transaction-commands.ts'
@@ -9,6 +9,9 @@ export interface MachineObserver {
   observes(index: LogIndex): boolean
   /** A message was sent or forwarded to a topic. `bytes` is its size in the log. */
   stored(topicId: TopicId, messageType: number, bytes: number): void
+  /** A producer's message entered a queue or, with `timerId`, began its delay. A half message is reported at its commit. */
+  accepted?(topicId: TopicId, queueId: number, position: number, size: number, timerId?: number): void
+  timerRecalled?(timerId: number): void
   timerAdded(topicId: TopicId, delayMs: number): void
   timerFired(topicId: TopicId): void
   transactionEnded(topicId: TopicId, resolution: Resolution, openMs: number): void

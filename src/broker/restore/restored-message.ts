@@ -19,7 +19,7 @@ interface Restoring {
   readonly now: Millis
   /** Unique to this copy, so that deduplication does not take it for a repeat of its purged original. */
   readonly identity: string
-  /** The message was still delayed, so MQTT subscribers have not received it. */
+  /** MQTT subscribers have not received the message, because it was still delayed or a failover lost it. */
   readonly isPending: boolean
 }
 
@@ -29,7 +29,7 @@ export function restoredMessage(
 ): Uint8Array {
   const saved = headerOf(stored)
   requireWellFormed(stored, saved)
-  const { messageType, headerBytes, value, hash, isAddressed } = saved
+  const { messageType, headerBytes, value, hash, isAddressed, isMqtt } = saved
   // A retry or dead letter names the topic that it was first sent to.
   const renamed = holdsOldMessages(topic.name) ? stored : forwardedMessage(stored, topic, now)
   const header = headerOf(renamed)
@@ -46,7 +46,7 @@ export function restoredMessage(
     hash: isTyped ? hash : undefined,
     identityA: hashes.readUInt32BE(0),
     identityB: hashes.readUInt32BE(4),
-    isAddressed: isPending && isAddressed === true,
+    isAddressed: isPending && (isAddressed === true || isMqtt === true),
     storedAtMs: now,
   })
   copy.set(renamed.subarray(header.headerBytes), rawStart)

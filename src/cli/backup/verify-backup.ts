@@ -48,12 +48,23 @@ async function verify(path: string, options: VerifyOptions): Promise<void> {
   if (options.json === true) say(JSON.stringify({ groups }))
 }
 
-/** The restored copy holds secrets, so it is also removed after a signal or `--timeout`. */
-export async function replayIn(
+export function replayIn(
   scratch: string,
   { frames, point }: BackupSource,
   use?: (state: ReplayedState) => Promise<void>,
 ): Promise<Replayed> {
+  const { logger } = openLogger({ level: 'error', file: undefined, fields: {} })
+  return withScratch(scratch, (kv, folder) => {
+    const spare = { disk: new NodeDisk(folder), kv, clock: new RealClock(), logger, limits: LOG_LIMITS }
+    return replayBackup(frames('Restoring'), spare, point?.last.digest, use)
+  })
+}
+
+/** The temporary directory can hold secrets, so it is also removed after a signal or `--timeout`. */
+export async function withScratch<Result>(
+  scratch: string,
+  use: (kv: LevelKv, folder: string) => Promise<Result>,
+): Promise<Result> {
   const folder = await mkdtemp(join(scratch, 'dledger-verify-'))
   const remove = (): void => {
     process.off('exit', remove)
@@ -67,11 +78,9 @@ export async function replayIn(
   process.on('exit', remove)
   for (const signal of SIGNALS) process.on(signal, interrupt)
   try {
-    const { logger } = openLogger({ level: 'error', file: undefined, fields: {} })
     const kv = await LevelKv.open(join(folder, 'tables'))
-    const spare = { disk: new NodeDisk(folder), kv, clock: new RealClock(), logger, limits: LOG_LIMITS }
     try {
-      return await replayBackup(frames('Restoring'), spare, point?.last.digest, use)
+      return await use(kv, folder)
     } finally {
       await kv.close()
     }

@@ -31,6 +31,7 @@ const EXAMPLES = `Examples:
   npm run cli -- produce later "remind me" --delay 30      requires a DELAY topic
   npm run cli -- produce carts "add" --message-group ann   requires a FIFO topic
   npm run cli -- produce jobs "urgent" --priority 7        requires a PRIORITY topic
+  npm run cli -- produce --resend lost.jsonl               send the messages that "site return" saved
 
 Without BODY, --file or data on standard input, the body is "hello". A pipe must deliver its first byte within
 3 seconds; "--file -" and --lines wait without a limit.
@@ -62,6 +63,7 @@ interface ProduceOptions extends CommonOptions {
   readonly property?: Properties
   readonly file?: string
   readonly lines?: true
+  readonly resend?: string
   readonly create?: true
   readonly count: number
   readonly size?: number
@@ -72,8 +74,8 @@ interface ProduceOptions extends CommonOptions {
 
 /** Adds the command. */
 export function addProduceCommand(program: Command): void {
-  withCommonOptions(program.command('produce <TOPIC> [BODY]'))
-    .description('send messages, for testing')
+  withCommonOptions(program.command('produce [TOPIC] [BODY]'))
+    .description('send messages, for testing or after a failover')
     .option('--tag <TAG>', 'message tag, for consumer filters')
     .option('--key <KEY>', 'message key, for queries; can be repeated', addKey)
     .option('--property <NAME=VALUE>', 'user property, for SQL filters; can be repeated', addProperty)
@@ -103,10 +105,26 @@ export function addProduceCommand(program: Command): void {
     )
     .option('--size <BYTES>', 'pad each body to this size', sizeBytes(MESSAGE_BODY_BYTES_MAX, '4MiB'))
     .addOption(
-      new Option('--create', 'first create the topic, with the type NORMAL, if it does not exist').conflicts([
+      new Option(
+        '--create',
+        'first create the topic if it does not exist, with the type NORMAL or the one in the file of --resend',
+      ).conflicts(['delay', 'messageGroup', 'priority']),
+    )
+    .addOption(
+      new Option(
+        '--resend <FILE>',
+        'send the messages in a file of "site return" that their topics lack; TOPIC selects one',
+      ).conflicts([
+        'tag',
+        'key',
+        'property',
+        'file',
+        'lines',
+        'count',
         'delay',
         'messageGroup',
         'priority',
+        'size',
       ]),
     )
     .addHelpText('before', EXAMPLES)
@@ -136,7 +154,19 @@ export function addProperty(text: string, before: Properties = {}): Properties {
   return properties
 }
 
-async function produce(topic: string, text: string | undefined, options: ProduceOptions): Promise<void> {
+async function produce(
+  topic: string | undefined,
+  text: string | undefined,
+  options: ProduceOptions,
+  command: Command,
+): Promise<void> {
+  if (options.resend !== undefined) {
+    if (text !== undefined) throw new UsageError('give either BODY or --resend')
+    const { resend } = await import('../topic-restore/resend.ts')
+    return resend(options.resend, topic, options)
+  }
+  if (topic === undefined)
+    command.error("error: missing required argument 'TOPIC'", { code: 'commander.missingArgument' })
   if (text !== undefined && (options.file !== undefined || options.lines === true)) {
     throw new UsageError('give either BODY or --file and --lines')
   }

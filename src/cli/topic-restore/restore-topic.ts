@@ -15,7 +15,7 @@ import { countText } from '../output/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { type CopyCounts, type Copying, copyMissing } from './copy-missing.ts'
-import { savedMessages } from './saved-topic.ts'
+import { savedMessages } from '../../admin/backup/saved-topic.ts'
 import { prepareTarget } from './target-topic.ts'
 
 const CALL = { timeoutMs: 65_000 }
@@ -105,10 +105,7 @@ async function restoreGroup(
   )
   const copying: Copying = {
     name,
-    leader: {
-      scan: (scan) => storage.call('ScanTopic', { ...scan, brokerGroups }, CALL),
-      append: async (batch) => void (await storage.call('RestoreMessages', { ...batch, brokerGroups }, CALL)),
-    },
+    leader: leaderOf(storage, brokerGroups),
     target: queues,
     scratch: state.kv,
     savedAtMs,
@@ -120,7 +117,17 @@ async function restoreGroup(
   return { group, into, savedAtMs, created, ...counts, openTransactions, warnings }
 }
 
-async function resuming(copy: () => Promise<CopyCounts>): Promise<CopyCounts> {
+export function leaderOf(
+  storage: ReturnType<typeof openFailoverClient<StorageCalls>>,
+  brokerGroups: readonly string[],
+): Copying['leader'] {
+  return {
+    scan: (scan) => storage.call('ScanTopic', { ...scan, brokerGroups }, CALL),
+    append: async (batch) => void (await storage.call('RestoreMessages', { ...batch, brokerGroups }, CALL)),
+  }
+}
+
+export async function resuming(copy: () => Promise<CopyCounts>): Promise<CopyCounts> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await copy()

@@ -60,12 +60,12 @@ export async function prepareTarget(
   )
   if (saved.jmsPriority && topic.queueCount < saved.queueCount)
     warnings.push('the restored messages are delivered in the order of their sends, not by JMS priority')
+  return { created, warnings, queues: queuesOf(topic) }
+}
+
+export function queuesOf(topic: TopicSummary): TargetQueues {
   const writableCount = queueCountsOf(topic).writeQueueNums
-  return {
-    created,
-    warnings,
-    queues: { writableCount, count: topic.jmsPriority ? topic.queueCount : writableCount },
-  }
+  return { writableCount, count: topic.jmsPriority ? topic.queueCount : writableCount }
 }
 
 async function create(admin: AdminClient, saved: TopicView, place: Place): Promise<void> {
@@ -99,6 +99,6 @@ function settingsOf(saved: TopicView): TopicSettings {
   return { ...settingsIn(TOPIC_ATTRIBUTES, saved), ...oneQueue }
 }
 
-async function describe(admin: AdminClient, place: Place): Promise<TopicSummary | undefined> {
+export async function describe(admin: AdminClient, place: Place): Promise<TopicSummary | undefined> {
   return (await unless(['TOPIC_NOT_FOUND'], admin.call('DescribeTopic', place)))?.summary ?? undefined
 }

@@ -100,6 +100,8 @@ export function distribute(state: MachineState, message: HeldFields): void {
       .append(rows, position, size, message.tagHash, sinceSeconds, message.orderHash)
     topic.sent.add(now, 1, size)
     state.observer?.stored(topic.id, message.messageType, size)
+    if (!message.isWill)
+      state.observer?.accepted?.(topic.id, topic.queueOf(message.queueHash).queueId, position, size)
     state.arrived.add(topic.id)
   }
   fanOut(state, name, position, size, sinceSeconds)

@@ -42,6 +42,7 @@ export function appendStaged(state: MachineState, command: AppendStaged, positio
     if (type >= STAGED_FOR_MQTT && state.level >= MQTT_LEVEL)
       keepForRelay(state, positionAt(pointers, at), size, sinceSeconds)
     state.observer?.stored(topicId, type % STAGED_FOR_MQTT, size)
+    state.observer?.accepted?.(topicId, queue.queueId, positionAt(pointers, at), size)
     topic.sent.add(now, 1, size)
   }
   const sent = { queueId: queue.queueId, offset, repeated: false, timer: undefined, transaction: undefined }

@@ -125,6 +125,7 @@ export function storeMessages(
       const { id } = state.timers.add(dueMs as Millis, topicId, pointer, chosen?.queueId, isForMqtt)
       const timer = { id, dueMs: dueMs as Millis }
       state.observer?.timerAdded(topicId, dueMs - now)
+      state.observer?.accepted?.(topicId, chosen?.queueId ?? id % topic.queueCount, position + at, size, id)
       sent = { queueId: 0, offset: NO_OFFSET, repeated: false, timer, transaction: undefined }
     } else if (halves && entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION) {
       const transaction = (position + at) as LogPosition
@@ -140,6 +141,7 @@ export function storeMessages(
       sent = { queueId: queue.queueId, offset, repeated: false, timer: undefined, transaction: undefined }
       if (lite !== undefined) for (const consumer of lite.positions.values()) noteWork(consumer)
       if (isForMqtt) passOn(state, mqttName, position + at, size)
+      state.observer?.accepted?.(topicId, queue.queueId, position + at, size)
       stored = true
     }
     remember(state, key, sent, position + at)

@@ -49,6 +49,7 @@ export function recall(state: MachineState, command: Recall): Reply {
   if (timers.has(timer.id)) {
     if (!timers.holds(timer)) return { type: 'changedMeanwhile' }
     timers.remove(timer)
+    state.observer?.timerRecalled?.(timer.id)
   } else if (timer.id < state.peak.nextTimerId && timer.dueMs <= state.peak.timeMs) {
     // It may have fired before log time was set back.
     return refused('ILLEGAL_OPERATION', TOO_LATE)

@@ -75,6 +75,7 @@ function commit(
   state.rows.touch(topic)
   if (isForMqtt) keepForRelay(state, position, size, Math.floor(state.now / 1000))
   state.arrived.add(topic.id)
+  state.observer?.accepted?.(topic.id, queue.queueId, position, size)
   return { queueId: queue.queueId, offset }
 }
 

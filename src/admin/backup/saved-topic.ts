@@ -1,5 +1,5 @@
 /** Reads the messages that a topic holds in a replayed backup. */
-import type { ReplayedState } from '../../admin/backup/backup-replay.ts'
+import type { ReplayedState } from './backup-replay.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Pointer, QueueNumber } from '../../broker/machine/commands.ts'
@@ -16,6 +16,8 @@ export interface SavedMessage {
   readonly isPending: boolean
 }
 
+type Tables = Pick<ReplayedState, 'view' | 'kv'>
+
 interface Queued {
   readonly pointer: Pointer
   readonly queueId: number
@@ -29,7 +31,16 @@ export async function* savedMessages(
   topic: TopicView,
   group: GroupView | undefined,
 ): AsyncGenerator<SavedMessage> {
-  const { view, kv, read } = state
+  for await (const { pointer, timerId, ...place } of savedPointers(state, topic, group))
+    yield { ...place, stored: await state.read(pointer), isPending: timerId !== undefined }
+}
+
+export async function* savedPointers(
+  state: Tables,
+  topic: TopicView,
+  group?: GroupView,
+): AsyncGenerator<Omit<Queued, 'order'> & { readonly liteTopic: string; readonly timerId?: number }> {
+  const { view, kv } = state
   const held = new HeldOffsets(view)
   const redriven = (group && view.retryTopic(group.id, topic.id))?.queues ?? []
   const parts = [
@@ -40,20 +51,21 @@ export async function* savedMessages(
     for await (const { pointer, queueId } of inLogOrder(
       queues.map((queue) => queued(state, queue, held, group)),
     ))
-      yield { stored: await read(pointer), queueId, liteTopic, isPending: false }
+      yield { pointer, queueId, liteTopic }
   }
+  if (!view.timersByTopic.has(topic.id)) return
   for await (const rows of kv.scan(timerRowKey({ dueMs: millis(0), id: 0 }), TIMER_ROWS_END)) {
     for (const [key, value] of rows) {
       const timer = readTimer(key, value)
       if (timer?.topicId !== topic.id) continue
       const { queueId = timer.id % topic.writableCount } = timer
-      yield { stored: await read(timer), queueId, liteTopic: '', isPending: true }
+      yield { pointer: timer, queueId, liteTopic: '', timerId: timer.id }
     }
   }
 }
 
 async function* queued(
-  state: ReplayedState,
+  state: Tables,
   queue: QueueNumber,
   held: HeldOffsets,
   group: GroupView | undefined,
@@ -75,12 +87,7 @@ async function* queued(
   }
 }
 
-function isFinished(
-  { view }: ReplayedState,
-  group: GroupView,
-  queue: QueueNumber,
-  offset: QueueOffset,
-): boolean {
+function isFinished({ view }: Tables, group: GroupView, queue: QueueNumber, offset: QueueOffset): boolean {
   const isCommitted = offset < (view.pullOffset(group.id, queue)?.offset ?? 0)
   if (group.isPulled(view.queue(queue)?.topicId ?? 0)) return isCommitted
   // The gRPC clients that pull also store offsets, and have no claims.
