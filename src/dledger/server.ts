@@ -27,6 +27,8 @@ import { SYNCS_PER_SAVE } from './log/files/meta-store.ts'
 import { PeerSender } from './replication/peer-sender.ts'
 import { type Applied, type EncodedCommand, Proposals } from './replication/proposals.ts'
 import { RECORD_HEADER_BYTES } from './log/files/record-codec.ts'
+import { ReferenceResolver } from './relay/reference-resolver.ts'
+import { RelayPlan } from './relay/relay-plan.ts'
 import type { DLedgerOptions } from './server-options.ts'
 import { SnapshotTransfer } from './snapshot/snapshot-transfer.ts'
 import { type TableRows, TableStore } from './tables/table-store.ts'
@@ -57,6 +59,8 @@ export class DLedgerServer<Reply> {
   readonly snapshots: SnapshotTransfer
   readonly #tables: TableStore
   readonly #sender: PeerSender
+  readonly #relays: RelayPlan
+  readonly #references: ReferenceResolver
   readonly #pace: BatchPacer
   readonly #logWatch: CommitObserver
   readonly #latency: LatencyMonitor
@@ -140,6 +144,13 @@ export class DLedgerServer<Reply> {
     })
     this.#pace = new BatchPacer(options.clock, () => this.#wake(), CatchUpThrottle.of(options))
     this.#sender = new PeerSender(options, (input) => this.#input(input))
+    this.#relays = new RelayPlan(options)
+    this.#references = new ReferenceResolver({
+      ...options,
+      source: options.snapshots.source,
+      deliver: (from, body) => this.#deliver(from, body),
+      failed: (error) => this.#fail(error),
+    })
     this.#ticks = repeat(options.clock, options.tickMs, () => this.#tick())
   }
 
@@ -227,6 +238,10 @@ export class DLedgerServer<Reply> {
 
   /** Handles a peer's Raft message, given as a frame body. */
   received(from: NodeId, body: Uint8Array): void {
+    if (!this.#references.take(from, body)) this.#deliver(from, body)
+  }
+
+  #deliver(from: NodeId, body: Uint8Array): void {
     const message = decodeIncoming(
       this.#log,
       body,
@@ -268,13 +283,19 @@ export class DLedgerServer<Reply> {
   /** Stops participating, and fails the requests that depend on this member's leadership. */
   #leaveAll(): void {
     this.#ticks.stop()
+    this.#references.stop()
     this.#proposals.leadershipLost()
     this.requests.stop()
     this.#setLeading(false)
   }
 
   #tick(): void {
-    this.#input({ type: 'tick', isBehind: this.#applyLane.isBehind, unfit: this.#options.unfit?.() })
+    this.#input({
+      type: 'tick',
+      isBehind: this.#applyLane.isBehind,
+      unfit: this.#options.unfit?.(),
+      sendLimits: this.#relays.tick(this.#role.role === 'leader'),
+    })
     this.retained.tick()
     this.#latency.tick(() => this.#raft.status())
   }
@@ -319,7 +340,7 @@ export class DLedgerServer<Reply> {
     if (ready.roleChange !== null) this.#changeRole(ready.roleChange, ready)
     for (const { to, message } of ready.send) {
       if (message.type === 'installSnapshot') this.snapshots.offer(to, message)
-      else this.#sender.send(to, message)
+      else this.#sender.send(to, message, this.#relays.relayOf(to))
     }
     if (ready.send.length > 0) this.#options.link.flush()
     for (const payload of ready.refused) this.#proposals.refuse((payload as BatchPayload<Reply>).batch)

@@ -109,6 +109,8 @@ export class Core {
   isBehind = false
   /** The voters that should not lead, as of the last tick. */
   unfit: ReadonlySet<NodeId> | undefined
+  /** As in the latest `tick` input. */
+  sendLimits: ReadonlyMap<NodeId, LogIndex> | undefined = undefined
   /** The node does not campaign before this tick. */
   campaignBlockedUntil = 0
   /** Ticks since startup. */

@@ -117,6 +117,7 @@ function take(core: Core, input: Input): void {
       core.ticks++
       core.isBehind = input.isBehind === true
       core.unfit = input.unfit
+      core.sendLimits = input.sendLimits
       return tick(core)
     case 'propose':
       return onPropose(core, input.payloads)

@@ -49,8 +49,10 @@ function isCommitUnsent(core: Core, leading: Leading, progress: Progress): boole
 
 function sendEntries(core: Core, leading: Leading, progress: Progress): void {
   const { log, options } = core
-  while (progress.nextIndex <= log.lastIndex) {
-    const batch = log.batch(progress.nextIndex, options.appendEntriesMax, options.appendBytesMax)
+  const last = Math.min(log.lastIndex, core.sendLimits?.get(progress.peer) ?? log.lastIndex)
+  while (progress.nextIndex <= last) {
+    const entriesMax = Math.min(options.appendEntriesMax, last - progress.nextIndex + 1)
+    const batch = log.batch(progress.nextIndex, entriesMax, options.appendBytesMax)
     if (!progress.maySend(batch.bytes)) return
     sendAppend(core, leading, progress, batch.last)
     progress.sent(batch.last, batch.bytes)

@@ -175,8 +175,14 @@ export type Input =
   /**
    * A fixed interval of monotonic time has passed. `isBehind`: the node has an apply backlog, so it could not serve for
    * a while if elected. `unfit`: the voters that should not lead now, such as those with a full disk.
+   * `sendLimits`: for the peers that it names, the last entry to send before the next tick.
    */
-  | { readonly type: 'tick'; readonly isBehind?: boolean; readonly unfit?: ReadonlySet<NodeId> | undefined }
+  | {
+      readonly type: 'tick'
+      readonly isBehind?: boolean
+      readonly unfit?: ReadonlySet<NodeId> | undefined
+      readonly sendLimits?: ReadonlyMap<NodeId, LogIndex> | undefined
+    }
   /** Payloads to append, in order. All are refused on a non-leader or during a leadership transfer. */
   | { readonly type: 'propose'; readonly payloads: readonly Payload[] }
   /** Changes the membership to this target. The outcome is reported in `Ready.changes`. */

@@ -107,6 +107,8 @@ export class SimMember {
   readonly joins: boolean
   /** States that it has taken. */
   statesTaken = 0
+  /** The size of the Raft messages that it sent and the records that it served. */
+  sentBytes = 0
   /** What the member answers to others that repair their log; it does so before it takes part in Raft. */
   serve: Serve | null = null
 
@@ -126,6 +128,8 @@ export class SimGroup {
   readonly cut = new Set<string>()
   /** What a link carries in a millisecond. What may overtake goes on a link of its own. */
   linkBytesPerMs = Number.POSITIVE_INFINITY
+  /** The time that a Raft message travels after a link has carried it. */
+  linkDelayMs = 0
   /** When each link will have carried what was sent so far. */
   readonly #linkFreeAt = new Map<string, number>()
   /** States are received at this rate at most. */
@@ -257,8 +261,10 @@ export class SimGroup {
     const now = this.clock.mono()
     const arrivesAt = Math.max(now, this.#linkFreeAt.get(link) ?? now) + body.byteLength / this.linkBytesPerMs
     this.#linkFreeAt.set(link, arrivesAt)
-    if (arrivesAt === now) this.#schedule(arrive)
-    else this.clock.timer(arrivesAt - now, arrive)
+    from.sentBytes += body.byteLength
+    const travelMs = arrivesAt - now + this.linkDelayMs
+    if (travelMs === 0) this.#schedule(arrive)
+    else this.clock.timer(travelMs, arrive)
     return true
   }
 
@@ -299,10 +305,12 @@ export class SimGroup {
       source: {
         peers: others.map((other) => other.id),
         fetch: async (peer, first, bytesMax) => {
-          const other = others.find((one) => one.id === peer)
+          const other = this.members.find((one) => one.id === peer)
           const isCut = this.cut.has(`${member.id}>${peer}`) || this.cut.has(`${peer}>${member.id}`)
           if (isCut || other?.serve == null) throw new BrokerError('NO_LEADER', 'not connected')
-          return other.serve(first, Math.min(bytesMax, this.fetchBytesMax))
+          const fetched = await other.serve(first, Math.min(bytesMax, this.fetchBytesMax))
+          other.sentBytes += fetched.records.byteLength
+          return fetched
         },
       },
       signal: new AbortController().signal,

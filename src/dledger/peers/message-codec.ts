@@ -13,6 +13,8 @@
  *   7 vote          as 3, for a leadership transfer (thesis 3.10)
  *   8 timeoutNow    nothing more
  *
+ * Kind 9, an append by reference, is resolved before it reaches this codec (relay/append-reference.ts).
+ *
  * A version that does not know a kind refuses the message. For 7 and 8, this only fails a leadership transfer.
  *
  * The head is the frame's first chunk, so the frame's CRC covers it; records have their own (record-codec.ts).

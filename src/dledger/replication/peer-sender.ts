@@ -12,6 +12,7 @@ import type { AppendOut, Input, PlainMessage } from '../../raft/types.ts'
 import { isDamage } from '../log/log-reader.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { encodeAppend, encodeMessage } from '../peers/index.ts'
+import { encodeReference } from '../relay/append-reference.ts'
 
 /** The part of the peer transport that carries Raft messages. */
 export interface RaftLink {
@@ -36,6 +37,8 @@ export interface PeerSenderOptions {
 const WAITING_MAX = 256
 
 type SentMessage = PlainMessage | AppendOut
+/** A message, or an encoded append reference. */
+type Outgoing = SentMessage | Uint8Array
 
 export class PeerSender {
   readonly #link: RaftLink
@@ -44,7 +47,7 @@ export class PeerSender {
   readonly #spares: (peer: NodeId) => boolean
   readonly #input: (input: Input) => void
   /** The peers with an append that waits for the disk, and the messages queued after it. */
-  readonly #queuedByPeer = new Map<NodeId, SentMessage[]>()
+  readonly #queuedByPeer = new Map<NodeId, Outgoing[]>()
 
   /**
    * `input` reports an unreadable append to the core. An append that the link refuses is simply dropped: the link
@@ -58,17 +61,28 @@ export class PeerSender {
     this.#input = input
   }
 
-  send(to: NodeId, message: SentMessage): void {
+  /** `relay`: the member from which the peer can read the records of an append. */
+  send(to: NodeId, message: SentMessage, relay?: NodeId): void {
     if (message.type === 'append' && message.mayOvertake) {
       this.#link.sendRaft(to, [encodeAppend(message, 0)], true)
       return
     }
+    // A reference is encoded before it is queued, while the log is still that of the append's term.
+    const isRelayed = relay !== undefined && message.type === 'append' && message.first <= message.last
+    this.#sendInOrder(to, isRelayed ? (encodeReference(message, relay, this.#log) ?? message) : message)
+  }
+
+  #sendInOrder(to: NodeId, message: Outgoing): void {
     const behind = this.#queuedByPeer.get(to)
     if (behind === undefined) this.#sendNow(to, message)
     else if (behind.length < WAITING_MAX) behind.push(message)
   }
 
-  #sendNow(to: NodeId, message: SentMessage): void {
+  #sendNow(to: NodeId, message: Outgoing): void {
+    if (message instanceof Uint8Array) {
+      if (!this.#spares(to)) this.#link.sendRaft(to, [message])
+      return
+    }
     if (message.type !== 'append' || message.last < message.first) {
       const bytes = message.type === 'append' ? encodeAppend(message, 0) : encodeMessage(message)
       this.#link.sendRaft(to, [bytes])
@@ -102,7 +116,7 @@ export class PeerSender {
     }
     const waiting = this.#queuedByPeer.get(to) ?? []
     this.#queuedByPeer.delete(to)
-    for (const next of waiting) this.send(to, next)
+    for (const next of waiting) this.#sendInOrder(to, next)
     this.#link.flush()
   }
 }

@@ -19,6 +19,8 @@ import { unlessAborted } from './unless-aborted.ts'
 const ASK_EVERY_MS = 500
 /** The same after a refusal. Each such offer freezes a new snapshot, and segments are deleted in between. */
 const ASK_REFUSER_EVERY_MS = 2_000
+/** The longest wait for a neighbour's transfer, which never ends if that neighbour's disk hangs. */
+const TURN_WAIT_MS_MAX = 3_600_000
 
 export interface SnapshotOffersOptions {
   readonly link: SnapshotLink
@@ -32,6 +34,8 @@ export interface SnapshotOffersOptions {
   readonly isAboveFloor: (index: LogIndex) => boolean
   /** Whether the core, as leader of this term, still waits for this peer to get a snapshot. */
   readonly isNeeded: (peer: NodeId, term: Term) => boolean
+  /** The other standbys at the peer's site. They take turns, so that only the first reads the log from the leader. */
+  readonly neighbours: (peer: NodeId) => readonly NodeId[]
   /** If `ok`, the peer has everything up to `index`; otherwise no progress is known. */
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
   readonly signal: AbortSignal
@@ -41,6 +45,8 @@ export class SnapshotOffers {
   readonly #options: SnapshotOffersOptions
   /** By peer and term, because an earlier term's offer may still be finishing. */
   readonly #running = new Map<string, Promise<void>>()
+  /** The peers that are being offered a snapshot or have accepted one. */
+  readonly #receiving = new Set<NodeId>()
 
   constructor(options: SnapshotOffersOptions) {
     this.#options = options
@@ -50,7 +56,10 @@ export class SnapshotOffers {
   offer(peer: NodeId, needed: LogIndex, term: Term): void {
     const name = `${peer} in ${term}`
     if (this.#running.has(name)) return
-    const run = this.#run(peer, needed, term).finally(() => this.#running.delete(name))
+    const run = this.#run(peer, needed, term).finally(() => {
+      this.#running.delete(name)
+      this.#receiving.delete(peer)
+    })
     this.#running.set(name, run)
   }
 
@@ -64,8 +73,15 @@ export class SnapshotOffers {
     const { logger, isNeeded, report, release, signal, clock } = this.#options
     logger.info({ peer, index: needed }, 'peer needs a snapshot')
     let refused: string | null = null
+    const waitUntil = clock.mono() + TURN_WAIT_MS_MAX
     while (!signal.aborted && isNeeded(peer, term)) {
+      if (!this.#hasTurn(peer) && clock.mono() < waitUntil) {
+        await clock.sleep(ASK_EVERY_MS, signal).catch(() => undefined)
+        continue
+      }
+      this.#receiving.add(peer)
       const answer = await this.#ask(peer, needed, term)
+      if (answer?.type !== 'working') this.#receiving.delete(peer)
       if (answer?.type === 'has') {
         logger.info({ peer, index: answer.index }, 'peer has the snapshot')
         report(peer, answer.index, true)
@@ -84,6 +100,10 @@ export class SnapshotOffers {
       // The core probes the peer, and requests another offer if necessary.
       if (answer === undefined) return report(peer, needed, false)
     }
+  }
+
+  #hasTurn(peer: NodeId): boolean {
+    return this.#receiving.has(peer) || !this.#options.neighbours(peer).some((id) => this.#receiving.has(id))
   }
 
   /** `undefined`: there was no answer. */

@@ -23,11 +23,15 @@ import { unlessAborted } from './unless-aborted.ts'
 
 /** The requested size of a page of rows. */
 const PAGE_BYTES = 512 * 1024
+/** A neighbour that did not supply records is skipped for this many times the duration of that attempt. */
+const NEIGHBOUR_BACKOFF_FACTOR = 10
 
 export interface SnapshotReceiverOptions extends IncomingSnapshotOptions {
   readonly link: SnapshotLink
   readonly source: LogSource
   readonly bytesPerSecond: number
+  /** The peers to ask for the snapshot's log before the leader, because they are nearer. Default: none. */
+  readonly neighbours?: (head: SnapshotHead) => readonly NodeId[]
   /** The local commit index. */
   readonly committedIndex: () => LogIndex
   /** Passes a complete snapshot, offered by the leader `from`, to the core. */
@@ -55,6 +59,8 @@ export class SnapshotReceiver {
   /** Files of an earlier transfer may remain. */
   #mayHoldOld = true
   #progress: SnapshotProgress | undefined
+  /** The neighbours of this transfer, each with the time from which it may be asked. */
+  #neighbours = new Map<NodeId, number>()
 
   constructor(options: SnapshotReceiverOptions) {
     this.#options = options
@@ -170,6 +176,7 @@ export class SnapshotReceiver {
   async #fetchLog(incoming: IncomingSnapshot, head: SnapshotHead): Promise<void> {
     if (incoming.isSealed) return
     const { log } = incoming
+    this.#neighbours = new Map(this.#options.neighbours?.(head).map((peer) => [peer, 0]))
     let prefetch = log.lastIndex < head.index ? this.#fetch(log.lastIndex) : null
     while (prefetch !== null) {
       const { records, commitIndex } = await unlessAborted(prefetch, this.#options.signal)
@@ -190,11 +197,18 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Fetches the records after `last` from the leader or, if its copy is corrupt, from a peer that has committed them.
+   * Fetches the records after `last` from a neighbour, from the leader or, if its copy is corrupt, from any peer.
    */
   async #fetch(last: LogIndex): Promise<FetchedLog> {
-    const { source } = this.#options
+    const { source, clock } = this.#options
     const first = (last + 1) as LogIndex
+    for (const [peer, askFrom] of this.#neighbours) {
+      const began = clock.mono()
+      if (began < askFrom) continue
+      const fetched = await this.#fetchCommitted(peer, first)
+      if (fetched !== undefined) return fetched
+      this.#neighbours.set(peer, began + NEIGHBOUR_BACKOFF_FACTOR * (clock.mono() - began))
+    }
     const leader = this.#peer
     try {
       return await source.fetch(leader, first, REPAIR_BYTES_MAX)
@@ -202,19 +216,26 @@ export class SnapshotReceiver {
       if (!(error instanceof BrokerError && error.code === 'DATA_DAMAGED')) throw error
     }
     for (const peer of source.peers.filter((one) => one !== leader)) {
-      this.#options.signal.throwIfAborted()
-      try {
-        const fetched = await source.fetch(peer, first, REPAIR_BYTES_MAX)
-        if (fetched.records.byteLength > 0 && first <= fetched.commitIndex) return fetched
-      } catch (error) {
-        if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
-      }
+      const fetched = await this.#fetchCommitted(peer, first)
+      if (fetched !== undefined) return fetched
     }
     // The data received so far is intact, and is kept for the next offer.
     throw new BrokerError(
       'CANCELLED',
       `what follows ${last} is damaged at the leader, and no other member gave it`,
     )
+  }
+
+  /** `undefined` unless the peer supplies the record at `first` and knows that it is committed. */
+  async #fetchCommitted(peer: NodeId, first: LogIndex): Promise<FetchedLog | undefined> {
+    this.#options.signal.throwIfAborted()
+    try {
+      const fetched = await this.#options.source.fetch(peer, first, REPAIR_BYTES_MAX)
+      if (fetched.records.byteLength > 0 && first <= fetched.commitIndex) return fetched
+    } catch (error) {
+      if (!(error instanceof BrokerError || error instanceof BytesError)) throw error
+    }
+    return undefined
   }
 
   get #peer(): NodeId {

@@ -6,6 +6,7 @@ import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
 import type { InMessage, InstallSnapshot, Raft, SnapshotMark } from '../../raft/index.ts'
+import { neighboursOf } from '../relay/standby-sites.ts'
 import type { LogSource } from '../repair/repair-codec.ts'
 import type { LogStore } from '../log/log-store.ts'
 import { refusePartial } from '../log/partial-marker.ts'
@@ -30,6 +31,7 @@ export interface SnapshotOptions {
 }
 
 export interface SnapshotTransferOptions extends SnapshotOptions {
+  readonly id: NodeId
   readonly raft: Raft
   readonly log: LogStore
   readonly kv: Kv
@@ -77,6 +79,7 @@ export class SnapshotTransfer {
       stateAt: (needed, peer) => this.#source.atLeast(needed, peer),
       release: (peer) => this.#source.release(peer),
       isAboveFloor: (index) => index + 1 >= options.log.start.firstOfSegment(options.machine.floor),
+      neighbours: (peer) => neighboursOf(peer, raft.head().configuration.configuration),
       isNeeded: (peer, term) => {
         const status = raft.status()
         if (status.term !== term) return false
@@ -88,6 +91,7 @@ export class SnapshotTransfer {
       logger,
       signal,
       shape: options.log.start.shape,
+      neighbours: ({ configuration }) => neighboursOf(options.id, configuration),
       committedIndex: () => raft.head().commitIndex,
       ready: (from, { term }, mark: SnapshotMark) => message(from, { type: 'installSnapshot', term, mark }),
     })
