@@ -9,22 +9,22 @@ import { LOG_FOLDER } from './files/segment.ts'
 const NAME = 'partial'
 
 /** Durably creates or deletes the marker. */
-export async function setPartial(disk: Disk, isPartial: boolean): Promise<void> {
-  if (isPartial) await (await disk.open(`${LOG_FOLDER}/${NAME}`, { create: true })).close()
-  else if (await isMarked(disk)) await disk.remove(`${LOG_FOLDER}/${NAME}`)
+export async function setPartial(disk: Disk, isSet: boolean): Promise<void> {
+  if (isSet) await (await disk.open(`${LOG_FOLDER}/${NAME}`, { create: true })).close()
+  else if (await isPartial(disk)) await disk.remove(`${LOG_FOLDER}/${NAME}`)
   else return
   await disk.syncFolder(LOG_FOLDER)
 }
 
 /** Throws ILLEGAL_OPERATION if this member's data must not be the source of a backup, a snapshot or a recovery. */
 export async function refusePartial(disk: Disk): Promise<void> {
-  if (!(await isMarked(disk))) return
+  if (!(await isPartial(disk))) return
   throw new BrokerError(
     'ILLEGAL_OPERATION',
     'This member deleted old segments to make room and has not caught up since, so it lacks messages. Use another member or a backup.',
   )
 }
 
-async function isMarked(disk: Disk): Promise<boolean> {
+export async function isPartial(disk: Disk): Promise<boolean> {
   return (await disk.list(LOG_FOLDER)).includes(NAME)
 }

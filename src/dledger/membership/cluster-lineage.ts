@@ -27,12 +27,17 @@ export function supersedes(clusterId: string, other: string): boolean {
 
 /** The refusal sent to a member of the superseded cluster `other`. */
 export function supersededReason(clusterId: string, other: string): string {
-  return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". Stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
+  return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
 }
 
 /** Whether a peer refused this member with `supersededReason`. */
 export function isSupersededReason(reason: string): boolean {
   return reason.startsWith(SUPERSEDED)
+}
+
+/** The successor that a `supersededReason` names. */
+export function successorIn(reason: string): string | undefined {
+  return isSupersededReason(reason) ? /continues as "([^"]+)"/.exec(reason)?.[1] : undefined
 }
 
 function lineageOf(clusterId: string): { readonly root: string; readonly generation: number } {

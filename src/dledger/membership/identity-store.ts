@@ -39,7 +39,7 @@ export interface Identity extends FolderStart {
   readonly memberId: NodeId
   /** The founders, ascending; empty on a member that joined later. The current membership is in the log. */
   readonly members: readonly NodeId[]
-  /** Configurations up to this index belong to the group from whose backup this one was restored. */
+  /** Configurations up to this index belong to the cluster from which this one was restored or recovered. */
   readonly foundedAt?: number | undefined
   /** The members' addresses as of the last known membership change, or of a restore that kept the saved ids. */
   readonly known?: readonly MemberAddresses[] | undefined
@@ -130,6 +130,11 @@ export class IdentityStore {
       clusterId,
       fenced: undefined,
     })
+  }
+
+  /** As `fence`, for a stopped member. */
+  static async fenceStopped(disk: Disk, identity: Identity, reason: string): Promise<void> {
+    await new IdentityStore(disk, identity).fence(reason)
   }
 
   /** Atomically renames the group of a stopped member. Rule: its log is empty. */

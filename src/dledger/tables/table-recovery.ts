@@ -108,7 +108,7 @@ async function attempt<Loaded extends WithMachine>(
 }
 
 /** The index of the checkpoint, if the log continues it and all its pages verify. */
-async function usableCheckpoint(
+export async function usableCheckpoint(
   { disk, logger }: { readonly disk: Disk; readonly logger: Logger },
   baseIndex: LogIndex,
 ): Promise<LogIndex | undefined> {

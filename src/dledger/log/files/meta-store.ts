@@ -73,11 +73,16 @@ export class MetaStore {
   async save(state: HardState): Promise<void> {
     this.#failStop.check()
     const old = this.#hardState
-    assert(!this.#saving, 'at most one save is in progress')
     assert(state.term >= old.term, 'the term never decreases', { old, state })
     const voteStays = state.term > old.term || old.votedFor === 0 || state.votedFor === old.votedFor
     assert(voteStays, 'the vote does not change within a term', { old, state })
     if (state.term === old.term && state.votedFor === old.votedFor) return
+    await this.reset(state)
+  }
+
+  /** As `save`, but the term may decrease. Only a member that moves to another cluster may do that. */
+  async reset(state: HardState): Promise<void> {
+    assert(!this.#saving, 'at most one save is in progress')
     this.#saving = true
     try {
       this.#sequence++
