@@ -2,20 +2,25 @@
 import { z } from 'zod'
 import { nodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { MemberAddresses } from '../dledger/membership/member-details.ts'
+import { RESOURCES_LEVEL } from '../broker/machine/levels.ts'
+import { isStandby } from '../dledger/membership/known-members.ts'
+import { sitesUnsupported } from '../dledger/membership/site-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
-import type { MemberList } from '../rpc/generated/members-types.ts'
+import type { MemberList, SwitchSiteRequest } from '../rpc/generated/members-types.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import { leaderCall, leaderRead } from './admin-call.ts'
 import { type MemberFacts, peerStates } from './status/describe-member.ts'
-import type { MemberChanges, NewMember } from './member-changes.ts'
+import type { MemberChanges, MemberUpdate, NewMember } from './member-changes.ts'
+import type { SwitchedSite } from './site-switch.ts'
 
 const LIST = leaderRead('members/list', EMPTY_JSON, json<Draft<MemberList>>())
 const ADD = leaderCall('members/add', json<NewMember>(), EMPTY_JSON)
-const UPDATE = leaderCall('members/update', json<MemberAddresses>(), EMPTY_JSON)
+const UPDATE = leaderCall('members/update', json<MemberUpdate>(), EMPTY_JSON)
 const REMOVE = leaderCall('members/remove', json(z.object({ id: z.int().nonnegative() })), EMPTY_JSON)
 const TRANSFER = leaderCall('members/transfer', json(z.object({ to: z.int().nonnegative() })), EMPTY_JSON)
+const PROMOTE = leaderCall('members/promote', json(z.object({ id: z.int().nonnegative() })), EMPTY_JSON)
+const SWITCH = leaderCall('members/switch', json<SwitchSiteRequest>(), json<SwitchedSite>())
 
 export interface MemberAdminOptions {
   readonly changes: MemberChanges
@@ -34,6 +39,8 @@ export class MemberAdmin {
     calls.serve(UPDATE, (addresses) => changes.update(addresses))
     calls.serve(REMOVE, ({ id }) => changes.remove(nodeId(id)))
     calls.serve(TRANSFER, ({ to }) => changes.transfer(nodeId(to)))
+    calls.serve(PROMOTE, ({ id }) => changes.promote(nodeId(id)))
+    calls.serve(SWITCH, ({ site, checkOnly }) => changes.switchSite(site, checkOnly))
   }
 
   /** The leader's view of the group, or this member's when no leader answers. */
@@ -56,14 +63,31 @@ export class MemberAdmin {
 
   /** Adds a member, or replaces one. A repeat asks for the same id, so it changes nothing. */
   async add(member: NewMember): Promise<void> {
+    if (member.site || member.standby) await this.#requireSites()
     await this.#options.calls.toLeader(ADD, member)
+  }
+
+  /** An older leader would ignore the site, and make a standby a voter. */
+  async #requireSites(): Promise<void> {
+    const { supportsSites } = await this.#options.calls.toLeader(LIST, undefined)
+    if (supportsSites !== true) throw sitesUnsupported()
+  }
+
+  async promote(id: number): Promise<void> {
+    await this.#options.calls.toLeader(PROMOTE, { id })
+  }
+
+  async switchSite(request: SwitchSiteRequest): Promise<SwitchedSite> {
+    await this.#requireSites()
+    return this.#options.calls.toLeader(SWITCH, request)
   }
 
   /**
    * Changes the addresses of a member; an empty address is left unchanged. Throws ILLEGAL_OPERATION if the leader is too old
    * for that.
    */
-  async update(addresses: MemberAddresses): Promise<void> {
+  async update(addresses: MemberUpdate): Promise<void> {
+    if (addresses.site) await this.#requireSites()
     try {
       await this.#options.calls.toLeader(UPDATE, addresses)
     } catch (cause) {
@@ -92,13 +116,15 @@ function memberList(facts: MemberFacts): Draft<MemberList> {
   return {
     clusterId: storage.identity.identity.clusterId,
     group: config.group,
-    members: members.members.map(({ id, peer, client, role, goal, replaces }) => ({
+    members: members.members.map(({ id, peer, client, role, goal, replaces, site = '' }) => ({
       id,
       peerEndpoint: peer,
       clientEndpoint: client,
       role,
       joining: role === 'learner' && goal === 'voter',
       replaces,
+      site,
+      standby: isStandby({ role, goal }),
       connected: id === config.id,
       refusal: '',
       needsState: status.peers.some((one) => one.peer === id && one.state === 'snapshot'),
@@ -110,5 +136,6 @@ function memberList(facts: MemberFacts): Draft<MemberList> {
     index: status.configuration.index,
     committed: status.configuration.index <= status.commitIndex,
     nextId: members.highestId + 1,
+    supportsSites: broker.machine.level >= RESOURCES_LEVEL,
   }
 }

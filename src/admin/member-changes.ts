@@ -7,17 +7,19 @@ import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, nodeId } from '../base/brand.ts'
 import { splitEndpoint } from '../config/config.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
-import { MEMBERS_MAX } from '../base/limits.ts'
+import { MEMBERS_MAX, MEMBERS_WITHOUT_SITES_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import type { KnownMember, KnownMembers } from '../dledger/membership/known-members.ts'
+import { isStandby, type KnownMember, type KnownMembers } from '../dledger/membership/known-members.ts'
 import {
   encodeDetails,
   type MemberAddresses,
   type MemberDetails,
 } from '../dledger/membership/member-details.ts'
+import { siteNameFault, sitesUnsupported } from '../dledger/membership/site-rules.ts'
 import type { DLedgerServer } from '../dledger/server.ts'
 import type { RaftStatus, Target } from '../raft/types.ts'
+import { SiteSwitch, type SiteSwitchOptions, type SwitchedSite } from './site-switch.ts'
 
 /** The interval between attempts to promote a learner. */
 const LOOK_MS = 200
@@ -26,17 +28,23 @@ const SETTLE_MS = 1_000
 /** The longest DNS name, a colon and a port. */
 const ENDPOINT_LENGTH_MAX = 259
 
+export interface MemberUpdate extends MemberAddresses {
+  /** Empty or absent if none is given. */
+  readonly site?: string
+}
+
 /** A member to add. */
-export interface NewMember extends MemberAddresses {
+export interface NewMember extends MemberUpdate {
+  readonly standby?: boolean
   /** Whether the member stays a learner permanently. */
   readonly listens: boolean
-  /** The voter to remove when this member is promoted, or 0. */
+  /** The voter or standby to remove when this member has caught up, or 0. This member inherits its site and role. */
   readonly replaces: NodeId | 0
 }
 
 export interface MemberChangesOptions {
   readonly ownId: NodeId
-  readonly log: Pick<DLedgerServer<unknown>, 'leading' | 'status' | 'requests' | 'handOver'>
+  readonly log: SiteSwitchOptions['log'] & Pick<DLedgerServer<unknown>, 'requests' | 'handOver'>
   readonly members: KnownMembers
   /** Connects to a member before it is added, and resolves with the id of its data directory. */
   readonly meet: (candidate: MemberAddresses) => Promise<string>
@@ -44,6 +52,10 @@ export interface MemberChangesOptions {
   readonly probe: (id: NodeId, peer: string) => Promise<string | undefined>
   /** The id of a member's data directory, from its handshake; empty if unknown. */
   readonly folderOf: (id: NodeId) => string
+  /** Whether the group's format level allows sites, which older members cannot decode. */
+  readonly supportsSites: () => boolean
+  /** Resolves with why a member lacks the disk space or memory to take sends; `undefined` if it has both. */
+  readonly shortageOf: SiteSwitchOptions['faultOf']
   /** The number of ticks without a response after which a member counts as down. */
   readonly silentTicks: number
   readonly clock: Clock
@@ -81,26 +93,33 @@ export class MemberChanges {
       if (known !== undefined) return checkSame(known, member)
       this.#checkNew(member, members)
       const folderId = await this.#options.meet(member)
-      const { id, peer, client, replaces, listens } = member
-      const goal = listens ? 'none' : 'voter'
-      const details: MemberDetails = { id, peer, client, folderId, goal, replaces }
+      const { id, peer, client, replaces } = member
+      const replaced = members.find((one) => one.id === replaces)
+      const goal = replaced !== undefined && isStandby(replaced) ? 'standby' : goalOf(member)
+      const site = member.site || (replaced?.site ?? sharedSite(members))
+      const details: MemberDetails = { id, peer, client, folderId, goal, replaces, site }
       const { voters, learners } = this.#current()
       await this.#change({ voters, learners: [...learners, id] }, details)
     })
   }
 
   /**
-   * Changes the addresses of a member; an empty address is left unchanged. Resolves when that is committed. The member must
+   * Changes the addresses or site of a member; an empty one is left unchanged. Resolves when that is committed. The member must
    * answer at a new peer address first: the entry takes effect before it commits, so a wrong address could cost the group the
    * quorum that it needs to correct it. Throws as `add`.
    */
-  async update({ id, peer, client }: MemberAddresses): Promise<void> {
+  async update({ id, peer, client, site = '' }: MemberUpdate): Promise<void> {
     await this.#alone(async () => {
-      if (peer === '' && client === '')
-        throw new BrokerError('BAD_REQUEST', 'give a peer or a client address')
+      if (peer === '' && client === '' && site === '')
+        throw new BrokerError('BAD_REQUEST', 'give a peer or a client address, or a site')
+      if (site !== '') this.#checkSite(site)
       for (const address of [peer, client]) if (address !== '') checkDialable(address)
       const known = this.#member(id)
-      const next = { peer: peer === '' ? known.peer : peer, client: client === '' ? known.client : client }
+      const next = {
+        peer: peer === '' ? known.peer : peer,
+        client: client === '' ? known.client : client,
+        site: site === '' ? known.site : site,
+      }
       if (next.peer === next.client) throw refused('the peer and the client address must differ')
       if (next.peer !== known.peer) {
         // Members may swap machines, so a verified move may take addresses that are still recorded for another member.
@@ -109,9 +128,46 @@ export class MemberChanges {
         const taken = this.#members().find((other) => sharesAddress(other, client, client))
         if (taken !== undefined) throw refused(`member ${taken.id} is reached at ${client}`)
       }
-      await this.#change(this.#current(), { ...this.#detailsOf(id, [this.#member(id)]), ...next })
+      await this.#change(this.#current(), { ...this.#member(id), ...next })
       this.#options.logger.info({ member: id, ...next }, 'member addresses changed')
     })
+  }
+
+  /** Makes a learner or standby a voter as soon as it has caught up. Idempotent. Throws as `add` does. */
+  async promote(id: NodeId): Promise<void> {
+    await this.#alone(async () => {
+      const member = this.#member(id)
+      if (member.role !== 'learner' || member.goal === 'voter') return
+      if (member.replaces !== 0) throw refused(`member ${id} is still replacing member ${member.replaces}`)
+      if (!this.#answers(this.#options.log.status, id)) throw refused(`member ${id} does not answer`)
+      await this.#change(this.#current(), { ...member, goal: 'voter' })
+    })
+  }
+
+  /** Makes `site` the active site. Idempotent. Throws as `add` does. */
+  async switchSite(site: string, checkOnly = false): Promise<SwitchedSite> {
+    const { log, clock, logger, shortageOf } = this.#options
+    return this.#alone(async () => {
+      this.#checkSite(site)
+      const { configuration: latest, commitIndex } = log.status
+      if (latest.index > commitIndex || latest.configuration.votersOutgoing.length > 0) throw busy()
+      return new SiteSwitch(site, {
+        log,
+        clock,
+        members: this.#members(),
+        faultOf: async (id) => (this.#answers(log.status, id) ? shortageOf(id) : 'does not answer'),
+        change: async (target, changed) => {
+          await this.#change(target, ...changed)
+          logger.info({ site, voters: target.voters }, 'active site switched')
+        },
+      }).run(checkOnly)
+    })
+  }
+
+  #checkSite(site: string): void {
+    const fault = siteNameFault(site)
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
+    if (!this.#options.supportsSites()) throw sitesUnsupported()
   }
 
   #member(id: NodeId): KnownMember {
@@ -164,18 +220,27 @@ export class MemberChanges {
     )
   }
 
-  #checkNew({ id, peer, client, replaces }: NewMember, members: readonly KnownMember[]): void {
+  #checkNew(
+    { id, peer, client, replaces, site = '', standby }: NewMember,
+    members: readonly KnownMember[],
+  ): void {
+    if (site !== '') this.#checkSite(site)
+    else if (standby === true) throw new BrokerError('BAD_REQUEST', 'a standby needs a site')
     const { highestId } = this.#options.members
     if (id <= highestId) {
       throw refused(`id ${id} was already used and cannot be reused: use ${highestId + 1} or higher`)
     }
     if (id > 65_535) throw refused(`an id is at most 65535, not ${id}`)
-    if (members.length >= MEMBERS_MAX) throw refused(`a group has at most ${MEMBERS_MAX} members`)
+    const membersMax = this.#options.supportsSites() ? MEMBERS_MAX : MEMBERS_WITHOUT_SITES_MAX
+    if (members.length >= membersMax) throw refused(`a group has at most ${membersMax} members`)
     for (const address of [peer, client]) {
       if (splitEndpoint(address) === undefined) throw refused(`"${address}" is not a host:port address`)
     }
-    if (replaces !== 0 && members.every((member) => member.id !== replaces || member.role !== 'voter')) {
-      throw refused(`member ${replaces} is not a voter, so it cannot be replaced`)
+    if (
+      replaces !== 0 &&
+      !members.some((one) => one.id === replaces && (one.role === 'voter' || isStandby(one)))
+    ) {
+      throw refused(`member ${replaces} is not a voter or a standby, so it cannot be replaced`)
     }
     const taken = members.find((member) => member.id !== replaces && sharesAddress(member, peer, client))
     if (taken !== undefined) throw refused(`member ${taken.id} already uses one of these addresses`)
@@ -207,26 +272,24 @@ export class MemberChanges {
   }
 
   /** Runs a membership change. Throws BUSY while another one is in progress. */
-  async #alone(change: () => Promise<void>): Promise<void> {
+  async #alone<Result>(change: () => Promise<Result>): Promise<Result> {
     if (!this.#options.log.leading) throw notLeader('none')
-    if (this.#isBusy) throw new BrokerError('BUSY', 'another membership change is in progress; try again')
+    if (this.#isBusy) throw busy()
     this.#isBusy = true
     try {
-      await change()
+      return await change()
     } finally {
       this.#isBusy = false
     }
   }
 
-  /** Commits a new configuration. `changed` has the details of a member that is added or updated. */
-  async #change({ voters, learners }: Target, changed?: MemberDetails): Promise<void> {
+  /** Commits a new configuration. `changed` has the details of the members that are added or updated. */
+  async #change({ voters, learners }: Target, ...changed: readonly MemberDetails[]): Promise<void> {
     const { log, members } = this.#options
-    const known = members.inLog
+    const known = [...changed, ...members.inLog]
     // The addresses of departing voters are kept, because the joint configuration may need their votes.
     const ids = new Set([...voters, ...learners, ...this.#current().voters])
-    const details = [...ids].map((id) => {
-      return changed?.id === id ? changed : this.#detailsOf(id, known)
-    })
+    const details = [...ids].map((id) => this.#detailsOf(id, known))
     const highestId = nodeId(Math.max(members.highestId, ...details.map(({ id }) => id)))
     const target = { voters, learners, details: encodeDetails({ highestId, members: details }) }
     const outcome = await log.requests.changeMembers(target)
@@ -236,17 +299,10 @@ export class MemberChanges {
     throw new BrokerError('BUSY', `the members cannot be changed now: ${outcome.reason}`)
   }
 
-  #detailsOf(id: NodeId, known: readonly KnownMember[]): MemberDetails {
+  #detailsOf(id: NodeId, known: readonly MemberDetails[]): MemberDetails {
     const nothing = { id, peer: '', client: '', folderId: '', goal: 'none', replaces: 0 } as const
-    const { peer, client, folderId, goal, replaces } = known.find((member) => member.id === id) ?? nothing
-    return {
-      id,
-      peer,
-      client,
-      folderId: folderId === '' ? this.#options.folderOf(id) : folderId,
-      goal,
-      replaces,
-    }
+    const details = known.find((member) => member.id === id) ?? nothing
+    return details.folderId === '' ? { ...details, folderId: this.#options.folderOf(id) } : details
   }
 
   #tryPromotion(): void {
@@ -256,27 +312,61 @@ export class MemberChanges {
     })
   }
 
-  /** Tries to promote a pending learner, and to remove the voter that it replaces. Raft refuses until the learner has caught up. */
+  /** Completes the change of a pending learner that has the latest configuration. An absent one does not block the others. */
   async #look(): Promise<void> {
-    const learner = this.#members().find(({ role, goal }) => role === 'learner' && goal === 'voter')
-    if (learner === undefined || this.#isBusy || !this.#options.log.leading) return
+    const { log } = this.#options
+    const pending = this.#members().filter(
+      ({ role, goal, replaces }) => role === 'learner' && (goal === 'voter' || replaces !== 0),
+    )
+    if (pending.length === 0 || this.#isBusy || !log.leading) return
+    const { status } = log
+    const learner = pending.find(
+      ({ id }) =>
+        this.#answers(status, id) &&
+        status.peers.some(({ peer, matchIndex }) => peer === id && matchIndex >= status.configuration.index),
+    )
+    if (learner !== undefined)
+      await (isStandby(learner) ? this.#replaceStandby(learner) : this.#makeVoter(learner))
+  }
+
+  async #replaceStandby(standby: KnownMember): Promise<void> {
+    const { id, replaces } = standby
+    const { voters, learners } = this.#current()
+    await this.#alone(() =>
+      this.#change({ voters, learners: without(learners, replaces) }, { ...standby, replaces: 0 }),
+    )
+    this.#options.logger.info({ peer: id, replaces }, 'standby replaced')
+  }
+
+  /** Also removes the voter that the learner replaces. Raft refuses until the learner has caught up. */
+  async #makeVoter(learner: KnownMember): Promise<void> {
     const { id, replaces } = learner
     const { voters, learners } = this.#current()
     const target = { voters: [...without(voters, replaces), id], learners: without(learners, id) }
-    await this.#alone(() =>
-      this.#change(target, { ...this.#detailsOf(id, [learner]), goal: 'none', replaces: 0 }),
-    )
+    await this.#alone(() => this.#change(target, { ...learner, goal: 'none', replaces: 0 }))
     this.#options.logger.info({ peer: id, replaces }, 'learner promoted to voter')
   }
 }
 
 /** Throws ILLEGAL_OPERATION unless a repeated `add` has the addresses and the role of the existing member. */
-function checkSame(known: KnownMember, { id, peer, client, listens, replaces }: NewMember): void {
-  const isSame = known.peer === peer && known.client === client
-  const isOnItsWay = known.role !== 'learner' || (known.goal === 'none') === listens
+function checkSame(known: KnownMember, member: NewMember): void {
+  const { id, peer, client, replaces, site = '' } = member
+  const isSame = known.peer === peer && known.client === client && (site === '' || site === known.site)
+  if (isSame && replaces !== 0 && isStandby(known) && [0, replaces].includes(known.replaces)) return
+  const isOnItsWay = known.role === 'learner' ? known.goal === goalOf(member) : member.standby !== true
   const isInPlace = known.role !== 'learner' || known.replaces === replaces
   if (isSame && isOnItsWay && isInPlace) return
   throw refused(`member ${id} already exists with different settings`)
+}
+
+function goalOf({ standby, listens }: NewMember): MemberDetails['goal'] {
+  return standby === true ? 'standby' : listens ? 'none' : 'voter'
+}
+
+/** The site of the voters, if all have the same one. */
+function sharedSite(members: readonly KnownMember[]): string | undefined {
+  const [first, ...others] = members.filter(({ role }) => role === 'voter')
+  return others.every(({ site }) => site === first?.site) ? first?.site : undefined
 }
 
 /** Throws ILLEGAL_OPERATION for an address that nobody can connect to. */
@@ -300,6 +390,10 @@ function without(ids: readonly NodeId[], id: NodeId | 0): readonly NodeId[] {
 
 function refused(reason: string): BrokerError {
   return new BrokerError('ILLEGAL_OPERATION', reason)
+}
+
+function busy(): BrokerError {
+  return new BrokerError('BUSY', 'another membership change is in progress; try again')
 }
 
 function notLeader(outcome: 'none' | 'unknown'): BrokerError {

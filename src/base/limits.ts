@@ -262,8 +262,10 @@ export const LITE_EXPIRATION_UNIT_MS = 60_000
 export const LITE_EXPIRATION_MS_MAX = 43_200 * LITE_EXPIRATION_UNIT_MS
 
 // Members of a group
-/** Voters and learners together. */
-export const MEMBERS_MAX = 9
+/** Voters and learners together: five members at each of two sites, and a replacement. */
+export const MEMBERS_MAX = 11
+/** The limit below format level 15. */
+export const MEMBERS_WITHOUT_SITES_MAX = 9
 
 // Ledgers
 export const LEDGERS_MAX = 1_000

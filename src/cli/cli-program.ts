@@ -25,6 +25,7 @@ const COMMANDS: CommandTable = [
   [['log'], async () => (await import('./commands/storage-commands.ts')).addLogCommand],
   [['snapshot'], async () => (await import('./commands/snapshot-command.ts')).addSnapshotCommand],
   [['member'], async () => (await import('./commands/member-command.ts')).addMemberCommand],
+  [['site'], async () => (await import('./site/site-command.ts')).addSiteCommand],
   [['cluster'], async () => (await import('./cluster/cluster-command.ts')).addClusterCommand],
   [['transaction'], async () => (await import('./commands/transaction-command.ts')).addTransactionCommand],
   [['config'], async () => (await import('./commands/config-command.ts')).addConfigCommand],

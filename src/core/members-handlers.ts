@@ -5,11 +5,21 @@ import { BrokerError } from '../base/errors.ts'
 import type { MembersCalls } from '../rpc/generated/members-types.ts'
 import type { TypedHandlers } from '../rpc/typed-service.ts'
 
-export function membersHandlers(members: MemberAdmin): TypedHandlers<MembersCalls> {
+export function membersHandlers(
+  members: MemberAdmin,
+): Omit<TypedHandlers<MembersCalls>, 'Promote' | 'SwitchSite'> {
   return {
     List: async () => members.list(),
-    Add: async (_context, { id, peerEndpoint, clientEndpoint, listens }) => {
-      await members.add({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint, listens, replaces: 0 })
+    Add: async (_context, { id, peerEndpoint, clientEndpoint, listens, site, standby }) => {
+      await members.add({
+        id: nodeId(id),
+        peer: peerEndpoint,
+        client: clientEndpoint,
+        listens,
+        replaces: 0,
+        site,
+        standby,
+      })
       return {}
     },
     Replace: async (_context, { oldId, id, peerEndpoint, clientEndpoint }) => {
@@ -19,8 +29,8 @@ export function membersHandlers(members: MemberAdmin): TypedHandlers<MembersCall
       await members.add({ ...addresses, listens: false, replaces })
       return {}
     },
-    Update: async (_context, { id, peerEndpoint, clientEndpoint }) => {
-      await members.update({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint })
+    Update: async (_context, { id, peerEndpoint, clientEndpoint, site }) => {
+      await members.update({ id: nodeId(id), peer: peerEndpoint, client: clientEndpoint, site })
       return {}
     },
     Remove: async (_context, { id }) => {

@@ -77,6 +77,7 @@ export class DLedgerServer<Reply> {
   /** The index that must be applied before this leader serves; `null` on a non-leader. */
   #serveFrom: LogIndex | null = null
   #leading = false
+  #holds = 0
   #commitIndex = 0 as LogIndex
 
   constructor(options: DLedgerOptions<Reply>) {
@@ -234,6 +235,22 @@ export class DLedgerServer<Reply> {
   handOver(deadline: Signal, to: NodeId | 0 = 0): ReturnType<RaftRequests['handOver']> {
     const settled = this.#leading ? this.waitApplied(this.#log.lastIndex, deadline) : Promise.resolve()
     return this.requests.handOver(settled, to)
+  }
+
+  /** Queues new commands while `work` runs. If leadership is lost meanwhile, they fail with the outcome `none`. */
+  async holdProposals(work: () => Promise<void>): Promise<void> {
+    this.#holds++
+    try {
+      await work()
+    } finally {
+      this.#holds--
+      this.#wake()
+    }
+  }
+
+  /** Whether every entry of the log has been applied. */
+  get isSettled(): boolean {
+    return this.#options.machine.appliedIndex >= this.#log.lastIndex
   }
 
   /** Handles a peer's Raft message, given as a frame body. */
@@ -409,7 +426,7 @@ export class DLedgerServer<Reply> {
   }
 
   get #isProposalDue(): boolean {
-    return this.#pace.isDue(this.#proposals.waitingCount)
+    return this.#holds === 0 && this.#pace.isDue(this.#proposals.waitingCount)
   }
 
   #persist(write: Write): void {

@@ -67,7 +67,7 @@ export interface LedgerServiceOptions {
   readonly leaderPart: LedgerLeader
   readonly cluster: LedgerCluster
   /** The handlers for changes of the broker group's membership and leadership. */
-  readonly members: TypedHandlers<MembersCalls>
+  readonly members: Omit<TypedHandlers<MembersCalls>, 'Promote' | 'SwitchSite'>
   readonly clock: Clock
   /** Streamed appends and log reads are charged to this budget. Without it, reads are limited by count only. */
   readonly budget?: ByteBudget

@@ -17,6 +17,7 @@ import { Broker, type BrokerEvents } from '../broker/broker.ts'
 import { catalogOf } from '../broker/catalog/auto-creation.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { sentCount } from '../broker/machine/index.ts'
+import { RESOURCES_LEVEL } from '../broker/machine/levels.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Core, MemberProcess } from '../core/core.ts'
 import { serveElection } from '../core/holder/election-calls.ts'
@@ -45,6 +46,7 @@ import { MemberMemory } from './memory/member-memory.ts'
 import { PROCESS_MEMORY } from './memory/process-memory.ts'
 import type { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
+import { shortageOf } from './shortage.ts'
 import { type MemberStorage, openScrub } from './storage.ts'
 
 /** Callbacks to the code that started the member. */
@@ -196,6 +198,8 @@ export async function assemble(
     meet: (candidate) => link.meet(candidate),
     probe: (id, peer) => link.probe(id, peer),
     folderOf: (id) => link.folderOf(id),
+    supportsSites: () => machine.level >= RESOURCES_LEVEL,
+    shortageOf: (id) => shortageOf(calls, id),
     silentTicks: config.raft.electionTicksMax,
     clock,
     logger: logger.child({ part: 'members' }),

@@ -23,6 +23,8 @@ function attach(member: SimMember): void {
     meet: ({ id }) => meet(id),
     probe: async (id, peer) => (peer === `moved${id}:1` ? undefined : 'ECONNREFUSED'),
     folderOf: (id) => `folder-${id}`,
+    supportsSites: () => true,
+    shortageOf: async () => undefined,
     silentTicks: SILENT_TICKS,
     clock: group.clock,
     logger: new QuietLogger(),

@@ -29,6 +29,7 @@ const ADDRESSES = {
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets planRedrive redrive redriveSelected access/change transactions/list
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
+    members/promote members/switch
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
     storage/scanTopic storage/restoreMessages`,
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken

@@ -38,6 +38,12 @@ export function membersService({ admin }: Core): AdminService<MembersCalls> {
       },
       Update: { ...CHANGE, audit: memberAt, run: (request, context) => handlers.Update(context, request) },
       Remove: { ...CHANGE, audit: member, run: ({ id }) => admin.members.remove(id) },
+      Promote: { ...CHANGE, audit: member, run: ({ id }) => admin.members.promote(id) },
+      SwitchSite: {
+        ...CHANGE,
+        audit: ({ site, checkOnly }) => `Site:${site}${checkOnly ? ' (check only)' : ''}`,
+        run: (request) => admin.members.switchSite(request),
+      },
       Transfer: {
         ...MEMBERS,
         requires: () => [onCluster('Update')],

@@ -1,8 +1,9 @@
-/** `member list|add|update|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
+/** `member list|add|update|promote|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ServiceCaller } from '../../admin/cluster/group-client.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { sitesUnsupported } from '../../dledger/membership/site-rules.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import type {
   ListedMember,
@@ -26,6 +27,7 @@ const EXAMPLES = `Examples:
   npm run cli -- member list
   npm run cli -- member replace 3 --new-id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
   npm run cli -- member add --id 4 --peer 10.0.0.4:40911 --client 10.0.0.4:8081
+  npm run cli -- member add --standby --site west --peer 10.1.0.5:40911 --client 10.1.0.5:8081
   npm run cli -- member update 2 --peer 10.0.1.2:40911 --client 10.0.1.2:8081
   npm run cli -- member remove 2
   npm run cli -- member transfer 1
@@ -45,15 +47,20 @@ const WAIT_SECONDS = 600
 
 type Call = ServiceCaller<MembersCalls>
 
-interface NewOptions extends CommonOptions {
+interface WaitOptions extends CommonOptions {
+  readonly wait: number
+}
+
+interface NewOptions extends WaitOptions {
   readonly peer: string
   readonly client: string
-  readonly wait: number
 }
 
 interface AddOptions extends NewOptions {
   readonly id?: number
   readonly learner?: true
+  readonly standby?: true
+  readonly site?: string
 }
 
 interface ReplaceOptions extends NewOptions {
@@ -63,6 +70,7 @@ interface ReplaceOptions extends NewOptions {
 interface UpdateOptions extends CommonOptions {
   readonly peer?: string
   readonly client?: string
+  readonly site?: string
   readonly skipClientCheck?: true
 }
 
@@ -76,7 +84,13 @@ export function addMemberCommand(program: Command): void {
     .description('add a running member that has an empty data directory')
     .option('--id <ID>', 'id of the new member (default: the next unused id)', id)
     .option('--learner', 'add it as a learner, which replicates the log and serves clients but does not vote')
+    .option('--standby', 'add it as a standby, which copies the log to another site and never slows a send')
+    .option('--site <NAME>', 'site of the new member (default: that of the voters); required with --standby')
     .action(add)
+  withWait(withCommonOptions(member.command('promote')))
+    .argument('<ID>', 'id of the learner or standby', id)
+    .description('make a learner or a standby a voter')
+    .action(promote)
   withNew(member.command('replace'))
     .argument('<ID>', 'id of the member to replace', id)
     .description('replace a member with a new one')
@@ -84,9 +98,10 @@ export function addMemberCommand(program: Command): void {
     .action(replace)
   withCommonOptions(member.command('update'))
     .argument('<ID>', 'id of the member', id)
-    .description('change the addresses of a member that already runs at the new ones')
+    .description('change the site of a member, or its addresses once it runs at the new ones')
     .option('--peer <HOST:PORT>', 'new peer address', endpoint)
     .option('--client <HOST:PORT>', 'new client address', endpoint)
+    .option('--site <NAME>', 'name of its site')
     .option('--skip-client-check', 'accept a client address that cannot be reached from here')
     .action(update)
   withCommonOptions(member.command('remove'))
@@ -101,15 +116,19 @@ export function addMemberCommand(program: Command): void {
 }
 
 function withNew(command: Command): Command {
-  return withCommonOptions(command)
+  withCommonOptions(command)
     .requiredOption('--peer <HOST:PORT>', 'peer address of the new member', endpoint)
     .requiredOption('--client <HOST:PORT>', 'client address of the new member', endpoint)
-    .option(
-      '--wait <DURATION>',
-      'maximum time to wait for the new member to catch up, in seconds or as in 10m; 0 does not wait',
-      wholeSeconds(0, 86_400),
-      WAIT_SECONDS,
-    )
+  return withWait(command)
+}
+
+function withWait(command: Command): Command {
+  return command.option(
+    '--wait <DURATION>',
+    'maximum time to wait for the member to catch up, in seconds or as in 10m; 0 does not wait',
+    wholeSeconds(0, 86_400),
+    WAIT_SECONDS,
+  )
 }
 
 function endpoint(text: string): string {
@@ -123,43 +142,67 @@ async function list(options: CommonOptions): Promise<void> {
 }
 
 async function add(options: AddOptions): Promise<void> {
-  const { peer, client, learner = false } = options
+  const { peer, client, learner = false, standby = false, site = '' } = options
+  if (standby && learner) throw new UsageError('give --standby or --learner, not both')
+  if (standby && site === '') throw new UsageError('--standby needs --site NAME')
   await withMembers(options, async (call) => {
-    const id = options.id ?? (await call('List', {})).nextId
-    await call('Add', { id, peerEndpoint: peer, clientEndpoint: client, listens: learner })
-    const wanted = (found: MemberList): boolean =>
-      found.members.some((one) => one.id === id && one.role === 'voter')
-    const isDone = learner || (await waited(call, id, options, wanted))
-    tell({ id, done: isDone }, options, `Member ${id} ${learner ? 'is a learner' : 'is a voter'}.`)
+    const group = await call('List', {})
+    if (site !== '' && !group.supportsSites) throw sitesUnsupported()
+    const id = options.id ?? group.nextId
+    await call('Add', { id, peerEndpoint: peer, clientEndpoint: client, listens: learner, standby, site })
+    const isDone = learner || standby || (await waited(call, id, options, (found) => isVoter(id, found)))
+    const role = standby ? `standby at site ${site}` : learner ? 'learner' : 'voter'
+    tell({ id, done: isDone }, options, `Member ${id} is a ${role}.`)
   })
+}
+
+async function promote(id: number, options: WaitOptions): Promise<void> {
+  await withMembers(options, async (call) => {
+    await call('Promote', { id })
+    const isDone = await waited(call, id, options, (found) => isVoter(id, found))
+    tell({ id, done: isDone }, options, `Member ${id} is a voter.`)
+  })
+}
+
+function isVoter(id: number, { members }: MemberList): boolean {
+  return members.some((one) => one.id === id && one.role === 'voter')
 }
 
 async function replace(oldId: number, options: ReplaceOptions): Promise<void> {
   const { peer, client } = options
   await withMembers(options, async (call) => {
-    const id = options.newId ?? (await call('List', {})).nextId
+    const group = await call('List', {})
+    const id = options.newId ?? group.nextId
+    const role = group.members.some((one) => [oldId, id].includes(one.id) && one.standby)
+      ? 'standby'
+      : 'voter'
     await call('Replace', { oldId, id, peerEndpoint: peer, clientEndpoint: client })
     const isDone = await waited(call, id, options, ({ members }) => {
       return (
         members.every((one) => one.id !== oldId) &&
-        members.some((one) => one.id === id && one.role === 'voter')
+        members.some((one) => one.id === id && (one.role === 'voter' || one.standby))
       )
     })
-    tell({ id, replaced: oldId, done: isDone }, options, `Member ${id} replaced member ${oldId} as a voter.`)
+    tell(
+      { id, replaced: oldId, done: isDone },
+      options,
+      `Member ${id} replaced member ${oldId} as a ${role}.`,
+    )
   })
 }
 
 async function update(id: number, options: UpdateOptions): Promise<void> {
-  const { peer = '', client = '' } = options
-  if (peer === '' && client === '') throw new UsageError('give --peer, --client or both')
+  const { peer = '', client = '', site = '' } = options
+  if (peer === '' && client === '' && site === '') throw new UsageError('give --peer, --client or --site')
   await withMembers(options, async (call) => {
     const group = await call('List', {})
     const known = group.members.find((one) => one.id === id)
     if (known === undefined)
       throw new BrokerError('ILLEGAL_OPERATION', `member ${id} does not belong to the group`)
+    if (site !== '' && !group.supportsSites) throw sitesUnsupported()
     const isNewClient = client !== '' && client !== known.clientEndpoint
     if (isNewClient && options.skipClientCheck !== true) await checkClientAddress(id, client, group)
-    await call('Update', { id, peerEndpoint: peer, clientEndpoint: client }).catch((cause: unknown) => {
+    await call('Update', { id, peerEndpoint: peer, clientEndpoint: client, site }).catch((cause: unknown) => {
       if (!(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
       const message =
         'the member that was asked runs a version that cannot change addresses: name an upgraded member with -e'
@@ -168,7 +211,8 @@ async function update(id: number, options: UpdateOptions): Promise<void> {
     const peerEndpoint = peer === '' ? known.peerEndpoint : peer
     const clientEndpoint = client === '' ? known.clientEndpoint : client
     const text = `Member ${id} has the peer address ${peerEndpoint} and the client address ${clientEndpoint}. Put them in the configuration file of every member.`
-    tell({ id, peerEndpoint, clientEndpoint }, options, text)
+    const lines = [peer + client === '' ? [] : text, site === '' ? [] : `Member ${id} is at site ${site}.`]
+    tell({ id, peerEndpoint, clientEndpoint, ...(site !== '' && { site }) }, options, lines.flat().join('\n'))
   })
 }
 
@@ -216,7 +260,7 @@ async function newLeader(call: Call, to: number | undefined): Promise<MemberList
 async function waited(
   call: Call,
   id: number,
-  options: NewOptions,
+  options: WaitOptions,
   wanted: (found: MemberList) => boolean,
 ): Promise<boolean> {
   const end = performance.now() + options.wait * 1_000
@@ -225,8 +269,8 @@ async function waited(
     const found = await listOrNothing(call)
     if (found !== undefined && wanted(found) && found.committed) return true
     if (options.json !== true) {
-      const needsState = found?.members.some((one) => one.id === id && one.needsState) === true
-      progress.update(catchUpText(id, found, needsState ? await transferAt(options.client) : undefined))
+      const receiver = found?.members.find((one) => one.id === id && one.needsState)
+      progress.update(catchUpText(id, found, receiver && (await transferAt(receiver.clientEndpoint))))
     }
     await pause()
   }
@@ -270,6 +314,9 @@ function listText(found: MemberList): string {
     [
       { head: 'MEMBER', worth: 9, right: true, cell: ({ id }) => String(id) },
       { head: 'ROLE', worth: 8, cell: (member) => roleText(member, found.leaderId) },
+      ...(found.members.some(({ site }) => site)
+        ? [{ head: 'SITE', worth: 8, cell: ({ site }: ListedMember) => site }]
+        : []),
       { head: 'PEERS', worth: 7, cell: ({ peerEndpoint }) => peerEndpoint },
       { head: 'CLIENTS', worth: 7, cell: ({ clientEndpoint }) => clientEndpoint },
       { head: 'INDEX', worth: 6, right: true, cell: (member) => hasText(member, found) },
@@ -285,8 +332,9 @@ function listText(found: MemberList): string {
   return `${head}\n\n${rows}`
 }
 
-function roleText({ id, role, joining, replaces }: ListedMember, leaderId: number): string {
+function roleText({ id, role, joining, replaces, standby }: ListedMember, leaderId: number): string {
   if (id === leaderId) return 'leader'
+  if (standby) return replaces === 0 ? 'standby' : `standby, replacing ${replaces}`
   if (!joining) return role
   return replaces === 0 ? 'learner, joining as voter' : `learner, replacing ${replaces}`
 }

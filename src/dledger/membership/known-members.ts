@@ -166,11 +166,11 @@ export class KnownMembers {
 
   #membersOf(configuration: Configuration): readonly KnownMember[] {
     const { members } = this.#detailsOf(configuration)
-    const { voters, learners } = configuration
+    const { voters, votersOutgoing, learners } = configuration
     const ids = [...new Set([...votersOf(configuration), ...learners])].sort((a, b) => a - b)
     return ids.map((id) => {
       const details = members.find((member) => member.id === id) ?? plain(this.#fileEntry(id))
-      const role = voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'leaving'
+      const role = voters.includes(id) ? 'voter' : votersOutgoing.includes(id) ? 'leaving' : 'learner'
       return { ...details, role }
     })
   }

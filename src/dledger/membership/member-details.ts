@@ -32,7 +32,7 @@ export interface MemberDetails extends MemberAddresses {
   readonly goal: (typeof GOALS)[number]
   /** Never empty. Rule: a standby has a site. */
   readonly site?: string | undefined
-  /** The voter that is removed when this learner is promoted; 0 if none. */
+  /** The member that is removed when this learner has caught up; 0 if none. */
   readonly replaces: NodeId | 0
 }
 

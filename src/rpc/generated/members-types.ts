@@ -15,10 +15,13 @@ export type MembersCalls = {
    * it has caught up, unless it only listens. The same again changes nothing.
    */
   readonly Add: { readonly request: AddMemberRequest; readonly response: AddMemberResponse }
-  /** The same, and when the new member votes the old one goes, in one change. */
+  /**
+   * The same, and when the new member votes the old one goes, in one change. The new member inherits the site, and
+   * is a standby if the old one is.
+   */
   readonly Replace: { readonly request: ReplaceMemberRequest; readonly response: AddMemberResponse }
   /**
-   * Changes the addresses of a member. The leader first checks that the member answers at a new peer address, and fails
+   * Changes the addresses or the site of a member. The leader first checks that the member answers at a new peer address, and fails
    * with PEER_REFUSED if it does not. The client address is not checked. Idempotent.
    */
   readonly Update: { readonly request: UpdateMemberRequest; readonly response: UpdateMemberResponse }
@@ -26,6 +29,13 @@ export type MembersCalls = {
   readonly Remove: { readonly request: RemoveMemberRequest; readonly response: RemoveMemberResponse }
   /** Lets another voter lead, without losing a command. */
   readonly Transfer: { readonly request: TransferRequest; readonly response: TransferResponse }
+  /** Makes a learner or a standby a voter as soon as it has caught up. Idempotent. */
+  readonly Promote: { readonly request: PromoteMemberRequest; readonly response: PromoteMemberResponse }
+  /**
+   * Makes the members of a site the voters, and the other voters standbys, without losing a command. Fails with
+   * ILLEGAL_OPERATION unless a majority of the site answers, has caught up and has room. Idempotent.
+   */
+  readonly SwitchSite: { readonly request: SwitchSiteRequest; readonly response: SwitchSiteResponse }
 }
 
 export type ListMembersRequest = Readonly<Record<string, never>>
@@ -38,7 +48,7 @@ export interface ListedMember {
   readonly role: string
   /** A learner that becomes a voter as soon as it has caught up. */
   readonly joining: boolean
-  /** The voter that is removed when this learner becomes a voter; 0 for none. */
+  /** The member that is removed when this learner has caught up; 0 for none. */
   readonly replaces: number
   /** Known from the leader only, of others than itself. */
   readonly matchIndex?: number
@@ -48,6 +58,10 @@ export interface ListedMember {
   readonly refusal: string
   /** It is too far behind for replication and needs a state transfer. Known from the leader only. */
   readonly needsState: boolean
+  /** Empty if the member has no site. */
+  readonly site: string
+  /** A learner that copies the log for another site. */
+  readonly standby: boolean
 }
 
 export interface MemberList {
@@ -65,6 +79,8 @@ export interface MemberList {
   readonly nextId: number
   /** The state transfer that the member that was asked is receiving, if any. */
   readonly ownTransfer: StateTransferProgress | null
+  /** The group is at format level 15 or higher. Check it before sending a site: older members ignore that field. */
+  readonly supportsSites: boolean
 }
 
 /** In bytes of the log. The tables are transferred first and are not counted. */
@@ -81,6 +97,10 @@ export interface AddMemberRequest {
   readonly clientEndpoint: string
   /** It never votes. */
   readonly listens: boolean
+  /** Empty: the site of the voters, if they share one. */
+  readonly site: string
+  /** The member copies the log for another site, and no send waits for it. Requires a site. */
+  readonly standby: boolean
 }
 
 export type AddMemberResponse = Readonly<Record<string, never>>
@@ -94,12 +114,31 @@ export interface ReplaceMemberRequest {
 
 export interface UpdateMemberRequest {
   readonly id: number
-  /** host:port. An empty one stays as it is; at least one must be set. */
+  /** host:port. An empty address or site stays as it is; at least one must be set. */
   readonly peerEndpoint: string
   readonly clientEndpoint: string
+  readonly site: string
 }
 
 export type UpdateMemberResponse = Readonly<Record<string, never>>
+
+export interface PromoteMemberRequest {
+  readonly id: number
+}
+
+export type PromoteMemberResponse = Readonly<Record<string, never>>
+
+export interface SwitchSiteRequest {
+  readonly site: string
+  /** Reports what a switch would do, and changes nothing. */
+  readonly checkOnly: boolean
+}
+
+export interface SwitchSiteResponse {
+  readonly voters: readonly number[]
+  /** The members of the site that were not ready. They become voters when they have caught up. */
+  readonly joining: readonly number[]
+}
 
 export interface RemoveMemberRequest {
   readonly id: number

@@ -51,7 +51,7 @@ export interface ClassicRegistration {
   readonly aliasAddress: string
   /** The member is stopping, and serves only clients that still have an older route. */
   readonly leaving: boolean
-  /** The members that this one has no connection to. */
+  /** The members that routes omit: standbys, and those that this member has no connection to. */
   readonly unreachableIds: readonly number[]
   readonly autoCreateTopics: boolean
   readonly autoCreateGroups: boolean

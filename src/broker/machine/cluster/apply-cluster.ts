@@ -2,16 +2,20 @@
 import { unreachable } from '../../../base/assert.ts'
 import { BROKER_GROUPS_MAX } from '../../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../../base/cluster/placement.ts'
+import { MEMBERS_MAX, MEMBERS_WITHOUT_SITES_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
 import { beforeRecording } from '../lease/home-group.ts'
-import { ECOSYSTEM_LEVEL } from '../levels.ts'
+import { ECOSYSTEM_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'
 import { clusterCommandFault, groupNamesOf } from './cluster-rules.ts'
 import { putPlacement, removePlacement } from './placements.ts'
 
 export function applyCluster(state: MachineState, command: ClusterCommand): Reply {
-  const fault = clusterCommandFault(command)
+  const fault = clusterCommandFault(
+    command,
+    state.level < RESOURCES_LEVEL ? MEMBERS_WITHOUT_SITES_MAX : MEMBERS_MAX,
+  )
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
   if (state.level < ECOSYSTEM_LEVEL && groupNamesOf(command).some((name) => name.includes('@'))) {
     const text = `a broker group name with "@" needs format level ${ECOSYSTEM_LEVEL}: upgrade all members of this group`

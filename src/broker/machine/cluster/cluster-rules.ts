@@ -11,12 +11,15 @@ import type { ClusterCommand, SetPlacement } from './cluster-commands.ts'
 const GROUP_NAME = /^[\w.@-]+$/
 
 /** Why the command is invalid; `undefined` if it is valid. */
-export function clusterCommandFault(command: ClusterCommand): string | undefined {
+export function clusterCommandFault(
+  command: ClusterCommand,
+  membersMax: number = MEMBERS_MAX,
+): string | undefined {
   switch (command.type) {
     case 'setBrokerGroup':
-      return groupFault(command.group)
+      return groupFault(command.group, membersMax)
     case 'updateBrokerGroup':
-      return groupFault(command)
+      return groupFault(command, membersMax)
     case 'forgetBrokerGroup':
       return nameFault(command.name)
     case 'setPlacement':
@@ -33,16 +36,19 @@ export function groupNamesOf(command: ClusterCommand): readonly string[] {
   return [...command.placement.groups, ...(command.placement.next ?? [])]
 }
 
-function groupFault(group: {
-  readonly name: string
-  readonly clusterId: string
-  readonly members: readonly GroupMember[] | null
-}): string | undefined {
+function groupFault(
+  group: {
+    readonly name: string
+    readonly clusterId: string
+    readonly members: readonly GroupMember[] | null
+  },
+  membersMax: number,
+): string | undefined {
   const fault = nameFault(group.name) ?? textFault('cluster id', group.clusterId)
   const { members } = group
   if (fault !== undefined || members === null) return fault
-  if (members.length === 0 || members.length > MEMBERS_MAX) {
-    return `a broker group has 1 to ${MEMBERS_MAX} members, not ${members.length}`
+  if (members.length === 0 || members.length > membersMax) {
+    return `a broker group has 1 to ${membersMax} members, not ${members.length}`
   }
   if (new Set(members.map(({ id }) => id)).size < members.length) return 'a member id appears twice'
   return members.map(memberFault).find(Boolean)

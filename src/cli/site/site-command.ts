@@ -1,0 +1,13 @@
+/** `site`: the verbs for a cluster that has a standby at a second site. */
+import type { Command } from 'commander'
+import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+
+export function addSiteCommand(program: Command): void {
+  const site = program.command('site').description('manage the standby at a second site')
+  withCommonOptions(site.command('switch'))
+    .description('make a standby site the active one in all broker groups, without losing a message')
+    .requiredOption('--to <SITE>', 'the site that becomes active')
+    .action(async (options: CommonOptions & { readonly to: string }) =>
+      (await import('./switch-site.ts')).switchSite(options.to, options),
+    )
+}
