@@ -30,9 +30,9 @@ import {
   type OutputOptions,
   type SourceOptions,
   STANDARD_STREAM,
-  withSourceOptions,
   writeBackup,
 } from '../backup/backup-io.ts'
+import { withSourceOptions } from '../backup/backup-flags.ts'
 import { addDirectoryCommands } from '../backup/directory-commands.ts'
 import { pulled } from '../backup/pulled.ts'
 import { receiveBackup, recordBackup } from '../backup/snapshot-client.ts'
