@@ -18,7 +18,10 @@ import { TransactionOperations } from './transaction-operations.ts'
 
 export interface AdministrationOptions {
   readonly ownId: NodeId
+  /** The members that a change waits for. */
   readonly members: () => readonly NodeId[]
+  /** The other standbys that are connected. They may have clients. */
+  readonly standbys?: () => readonly NodeId[]
   readonly broker: Broker
   readonly catalog: CatalogAdmin
   readonly changes: MemberChanges
@@ -57,7 +60,7 @@ export class Administration {
     this.members = new MemberAdmin({ changes, calls, facts })
     this.clients = new ClientAdmin({
       ownId,
-      members,
+      members: () => [...members(), ...(options.standbys?.() ?? [])],
       broker,
       sources: options.clientSources,
       calls,

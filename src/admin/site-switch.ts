@@ -7,6 +7,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError, notLeader } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
+import { NEVER_ABORTED } from '../base/signal.ts'
 import { isStandby, type KnownMember } from '../dledger/membership/known-members.ts'
 import type { MemberDetails } from '../dledger/membership/member-details.ts'
 import type { DLedgerServer } from '../dledger/server.ts'
@@ -92,7 +93,7 @@ export class SiteSwitch {
       )
     const deadline = clock.mono() + CATCH_UP_MS
     while (log.leading && (behind().length > 0 || !isSettled()) && clock.mono() < deadline)
-      await clock.sleep(POLL_MS, new AbortController().signal)
+      await clock.sleep(POLL_MS, NEVER_ABORTED)
     if (!log.leading || log.status.term !== term) throw notLeader()
     if (!isSettled()) throw refused(`the leader did not apply its log within ${CATCH_UP_MS / 1_000} s`)
     for (const id of behind()) this.#faults.set(id, `is more than ${CATCH_UP_MS / 1_000} s behind`)

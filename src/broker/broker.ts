@@ -112,6 +112,7 @@ export interface BrokerOptions {
   readonly diskReserveBytes: number
   /** The number of members on the file system. Default: 1. */
   readonly diskSharedBy?: number | undefined
+  readonly isStandby?: (peer: NodeId) => boolean
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
   readonly peerSpaces: PeerSpaces
@@ -270,6 +271,7 @@ export class Broker {
         options.diskSharedBy,
       ),
       spares: (peer) => this.groupSpace.spares(peer),
+      retainsForStandbys: () => this.groupSpace.hasSurplus,
       unfit: () => this.groupSpace.unfitToLead,
       events: {
         roleChanged: (change) => this.#roleChanged(change),
@@ -318,6 +320,7 @@ export class Broker {
         ownId: options.id,
         own: this.diskGuard,
         spaces: options.peerSpaces,
+        isStandby: options.isStandby,
         isUpgraded: () => machine.level >= OPERATIONS_LEVEL,
         voters: () => log.status.configuration.configuration.voters,
         clock,

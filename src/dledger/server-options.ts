@@ -42,6 +42,10 @@ export interface DLedgerOptions<Reply> {
   readonly checkpointSpareBytes?: number
   /** Whether to withhold entries from this peer for now. Default: false. */
   readonly spares?: (peer: NodeId) => boolean
+  /** Whether appends must not be slowed for this peer. Default: false. */
+  readonly isStandby?: (peer: NodeId) => boolean
+  /** Whether the disks have room for expired segments that only a standby needs. Default: true. */
+  readonly retainsForStandbys?: () => boolean
   /** The members that should not lead now. A leader among them hands over to another. Default: none. */
   readonly unfit?: () => ReadonlySet<NodeId>
   /** The dependencies of snapshot transfer. */

@@ -129,7 +129,7 @@ export class DLedgerServer<Reply> {
       disk: options.snapshots.disk,
       examine: options.snapshots.examine,
       tables: this.#tables,
-      peers: () => options.raft.status().peers,
+      peers: () => options.raft.status().peers.filter(({ peer }) => this.#retainsFor(peer)),
       failed: (error) => this.#fail(error),
       dropped: (index) => this.#input({ type: 'forget', index }),
       heldFrom: () => this.snapshots.heldFrom,
@@ -313,9 +313,13 @@ export class DLedgerServer<Reply> {
       unfit: this.#options.unfit?.(),
       sendLimits: this.#relays.tick(this.#role.role === 'leader'),
     })
+    this.snapshots.releaseExpired(this.#options.machine.floor, this.#retainsFor)
     this.retained.tick()
     this.#latency.tick(() => this.#raft.status())
   }
+
+  readonly #retainsFor = (peer: NodeId): boolean =>
+    this.#options.retainsForStandbys?.() !== false || this.#options.isStandby?.(peer) !== true
 
   #input(input: Input): void {
     this.#inbox.push(input)

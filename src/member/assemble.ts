@@ -26,6 +26,7 @@ import { answerLookUps } from '../core/member-look-ups.ts'
 import { QuotaExchange } from '../core/quotas/quota-exchange.ts'
 import { Quotas } from '../core/quotas/quotas.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
+import { isStandby } from '../dledger/membership/known-members.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { Scrub } from '../dledger/repair/scrub.ts'
 import { membersIn } from '../dledger/replication/commit-observer.ts'
@@ -105,7 +106,10 @@ export async function assemble(
   const { members, calls } = link
   const startedMono = clock.mono()
   const ownId = nodeId(config.id)
-  const memberIds = (): NodeId[] => members.members.map(({ id }) => id)
+  const activePeers = (): NodeId[] => members.activeIds.filter((id) => id !== ownId)
+  // A standby counts itself, because it serves the clients that call it.
+  const activeIds = (): readonly NodeId[] =>
+    members.hasStandby(ownId) ? [...members.activeIds, ownId] : members.activeIds
   const facts = (): MemberFacts => factsOf(parts)
   const frontEnds = new FrontEnds()
 
@@ -126,7 +130,7 @@ export async function assemble(
     config,
     machine,
     process: PROCESS_MEMORY,
-    peers: () => memberIds().filter((id) => id !== ownId),
+    peers: activePeers,
     calls,
     capacityRose: () => broker.receivers.pumpAll(),
     clock,
@@ -206,7 +210,12 @@ export async function assemble(
   })
   const admin = new Administration({
     ownId,
-    members: memberIds,
+    members: activeIds,
+    standbys: () =>
+      members.members
+        .filter(isStandby)
+        .map(({ id }) => id)
+        .filter((id) => id !== ownId && link.transport.connected(id, 'call')),
     broker,
     catalog: new CatalogAdmin(machine, broker.log, broker.settings.retention, broker.creationTimes),
     changes,
@@ -260,12 +269,12 @@ export async function assemble(
       const topic = machine.topic(name)
       return topic === undefined ? 0 : broker.usage.storedBytes(topic.id)
     },
-    members: () => Math.max(1, members.members.length),
+    members: () => Math.max(1, activeIds().length),
     clock,
     logger: logger.child({ part: 'quotas' }),
   })
   const leaderId = (): number => cluster.leaderId()
-  const quotaExchange = new QuotaExchange({ quotas, ownId, members: memberIds, leaderId, calls, clock })
+  const quotaExchange = new QuotaExchange({ quotas, ownId, members: activeIds, leaderId, calls, clock })
 
   const queries = await MemberQueries.open({
     dataFolder: config.dataFolder,

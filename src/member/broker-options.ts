@@ -37,6 +37,11 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
   const { log, meta, machine, kv, disk } = storage
   const firstUserFile = config.auth?.firstUserFile
   const peers = (): NodeId[] => link.members.members.map(({ id }) => nodeId(id)).filter((id) => id !== ownId)
+  // Standbys compare clocks among themselves, so they have agreed on the time when a switch makes them voters.
+  const clockPeers = (): NodeId[] => {
+    const standbys = link.members.members.filter(({ goal }) => goal === 'standby').map(({ id }) => id)
+    return peers().filter((id) => standbys.includes(id) === standbys.includes(ownId))
+  }
   return {
     id: ownId,
     clusterId: storage.identity.identity.clusterId,
@@ -54,7 +59,8 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     configured: config,
     diskReserveBytes: config.log.diskReserveBytes,
     diskSharedBy: config.log.diskSharedBy,
-    peerClocks: { peers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
+    isStandby: (peer) => link.members.hasStandby(peer),
+    peerClocks: { peers: clockPeers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
     peerLevels: { peers, levelOf: (peer) => link.levelOf(peer) },
     peerSpaces: { peers, ask: (peer) => link.calls.toMember(SPACE_CALL, peer, undefined) },
     snapshots: {

@@ -304,12 +304,15 @@ export class PeerLink {
 
   /** Repairs this member's log from its peers, starting the link on demand. */
   repair(): LogRepair {
+    const isStandby = (id: NodeId): boolean => this.#parts.members.hasStandby(id)
+    const distance = (id: NodeId): number => Number(isStandby(id) !== isStandby(nodeId(this.#config.id)))
     const others = (): NodeId[] => {
       const ids = this.#parts.members.holders.map(({ id }) => id)
-      return ids.filter((id) => id !== this.#config.id)
+      return ids.filter((id) => id !== this.#config.id).sort((a, b) => distance(a) - distance(b))
     }
     return {
       source: {
+        isStandby,
         get peers() {
           return others()
         },

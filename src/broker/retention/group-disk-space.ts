@@ -21,6 +21,8 @@ const CRITICAL_SHARE = 1 / 8
 const SUCCESSOR_SHARE = 9 / 8
 /** The same if the leader's disk is scarce, where it could not store the copies that free space. */
 const RESCUER_SHARE = 1 / 2
+/** Below this share of the reserve, retention stops waiting for standbys, so it frees space before sends are refused. */
+const SURPLUS_SHARE = 2
 /** Between polls, the members' space is estimated again whenever the log has grown by this share of the reserve. */
 const ESTIMATE_SHARE = 1 / 64
 
@@ -54,6 +56,7 @@ export interface GroupDiskSpaceOptions {
   readonly own: DiskGuard
   readonly spaces: PeerSpaces
   readonly voters: () => readonly NodeId[]
+  readonly isStandby?: ((peer: NodeId) => boolean) | undefined
   /** Whether every member is known to consider disk space when it hands over. */
   readonly isUpgraded: () => boolean
   readonly clock: Clock
@@ -67,6 +70,8 @@ export class GroupDiskSpace {
   /** The members that answered the latest poll, and the growth of the log that their figures do not include. */
   #known: ReadonlyMap<NodeId, DiskSpace> = new Map()
   #appendedBytes = 0
+  /** The latest answer of each standby. No poll waits for one. */
+  readonly #standbySpaces = new Map<NodeId, DiskSpace | undefined>()
   #refusal: string | null = null
   /** Rule: only with a refusal. */
   #isReserveExhausted = false
@@ -152,6 +157,13 @@ export class GroupDiskSpace {
     return !this.#options.own.low && this.#refusal === null
   }
 
+  /** Whether this member and the voters that answer are well above their reserves. */
+  get hasSurplus(): boolean {
+    const { own, voters } = this.#options
+    const spaces = [own.space, ...voters().flatMap((id) => this.#known.get(id) ?? [])]
+    return spaces.every((space) => hasShare(space, SURPLUS_SHARE))
+  }
+
   /** Asks the members now. */
   async room(): Promise<DiskRoom> {
     const epoch = this.#epoch
@@ -194,6 +206,7 @@ export class GroupDiskSpace {
     this.#epoch++
     this.#polls.stop()
     this.#known = new Map()
+    this.#standbySpaces.clear()
     this.#refusal = null
     this.#isReserveExhausted = false
     this.#spared = new Set()
@@ -202,10 +215,13 @@ export class GroupDiskSpace {
 
   /** Asks the members now. Those that do not answer are left out. */
   async poll(): Promise<Map<NodeId, DiskSpace>> {
-    const { spaces, ownId, own } = this.#options
+    const { spaces, ownId, own, isStandby } = this.#options
     const known = new Map<NodeId, DiskSpace>([[ownId, own.space]])
     const ask = async (peer: NodeId): Promise<void> => {
-      const space = await spaces.ask(peer).catch(unreported)
+      const answer = spaces.ask(peer).catch(unreported)
+      const isAwaited = isStandby?.(peer) !== true
+      if (!isAwaited) void answer.then((space) => this.#standbySpaces.set(peer, space))
+      const space = isAwaited ? await answer : this.#standbySpaces.get(peer)
       if (space !== undefined) known.set(peer, space)
     }
     await Promise.all(spaces.peers().map(ask))

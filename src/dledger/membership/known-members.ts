@@ -100,6 +100,15 @@ export class KnownMembers {
     return this.#membersOf(this.#newest.configuration)
   }
 
+  /** The ids of `members` without the standbys. */
+  get activeIds(): readonly NodeId[] {
+    return this.members.filter((member) => !isStandby(member)).map(({ id }) => id)
+  }
+
+  hasStandby(id: NodeId): boolean {
+    return this.members.some((member) => member.id === id && isStandby(member))
+  }
+
   /**
    * The members whose logs together contain all committed entries: those of the newest known configuration, because a
    * majority of them had everything before any member was removed. If no configuration is known, the peers to ask.

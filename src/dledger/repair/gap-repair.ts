@@ -97,7 +97,11 @@ export class GapRepair {
       const { peers } = source
       if (peers.length === 0) throw noPeerHasRecords(index.lastIndex)
       const counting = replies.filter(({ peer }) => peers.includes(peer))
-      if (!isGone && counting.length === peers.length && (await this.#isEnd(begunAt))) {
+      const active = peers.filter((peer) => source.isStandby?.(peer) !== true)
+      // Only the standbys of a single voter can report that a switch has made them the voters.
+      const needed = active.length > 0 ? active : peers
+      const allReplied = needed.every((id) => counting.some(({ peer }) => peer === id))
+      if (!isGone && allReplied && (await this.#isEnd(begunAt))) {
         const filled = await this.#takeFromNewestLog(first, counting)
         if (filled !== undefined) return filled
       }

@@ -23,6 +23,8 @@ export interface FetchedLog {
 export interface LogSource {
   /** Their logs together contain all committed entries. The list may change during a repair. */
   readonly peers: readonly NodeId[]
+  /** Whether a peer is a standby, which has no committed entry that all voters lack. Default: false. */
+  isStandby?(peer: NodeId): boolean
   /** Rejects if the peer is not reached in time or cannot answer. */
   fetch(peer: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog>
 }

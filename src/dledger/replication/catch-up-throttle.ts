@@ -1,7 +1,7 @@
 /**
  * Limits the leader's append rate while a member lags far behind. At full load that member might never catch up,
  * because it competes for the same disks and cores. If its gap does not shrink, the limit is lowered every second until
- * it does. Unresponsive members and small lags are ignored.
+ * it does. Standbys, unresponsive members and small lags are ignored.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import { CATCH_UP_BYTES_PER_SECOND } from '../../base/limits.ts'
@@ -53,11 +53,11 @@ export class CatchUpThrottle {
   }
 
   static of(
-    options: Pick<DLedgerOptions<unknown>, 'raft' | 'log' | 'tickMs' | 'logger' | 'spares'>,
+    options: Pick<DLedgerOptions<unknown>, 'raft' | 'log' | 'tickMs' | 'logger' | 'spares' | 'isStandby'>,
   ): CatchUpThrottle {
-    const { raft, log, tickMs, logger, spares } = options
+    const { raft, log, tickMs, logger, spares, isStandby } = options
     const peers = (): readonly PeerProgress[] =>
-      raft.status().peers.filter(({ peer }) => spares?.(peer) !== true)
+      raft.status().peers.filter(({ peer }) => spares?.(peer) !== true && isStandby?.(peer) !== true)
     return new CatchUpThrottle({
       peers,
       endOf: (index) => log.start.endOf(index),

@@ -61,6 +61,10 @@ export class SnapshotSource {
     if (this.#isIdle) await this.#releaseHeld()
   }
 
+  get receivers(): readonly NodeId[] {
+    return [...this.#askedAt.keys()]
+  }
+
   get #isIdle(): boolean {
     return this.#options.clock.mono() - Math.max(...this.#askedAt.values()) >= IDLE_MS
   }

@@ -102,6 +102,12 @@ export class SnapshotTransfer {
     return this.#freezer.heldFrom
   }
 
+  /** Ends the transfers that hold the log below `floor` for peers that may not. These start again from a newer snapshot. */
+  releaseExpired(floor: LogPosition, mayHold: (peer: NodeId) => boolean): void {
+    if ((this.heldFrom ?? floor) >= floor) return
+    for (const peer of this.#source.receivers) if (!mayHold(peer)) void this.#source.release(peer)
+  }
+
   /** `undefined` unless this member is receiving a snapshot. */
   get progress(): SnapshotProgress | undefined {
     return this.#receiver.progress

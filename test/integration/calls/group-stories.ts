@@ -151,7 +151,9 @@ const members: Story = {
   claim:
     'members that were added, put in the place of another and removed are so for all, and one may be told to lead',
   covers: [
-    ...['List', 'Add', 'Replace', 'Update', 'Remove', 'Transfer'].map((name) => `${MEMBERS}/${name}`),
+    ...['List', 'Add', 'Replace', 'Update', 'Remove', 'Transfer', 'Promote', 'SwitchSite'].map(
+      (name) => `${MEMBERS}/${name}`,
+    ),
     ...['ChangeMembers', 'Transfer'].map((name) => `${LEDGER}/${name}`),
   ],
   act: async (calls, { group, leader, first, second }) => {
