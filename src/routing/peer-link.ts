@@ -316,9 +316,9 @@ export class PeerLink {
         get peers() {
           return others()
         },
-        fetch: async (peer, first, bytesMax) => {
+        fetch: async (peer, first, bytesMax, timeoutMs = FETCH_LOG_CALL.timeoutMs) => {
           await this.start()
-          return this.calls.toMember(FETCH_LOG_CALL, peer, { first, bytesMax })
+          return this.calls.toMember(FETCH_LOG_CALL, peer, { first, bytesMax }, { timeoutMs })
         },
       },
       signal: this.#stop.signal,

@@ -5,7 +5,7 @@
  * The plan advances once per tick, so a standby costs the leader one append per tick instead of one per entry. It only
  * delays and routes appends, so Raft's safety does not depend on it.
  */
-import type { LogIndex, NodeId } from '../../base/brand.ts'
+import { type LogIndex, logIndex, type NodeId } from '../../base/brand.ts'
 import type { Configuration, PeerProgress } from '../../raft/types.ts'
 import type { DLedgerOptions } from '../server-options.ts'
 import { standbySites } from './standby-sites.ts'
@@ -14,6 +14,8 @@ import { standbySites } from './standby-sites.ts'
 const SILENT_MS = 1_000
 /** A standby has stalled if it replies for this long without acknowledging any of the entries due to it. */
 const STALL_MS = 5_000
+/** A large entry extends that time, by what it needs on a link of this rate. */
+const LINK_BYTES_PER_MS_MIN = 256
 /** After a stall, a standby receives records from the leader for this long, and is not chosen as the relay. */
 const DIRECT_MS = 60_000
 
@@ -81,12 +83,22 @@ export class RelayPlan {
     standby.progress = progress
     standby.stalledMs = isWaiting && this.#takesAppends(progress) ? standby.stalledMs + tickMs : 0
     standby.directMs = Math.max(0, standby.directMs - tickMs)
-    if (standby.stalledMs >= STALL_MS) {
+    if (
+      standby.stalledMs >= STALL_MS &&
+      standby.stalledMs >= STALL_MS + this.#travelMs(logIndex(matchIndex + 1))
+    ) {
       if (standby.directMs === 0)
         logger.warn({ peer, relay: standby.relay }, 'standby stalled and is served directly')
       standby.directMs = DIRECT_MS
     }
     return standby
+  }
+
+  #travelMs(index: LogIndex): number {
+    const { log } = this.#options
+    return index <= log.lastIndex && log.isIndexInMemory(index)
+      ? log.sizeOf(index) / LINK_BYTES_PER_MS_MIN
+      : 0
   }
 
   #takesAppends({ peer, state, silentTicks }: PeerProgress): boolean {

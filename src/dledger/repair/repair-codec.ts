@@ -26,7 +26,7 @@ export interface LogSource {
   /** Whether a peer is a standby, which has no committed entry that all voters lack. Default: false. */
   isStandby?(peer: NodeId): boolean
   /** Rejects if the peer is not reached in time or cannot answer. */
-  fetch(peer: NodeId, first: LogIndex, bytesMax: number): Promise<FetchedLog>
+  fetch(peer: NodeId, first: LogIndex, bytesMax: number, timeoutMs?: number): Promise<FetchedLog>
 }
 
 export function encodeFetch(first: LogIndex, bytesMax: number): Uint8Array {

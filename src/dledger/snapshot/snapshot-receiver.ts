@@ -25,6 +25,8 @@ import { unlessAborted } from './unless-aborted.ts'
 const PAGE_BYTES = 512 * 1024
 /** A neighbour that did not supply records is skipped for this many times the duration of that attempt. */
 const NEIGHBOUR_BACKOFF_FACTOR = 10
+/** The timeout of a fetch from `#slowPeer`. The largest record needs about a minute at 256 KiB/s. */
+const SLOW_FETCH_MS = 120_000
 
 export interface SnapshotReceiverOptions extends IncomingSnapshotOptions {
   readonly link: SnapshotLink
@@ -54,6 +56,8 @@ export class SnapshotReceiver {
   #running: Promise<void> | null = null
   /** The peer to fetch from. */
   #from: NodeId | null = null
+  /** The peer with which a transfer timed out, possibly because the link is slow. */
+  #slowPeer: NodeId | null = null
   /** The core has decided to install the received snapshot. */
   #isTaken = false
   /** Files of an earlier transfer may remain. */
@@ -211,8 +215,10 @@ export class SnapshotReceiver {
     }
     const leader = this.#peer
     try {
-      return await source.fetch(leader, first, REPAIR_BYTES_MAX)
+      const timeoutMs = leader === this.#slowPeer ? SLOW_FETCH_MS : undefined
+      return await source.fetch(leader, first, REPAIR_BYTES_MAX, timeoutMs)
     } catch (error) {
+      if (error instanceof BrokerError && error.code === 'TIMEOUT') this.#slowPeer = leader
       if (!(error instanceof BrokerError && error.code === 'DATA_DAMAGED')) throw error
     }
     for (const peer of source.peers.filter((one) => one !== leader)) {

@@ -111,3 +111,10 @@ test('a reference is dropped if it is malformed or the relay has entries of anot
     expect(standby.log!.lastIndex).toBe(body === reference ? last : prevIndex)
   }
 })
+
+test('an entry that needs many seconds to cross the link is not mistaken for a stall', async () => {
+  const { group, add, copies } = await twoSites()
+  await add()
+  group.linkBytesPerMs = 300
+  expect(await copies(1, 2_000_000)).toBeLessThan(1.1)
+})

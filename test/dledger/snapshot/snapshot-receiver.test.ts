@@ -41,6 +41,21 @@ async function interrupted(): ReturnType<typeof oldFolder> {
 }
 
 describe('a receiver', () => {
+  test('waits longer for records after a timeout, so that a slow link completes the transfer', async () => {
+    const life = await start({
+      source: {
+        peers: [LEADER],
+        fetch: (_peer, first, bytesMax, timeoutMs = 3_000) =>
+          timeoutMs < 10_000
+            ? Promise.reject(new BrokerError('TIMEOUT', 'no reply'))
+            : from.log.integrity.serve(first, bytesMax),
+      },
+    })
+    await life.untilReady(from.offer)
+    expect(life.ready).not.toBeNull()
+    await life.close()
+  })
+
   test('fetches each row and each entry once, and tells of a whole state only', async () => {
     const life = await start()
     await life.untilReady(from.offer)
