@@ -80,6 +80,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'a new member gets the log under load, one that was away at full load: MB/s, memory (--megabytes 1024)',
   ],
   [
+    'standby',
+    'standbys behind 50 ms: CPU of the first site, recovery point, link bytes, a slow link (--seconds 3 --rounds 3 --warm 4)',
+  ],
+  [
     'memory-limit',
     'overloads of members with a memory limit (--megabytes 512 --cgroup DIR --seconds 10 --small-seconds 150 --only NAMES)',
   ],
