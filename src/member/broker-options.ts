@@ -104,6 +104,7 @@ export function openRaft(
       lastIndex: log.lastIndex,
       termRuns: log.termRuns,
       configurations,
+      foundedAt: identity.identity.foundedAt,
       appliedIndex: machine.appliedIndex,
       sizeOf: (index) => log.sizeAtMost(index),
     },

@@ -179,6 +179,8 @@ export class Core {
   get mayCampaign(): boolean {
     const { latest, current, previous } = this.membership
     if (this.isStopping || this.ticks < this.campaignBlockedUntil || current.voters.length === 0) return false
+    const { voters, recovered } = this.options
+    if (voters.length === 0 && latest.index <= (recovered.foundedAt ?? -1)) return false
     if (this.isVoter) return true
     return latest.index > this.#commitIndex && previous !== null && isVoterOf(previous, this.id)
   }

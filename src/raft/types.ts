@@ -388,6 +388,8 @@ export interface RaftOptions {
      * one in effect there.
      */
     readonly configurations?: readonly ConfigurationAt[]
+    /** The configurations up to here are those of a superseded cluster, and give a joining node no right to campaign. */
+    readonly foundedAt?: number | undefined
     /** Everything up to here is known to be committed, since the tables hold it. */
     readonly appliedIndex: LogIndex
     /**

@@ -1,6 +1,7 @@
 /** `site`: the verbs for a cluster that has a standby at a second site. */
 import type { Command } from 'commander'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
+import { addFailoverCommands } from './failover-commands.ts'
 
 export function addSiteCommand(program: Command): void {
   const site = program.command('site').description('manage the standby at a second site')
@@ -10,4 +11,5 @@ export function addSiteCommand(program: Command): void {
     .action(async (options: CommonOptions & { readonly to: string }) =>
       (await import('./switch-site.ts')).switchSite(options.to, options),
     )
+  addFailoverCommands(site)
 }

@@ -59,11 +59,18 @@ export async function openOfflineLog(
  * Durably deletes everything after entry `last`, even applied entries. If `last` is below the base, the log starts again
  * at entry 1. A crash leaves a log that is cut less. The index of `log` is outdated afterwards.
  */
-export async function cutOfflineLog({ files, index, shape }: OfflineLog, clock: Clock, last: LogIndex): Promise<void> {
+export async function cutOfflineLog(
+  { files, index, shape }: OfflineLog,
+  clock: Clock,
+  last: LogIndex,
+): Promise<void> {
   const { disk } = files
   const { base } = index
   const { segmentBytes } = shape
-  const end = last <= base.index ? base.position : (await new LogReader(files, index, segmentBytes).pageOf(last)).endOf(last)
+  const end =
+    last <= base.index
+      ? base.position
+      : (await new LogReader(files, index, segmentBytes).pageOf(last)).endOf(last)
   for (let segment = files.count - 1; (segment + 1) * segmentBytes >= Math.max(end, 1); segment--)
     await files.dropIndex(segment * segmentBytes)
   const mark = await SyncedMark.open(disk, clock, new FailStop('the log'))

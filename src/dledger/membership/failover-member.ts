@@ -72,7 +72,8 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
   } finally {
     await log.files.close()
   }
-  if (isSource && log.index.lastIndex === last.log.lastIndex) await appendConfiguration(member, log.shape, last)
+  if (isSource && log.index.lastIndex === last.log.lastIndex)
+    await appendConfiguration(member, log.shape, last)
 }
 
 async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<MemberSurvey> {
@@ -87,7 +88,8 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
   const { voters, votersOutgoing } = advertised.configuration
   const logged = { highestId, members: members.map(({ role: _, ...details }) => details) }
   const details = members.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
-  const stateIndex = tablesIndex >= base.index ? tablesIndex : ((await usableCheckpoint(member, base.index)) ?? 0)
+  const stateIndex =
+    tablesIndex >= base.index ? tablesIndex : ((await usableCheckpoint(member, base.index)) ?? 0)
   const defects: readonly (readonly [boolean, string])[] = [
     [lastIndex === 0 || !details.members.some((one) => one.id === id), 'has not copied the log yet'],
     [details.members.every(({ site }) => site === undefined), 'belongs to a group without sites'],
@@ -119,7 +121,10 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
   }
   const isAsPlanned = divergence.commonIndex === last.log.lastIndex && log.lastIndex === last.log.lastIndex
   if (id === last.sourceId && (!isAsPlanned || divergence.lacksSegments))
-    throw new BrokerError('ILLEGAL_OPERATION', `the log of member ${id} has changed since the failover was planned`)
+    throw new BrokerError(
+      'ILLEGAL_OPERATION',
+      `the log of member ${id} has changed since the failover was planned`,
+    )
   return divergence
 }
 
@@ -129,7 +134,8 @@ async function rewind(member: OfflineMember, log: OfflineLog, divergence: Diverg
   const { commonIndex, lacksSegments } = divergence
   const { base, lastIndex, end } = log.index
   await IncomingSnapshot.discard(disk)
-  const keepsCheckpoint = !lacksSegments && ((await usableCheckpoint(member, base.index)) ?? Infinity) <= commonIndex
+  const keepsCheckpoint =
+    !lacksSegments && ((await usableCheckpoint(member, base.index)) ?? Infinity) <= commonIndex
   // The message index may be ahead of the tables, so any cut drops both.
   const keepsTables = !lacksSegments && commonIndex === lastIndex && tablesIndex <= lastIndex
   if (!keepsCheckpoint) await removeCheckpoint(disk)
@@ -159,10 +165,16 @@ async function appendConfiguration(
   const learners = details.members.filter(({ goal }) => goal === 'standby').map(({ id }) => id)
   const voters = details.members.map(({ id }) => id).filter((id) => !learners.includes(id))
   const configuration = { voters, votersOutgoing: [], learners, details: encodeDetails(details) }
-  const log = await LogStore.open(disk, { ...shape, clock, create: false, term, committedIndex: lastIndex }, logger)
+  const log = await LogStore.open(
+    disk,
+    { ...shape, clock, create: false, term, committedIndex: lastIndex },
+    logger,
+  )
   try {
     const body = [encodeConfiguration(configuration)]
-    await log.write([{ cut: null, records: [log.prepareRecord(term, logIndex(lastIndex + 1), body, configuration)] }])
+    await log.write([
+      { cut: null, records: [log.prepareRecord(term, logIndex(lastIndex + 1), body, configuration)] },
+    ])
   } finally {
     await log.close()
   }

@@ -46,7 +46,8 @@ export function planFailover(surveys: readonly MemberSurvey[], random: string): 
   const clusterId = newestOf(surveys.map((one) => one.clusterId))
   const current = surveys.filter((one) => one.clusterId === clusterId)
   const alien = surveys.find((one) => !current.includes(one) && !supersedes(clusterId, one.clusterId))
-  if (alien !== undefined) refuse(`member ${alien.id} belongs to cluster ${alien.clusterId}, not to ${clusterId}`)
+  if (alien !== undefined)
+    refuse(`member ${alien.id} belongs to cluster ${alien.clusterId}, not to ${clusterId}`)
   const past = current.map((one) => one.failovers).toSorted((a, b) => b.length - a.length)[0] ?? []
   const idsOf = (some: readonly MemberSurvey[]): NodeId[] => some.map(({ id }) => id)
   const late = surveys.filter((one) => !current.includes(one) && canFollow(one, past))
@@ -68,7 +69,10 @@ export function planFailover(surveys: readonly MemberSurvey[], random: string): 
     term: term(Math.max(...surveys.map((one) => one.term)) + 1),
     details: source.details,
   }
-  const voters = idsOf([source, ...surveys.filter((one) => one !== source && canFollow(one, [...past, fork]))])
+  const voters = idsOf([
+    source,
+    ...surveys.filter((one) => one !== source && canFollow(one, [...past, fork])),
+  ])
   const members = source.details.members.map((member): Failover['details']['members'][number] =>
     voters.includes(member.id)
       ? { ...member, replaces: 0, goal: 'none' }

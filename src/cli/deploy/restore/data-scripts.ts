@@ -5,7 +5,7 @@ import { shellWord } from '../../../base/text/shell-word.ts'
 /** Each may be a link or a mount point on another disk, so only its contents move. `tls` stays, because clients trust it. */
 const DIRECTORIES = 'log tables index'
 /** The identity is first: a member does not start on what remains without it. */
-const FILES = 'identity.json* restore.json* meta meta.*'
+const FILES = 'identity.json* restore.json* failovers.json* meta meta.*'
 const CONTENTS = 'find "$name/" -mindepth 1 -maxdepth 1 ! -name lost+found'
 const KIB_AS_BYTES = z.coerce.number().transform((kib) => kib * 1_024)
 /** A younger copy stays, because after several attempts at a restore only the first copy has the original data. */

@@ -1,0 +1,96 @@
+/**
+ * The files with the lost messages of one superseded cluster, `NAME-1.jsonl` and so on. A file never changes, and a later
+ * one has only what the earlier ones lack, so each is sent once. `.NAME.saved` lists the logs that need no further export.
+ */
+import { createHash } from 'node:crypto'
+import { createReadStream, createWriteStream, existsSync } from 'node:fs'
+import { appendFile, mkdir, open, readFile, rm } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { PassThrough, type Readable, type Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { z } from 'zod'
+import { renameDurably } from '../../store/durable-files.ts'
+
+/** The last line of an export, which proves that it is complete. */
+const SUMMARY = z.object({ messages: z.int(), warnings: z.array(z.string()) })
+
+export interface LostFile {
+  readonly path: string
+  readonly messages: number
+  readonly warnings: readonly string[]
+}
+
+export class LostFiles {
+  readonly #stem: string
+  readonly #coveredPath: string
+
+  constructor(directory: string, name: string) {
+    this.#stem = join(directory, name)
+    this.#coveredPath = join(directory, `.${name}.saved`)
+  }
+
+  async covers(log: string): Promise<boolean> {
+    return existsSync(this.#coveredPath) && (await readFile(this.#coveredPath, 'utf8')).includes(`\n${log}\n`)
+  }
+
+  async cover(logs: readonly string[]): Promise<void> {
+    await appendFile(this.#coveredPath, `\n${logs.join('\n')}\n`, { flush: true })
+  }
+
+  /** Durably stores the output of `site step export --json`. Returns `undefined` if it adds nothing to the earlier files. */
+  async add(exportTo: (output: Writable) => Promise<unknown>): Promise<LostFile | undefined> {
+    await makeDirectory(dirname(this.#stem))
+    const saved = new Set<string>()
+    let number = 1
+    for (; existsSync(this.#pathOf(number)); number++)
+      for await (const line of linesOf(createReadStream(this.#pathOf(number)))) saved.add(digestOf(line))
+    const path = this.#pathOf(number)
+    const output = new PassThrough()
+    let [last, messages] = ['', 0]
+    async function* newLines(): AsyncGenerator<string> {
+      for await (const line of linesOf(output)) {
+        if (last !== '' && !saved.has(digestOf(last))) {
+          messages++
+          yield `${last}\n`
+        }
+        last = line
+      }
+    }
+    const part = `${path}.part`
+    try {
+      const writing = pipeline(newLines, createWriteStream(part, { mode: 0o600, flush: true }))
+      const work = [writing.finally(() => output.resume()), exportTo(output).finally(() => output.end())]
+      await Promise.allSettled(work)
+      await Promise.all(work)
+      const { warnings } = SUMMARY.parse(JSON.parse(last))
+      if (messages === 0 && number > 1) return undefined
+      await renameDurably(part, path)
+      return { path, messages, warnings }
+    } finally {
+      await rm(part, { force: true })
+    }
+  }
+
+  #pathOf(number: number): string {
+    return `${this.#stem}-${number}.jsonl`
+  }
+}
+
+async function makeDirectory(path: string): Promise<void> {
+  if ((await mkdir(path, { recursive: true, mode: 0o700 })) === undefined) return
+  const parent = await open(dirname(path))
+  await parent.sync().finally(() => parent.close())
+}
+
+async function* linesOf(input: Readable): AsyncGenerator<string> {
+  let rest = ''
+  for await (const chunk of input.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
+    const lines = `${rest}${chunk}`.split('\n')
+    rest = lines.pop() ?? ''
+    yield* lines
+  }
+}
+
+function digestOf(line: string): string {
+  return createHash('sha256').update(line).digest('base64')
+}

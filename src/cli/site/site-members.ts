@@ -1,0 +1,68 @@
+/** What `site failover` and `site return` need of a cluster's members, however they are run. */
+import type { Writable } from 'node:stream'
+import { z } from 'zod'
+import { messageOf } from '../../base/errors.ts'
+import type { Failover } from '../../dledger/membership/failover-history.ts'
+import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
+
+export interface SiteMember {
+  readonly group: string
+  readonly host: string
+  readonly site: string
+  /** Does nothing if the member is stopped. */
+  stop(): Promise<void>
+  /** Does nothing if the member runs. */
+  start(): Promise<void>
+  /** Runs `dledger-cli WORDS -c FILE` at the member. Resolves with the standard output, or pipes that to `output` and ends it. */
+  run(
+    words: readonly string[],
+    streams?: { readonly input?: string; readonly output?: Writable },
+  ): Promise<string>
+}
+
+export interface SiteMembers {
+  readonly members: readonly SiteMember[]
+  /** By group, the site of the leader, if one answers. */
+  readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
+  readonly report: (line: string) => void
+}
+
+export interface AbsentMember {
+  readonly host: string
+  readonly reason: string
+}
+
+const SURVEY = MEMBER_SURVEY.extend({ lastEntryTimeMs: z.number().optional() })
+export type Surveyed = z.output<typeof SURVEY> & { readonly member: SiteMember }
+
+export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
+  await member.stop()
+  return { ...SURVEY.parse(JSON.parse(await member.run(['site', 'step', 'survey']))), member }
+}
+
+export async function follow(member: SiteMember, failovers: readonly Failover[]): Promise<void> {
+  await member.run(['site', 'step', 'follow', '-', '--accept-data-loss'], { input: historyText(failovers) })
+}
+
+export function historyText(failovers: readonly Failover[]): string {
+  return JSON.stringify({ version: 1, failovers })
+}
+
+/** Runs `action` on all members at once. A member on which it fails is absent. */
+export async function onPresent<Result>(
+  members: readonly SiteMember[],
+  action: (member: SiteMember) => Promise<Result>,
+): Promise<{ readonly results: Result[]; readonly absent: AbsentMember[] }> {
+  const settled = await Promise.allSettled(members.map(action))
+  return {
+    results: settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
+    absent: members.flatMap(({ host }, at) =>
+      settled[at]?.status === 'rejected' ? { host, reason: messageOf(settled[at].reason) } : [],
+    ),
+  }
+}
+
+export function groupsOf(members: readonly SiteMember[]): [string, SiteMember[]][] {
+  const names = new Set(members.map(({ group }) => group))
+  return [...names].map((name) => [name, members.filter(({ group }) => group === name)])
+}
