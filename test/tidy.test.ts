@@ -47,7 +47,7 @@ const LAYERS: Layers = {
 
   'broker/machine': ['base'],
   broker: ['base', 'config', 'dledger', 'broker/machine'],
-  namesrv: ['base', 'config', 'rpc'],
+  namesrv: ['base', 'config', 'rpc', 'dledger'],
   client: ['base', 'store', 'rpc'],
   load: ['base', 'config', 'rpc'],
 

@@ -80,7 +80,7 @@ groups:
           runbook_url: docs/operating/runbook.md#frequent-elections
 
       - alert: DledgerReplicationLag
-        expr: max by (cluster, group, peer) (rocketmq_dledger_peer_lag_entries) > 1000
+        expr: max by (cluster, group, peer) (rocketmq_dledger_peer_lag_entries unless rocketmq_dledger_peer_standby == 1) > 1000
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -266,3 +266,14 @@ groups:
         annotations:
           summary: Broker group {{ $labels.group }} has no recent backup.
           runbook_url: docs/operating/runbook.md#backup-overdue
+
+  - name: dledger-sites
+    rules:
+      # The objective is the setting standby.recoveryPointMsMax.
+      - alert: DledgerStandbyBehind
+        expr: max by (cluster, group) (rocketmq_dledger_recovery_point_exceeded) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The recovery point of {{ $labels.group }} is unknown or above its objective.
+          runbook_url: docs/operating/runbook.md#standby-behind

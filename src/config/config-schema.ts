@@ -258,6 +258,9 @@ export const brokerSchema = section({
   backup: section({
     ageHoursMax: numberSetting('backup.ageHoursMax').optional().meta({ defaultText: '0' }),
   }).optional(),
+  standby: section({
+    recoveryPointMsMax: numberSetting('standby.recoveryPointMsMax').optional().meta({ defaultText: '1m' }),
+  }).optional(),
   raft: raft.prefault({}),
   logLevel,
   logFile,

@@ -326,6 +326,7 @@ export interface BrokerConfig {
   readonly retention: RetentionConfig
   readonly transactions: TransactionConfig
   readonly backup?: { readonly ageHoursMax?: number | undefined } | undefined
+  readonly standby?: { readonly recoveryPointMsMax?: number | undefined } | undefined
   readonly raft: RaftConfig
   readonly logLevel: LogLevel
   /** Where the process writes its log. `undefined`: standard error. */

@@ -33,6 +33,8 @@ export interface FrontEnd {
   catalogChanged?(): void
   /** Another member of the broker group has exited or fallen silent. */
   memberLost?(): void
+  /** This member has become a standby, and DNS names and load balancers lead to the active site by now. */
+  dismissClients?(): void
   /** Log entries were applied. This is on the hot path. */
   applied?(): void
   /** The certificate or the TLS mode of the client port has changed. */

@@ -8,6 +8,7 @@ import type { MemberFacts } from '../admin/status/describe-member.ts'
 import { DiskForecaster } from '../admin/status/disk-forecast.ts'
 import { NameServerFailures } from '../admin/status/name-server-failures.ts'
 import { Overload } from '../admin/status/overload.ts'
+import { RecoveryPoint } from '../admin/status/recovery-point.ts'
 import { registration } from '../admin/status/registration.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
@@ -85,6 +86,7 @@ export interface MemberParts extends Core {
   readonly events: Pick<MemberEvents, 'groupNameDisputed'>
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
+  readonly recoveryPoint: RecoveryPoint
   readonly scrub: Scrub
   readonly nameServers: NameServerClients
   readonly nameServerFailures: NameServerFailures
@@ -341,6 +343,15 @@ export async function assemble(
       logger,
     }),
     forecaster: new DiskForecaster({ broker, retention: () => broker.settings.retention, clock, logger }),
+    recoveryPoint: new RecoveryPoint({
+      group: config.group,
+      ownId,
+      members,
+      broker,
+      store: storage.log,
+      calls,
+      clock,
+    }),
     scrub: openScrub(
       { log: config.log, retention: broker.settings.retention },
       storage,

@@ -2,6 +2,7 @@
 import { adminFrontEnd } from '../admin/grpc/front-end.ts'
 import { amqpFrontEnd } from '../amqp/front-end.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
+import type { Repeater } from '../base/tasks/repeat.ts'
 import type { OpenFrontEnd, StoppingMember } from '../core/front-end.ts'
 import { ledgerFrontEnd } from '../ledger-service/front-end.ts'
 import { mqttFrontEnd } from '../mqtt/front-end.ts'
@@ -16,6 +17,7 @@ import { openClientPort } from './client-port.ts'
 import { openPeerPort } from './peer-port.ts'
 import { hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
+import { standbyDismissal, standbyNotice } from '../routing/standby-clients.ts'
 
 /** The proxy is first, because it checks every transaction that no later front end claims. */
 export const FRONT_ENDS: readonly OpenFrontEnd[] = [
@@ -78,6 +80,7 @@ class Member implements RunningMember {
   #clientPort: RpcServer | undefined
   #scrubbing: Promise<void> | undefined
   #background: Promise<unknown> | undefined
+  #dismissal: Repeater | undefined
   #isLeaving = false
 
   constructor(parts: MemberParts) {
@@ -119,6 +122,13 @@ class Member implements RunningMember {
     parts.countLimits.start()
     parts.quotaExchange.start()
     parts.forecaster.start()
+    parts.recoveryPoint.rounds.start()
+    const isStandby = (): boolean => standbyNotice(parts.members.members, parts.ownId) !== undefined
+    this.#dismissal = standbyDismissal(clock, isStandby, () => {
+      server.startDraining()
+      frontEnds.tell((frontEnd) => frontEnd.dismissClients?.())
+    })
+    this.#dismissal.start()
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
       registrar.run(stop),
@@ -171,6 +181,8 @@ class Member implements RunningMember {
     parts.countLimits.stop()
     parts.quotaExchange.stop()
     parts.forecaster.stop()
+    parts.recoveryPoint.rounds.stop()
+    this.#dismissal?.stop()
     link.stopRepairs()
     await this.#scrubbing
     await this.#handOver()

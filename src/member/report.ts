@@ -34,6 +34,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     ],
     connected: (peer) => link.transport.connected(peer, 'raft'),
     members: parts.members,
+    behindMs: (standby) => parts.recoveryPoint.behindMs(standby),
     links: parts.links,
     overload: parts.overload,
     refusalOf: (peer, isConnected) => parts.connections.refusalOf(peer, isConnected),

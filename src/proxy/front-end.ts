@@ -26,7 +26,7 @@ import { Proxy } from './proxy.ts'
 import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
 import { admitRoutedSend } from './send/send-quotas.ts'
 import { localClients } from './session/local-clients.ts'
-import { isStandby } from '../dledger/membership/known-members.ts'
+import { clientAddresses } from '../routing/standby-clients.ts'
 
 export function proxyFrontEnd(core: Core): FrontEnd {
   const { config, broker, access, cluster, links, routes, quotas, clock, logger } = core
@@ -77,7 +77,7 @@ function withMemberRoutes(
   if (config.routes?.listMembers !== true || (config.proxyProtocol?.from.length ?? 0) > 0) return methods
   const resolve = async (host: string): Promise<string[]> =>
     (await lookup(host, { all: true })).map(({ address }) => address)
-  const routes = new MemberRoutes({ ownId, members: () => members.members, resolve, clock })
+  const routes = new MemberRoutes({ ownId, members: () => clientAddresses(members.members), resolve, clock })
   return methods.map((method) => routes.wrap(method))
 }
 
@@ -105,7 +105,11 @@ function leaderContextOf(core: Core): LeaderContext {
       return broker.settings.value('transactions.checkAfterMs')
     },
     advertised: () =>
-      accessPoint(members.members.filter((one) => !isStandby(one)).map(({ client }) => addressOf(client))),
+      accessPoint(
+        clientAddresses(members.members)
+          .filter(({ isActive }) => isActive)
+          .map(({ client }) => addressOf(client)),
+      ),
     get createTopic() {
       return broker.settings.isOn('topics.autoCreate') ? createTopic : null
     },

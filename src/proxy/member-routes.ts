@@ -13,7 +13,6 @@ import type { Address, Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { CallContext, Method } from '../rpc/service.ts'
 import { accessPoint } from './access-point.ts'
 import { assignmentRequests, routeRequests } from './codecs.ts'
-import { isStandby, type KnownMember } from '../dledger/membership/known-members.ts'
 
 const LOOKUP_EVERY_MS = 30_000
 /** The first routes wait this long for the members' addresses. Later lookups run in the background. */
@@ -23,7 +22,11 @@ const GO_VERSION_MIN = '5.1.4'
 
 export interface MemberRoutesOptions {
   readonly ownId: number
-  readonly members: () => readonly Pick<KnownMember, 'id' | 'client' | 'role' | 'goal'>[]
+  readonly members: () => readonly {
+    readonly id: number
+    readonly client: string
+    readonly isActive: boolean
+  }[]
   /** All IP addresses of a host name. */
   readonly resolve: (host: string) => Promise<readonly string[]>
   readonly clock: Pick<Clock, 'mono' | 'timer'>
@@ -107,9 +110,7 @@ export class MemberRoutes {
   #resolvedMembers(
     localIp: string,
   ): Promise<(Address & { id: number; isActive: boolean; ip: string | undefined })[]> {
-    const members = this.#options
-      .members()
-      .map((one) => ({ id: one.id, isActive: !isStandby(one), ...addressOf(one.client) }))
+    const members = this.#options.members().map(({ client, ...one }) => ({ ...one, ...addressOf(client) }))
     for (const host of this.#lookups.keys()) {
       if (!members.some((one) => one.host === host)) this.#lookups.delete(host)
     }

@@ -116,6 +116,11 @@ class RemotingFrontEnd implements FrontEnd {
     this.#features.restartLostPulls()
   }
 
+  /** Without a stable address, clients have already left with their route refresh. */
+  dismissClients(): void {
+    if (this.facts().classic?.stableAddress) this.#server.closeConnections()
+  }
+
   setTls(tls: ServerTls): void {
     for (const listener of this.#listeners) listener.setTls(tls)
   }

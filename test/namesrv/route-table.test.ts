@@ -132,3 +132,17 @@ test('the topic index follows a changed list, a new leader and expiry', () => {
   expect([holders('a', ENTRY_MS_MAX + 2), holders('c', ENTRY_MS_MAX + 2)]).toEqual([[], ['broker-0']])
   expect(holders('c', ENTRY_MS_MAX + 1_001)).toEqual([])
 })
+
+test('a superseded group leaves the routes once its successor leads, although it still registers', () => {
+  const table = new RouteTable()
+  const clusterId = 'c1.r1-0123abcd'
+  const routed = () =>
+    table.holders(registration(1).topics[0].name, 0).map(([{ leader }]) => leader?.clusterId)
+  table.register(registration(2, { clusterId, leaderId: 0 }), 0)
+  table.register(registration(1), 0)
+  expect(routed()).toEqual(['c1'])
+  table.register(registration(1, { clusterId }), 0)
+  table.register(registration(1), 0)
+  expect(routed()).toEqual([clusterId])
+  expect(table.registrations(0)).toHaveLength(1)
+})

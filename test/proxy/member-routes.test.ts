@@ -6,7 +6,7 @@ import { addressOf } from '../../src/routing/peer-link.ts'
 const ALL = '10.0.0.1:8081;10.0.0.2:8081;10.0.0.3:8081'
 const CALL = { language: 'JAVA', version: '5.2.0', peer: '10.0.0.9:4000', localAddress: '10.0.0.1:8081' }
 
-function world() {
+function world(standbys: number[] = []) {
   const state = {
     mono: 0,
     timers: [] as (() => void)[],
@@ -18,7 +18,7 @@ function world() {
   }
   const routes = new MemberRoutes({
     ownId: 1,
-    members: () => [1, 2, 3].map((id) => ({ id, client: `vm${id}:8081` })),
+    members: () => [1, 2, 3].map((id) => ({ id, client: `vm${id}:8081`, isActive: !standbys.includes(id) })),
     resolve: (host) => state.resolve(host),
     clock: { mono: () => state.mono, timer },
   })
@@ -98,3 +98,11 @@ test('a resolver that never answers does not block routes', async () => {
   for (const run of state.timers) run()
   expect([await first, await ask('vm1:8081')]).toEqual(['vm1:8081', 'vm1:8081'])
 })
+
+test.each(['10.0.0.1:8081', ALL])(
+  'a standby leads a client that names %s to the active site',
+  async (asked) => {
+    expect(await world([1]).ask(asked)).toBe('10.0.0.2:8081;10.0.0.3:8081')
+    expect(await world([1, 2]).ask(asked)).toBe('10.0.0.3:8081')
+  },
+)

@@ -6,7 +6,7 @@ import type {
   RecordedGroup,
   TopicPlacementSummary,
 } from '../../rpc/generated/admin-types.ts'
-import { type Finding, type GroupVerdict, runbook } from './status-facts.ts'
+import { type Finding, type GroupVerdict, runbook, activeMembers } from './status-facts.ts'
 
 /** Findings of one kind beyond this number are only counted. */
 const NAMED_MAX = 5
@@ -90,10 +90,11 @@ function downFindings({ group, members }: GroupVerdict, cli: string): Finding[] 
 }
 
 /** Reports the members that cannot reach another group. A group without a leader is skipped, because its own verdict explains that. */
-function linkFindings({ group, members }: GroupVerdict, all: readonly GroupVerdict[]): Finding[] {
+function linkFindings(verdict: GroupVerdict, all: readonly GroupVerdict[]): Finding[] {
+  const { group } = verdict
   return all.flatMap((other) => {
     if (other.group === group || other.leaderId === 0) return []
-    const ids = members
+    const ids = activeMembers(verdict)
       .filter(({ status }) =>
         status?.brokerGroups.some(
           ({ name, clusterId, available }) =>

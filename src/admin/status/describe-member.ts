@@ -8,13 +8,14 @@ import type { Broker } from '../../broker/broker.ts'
 import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/index.ts'
 import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
 import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
-import type { KnownMembers } from '../../dledger/membership/known-members.ts'
+import { type KnownMembers, isStandby } from '../../dledger/membership/known-members.ts'
 import type { PeerTransport } from '../../dledger/peers/index.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
   DiskForecast,
   LogCondition,
+  MemberAddress,
   MemberStatus,
   NameServerFailure,
   PeerStatus,
@@ -65,6 +66,8 @@ export interface MemberFacts {
   readonly indexBehind: () => number
   readonly jobs: readonly JobHealth[]
   readonly members: KnownMembers
+  /** How far a standby is behind; `undefined` if that is unknown here. */
+  readonly behindMs: (standby: NodeId) => number | undefined
   readonly links: LinkState
   readonly overload: Overload
   readonly connected: (peer: NodeId) => boolean
@@ -104,6 +107,7 @@ export function describeMember(
   const dedupe = broker.dedupeWindow()
   const { descriptorLimit } = facts.overload.connections
   const { freeBytes, totalBytes } = broker.diskGuard.space
+  const members = memberAddresses(facts)
   const peers = peerStates(facts)
   const sendRefusal = broker.diskGuard.low
     ? "the leader's disk is nearly full"
@@ -122,14 +126,10 @@ export function describeMember(
     commitIndex: raft.commitIndex,
     appliedIndex: broker.machine.appliedIndex,
     digests: [...digests.samples, digests.applied],
-    members: facts.members.members.map(({ id, client, peer, role, goal, replaces }) => ({
-      id,
-      clientEndpoint: client,
-      peerEndpoint: peer,
-      role,
-      joining: role === 'learner' && goal === 'voter',
-      replaces,
-    })),
+    members,
+    ...(members.some(({ standby }) => standby) && {
+      recoveryPointMsMax: broker.settings.value('standby.recoveryPointMsMax'),
+    }),
     peers,
     uptimeMs: Math.round(clock.mono() - facts.startedMono),
     diskFreeBytes: freeBytes,
@@ -185,6 +185,19 @@ function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
   }
 }
 
+export function memberAddresses({ members }: MemberFacts): MemberAddress[] {
+  return members.members.map(({ id, client, peer, role, goal, replaces, site }) => ({
+    id,
+    clientEndpoint: client,
+    peerEndpoint: peer,
+    role,
+    joining: role === 'learner' && goal === 'voter',
+    replaces,
+    ...(site ? { site } : {}),
+    ...(isStandby({ role, goal }) && { standby: true }),
+  }))
+}
+
 /** The other members as this one sees them. */
 export function peerStates(facts: MemberFacts): PeerStatus[] {
   const progress = new Map(facts.broker.log.status.peers.map((peer) => [peer.peer, peer]))
@@ -192,12 +205,14 @@ export function peerStates(facts: MemberFacts): PeerStatus[] {
     .filter((member) => member.id !== facts.config.id)
     .map(({ id }) => {
       const known = progress.get(id)
+      const behindMs = facts.behindMs(id)
       const tlsError = facts.peerTls.tlsFailure(id)
       return {
         id,
         connected: facts.connected(id),
         refusal: facts.refusalOf(id, facts.connected(id)),
         usesTls: facts.peerTls.usesTls(id),
+        ...(behindMs === undefined ? {} : { behindMs }),
         ...(tlsError === '' ? {} : { tlsError }),
         ...(known === undefined
           ? {}
@@ -261,13 +276,14 @@ function problemsOf(facts: MemberFacts): string[] {
   if (isOff) {
     problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)
   }
-  problems.push(...diskProblems(facts.broker), ...diskHealthProblems(facts.broker.log.diskHealth))
+  problems.push(...diskProblems(facts), ...diskHealthProblems(facts.broker.log.diskHealth))
   problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
   return problems
 }
 
 /** The problems of disk space. A follower reports only its own disk; the leader also reports refused sends and full followers. */
-function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
+function diskProblems({ broker, members }: MemberFacts): string[] {
+  const { diskGuard, groupSpace, log } = broker
   if (!log.leading) {
     if (!diskGuard.low) return []
     return ['the disk is nearly full: this member stops replicating before it fills up']
@@ -286,6 +302,7 @@ function diskProblems({ diskGuard, groupSpace, log }: Broker): string[] {
     )
   }
   for (const id of groupSpace.spared) {
+    if (members.members.some((member) => member.id === id && isStandby(member))) continue
     problems.push(`member ${id} receives no log entries until its disk has free space`)
   }
   return problems

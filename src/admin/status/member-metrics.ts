@@ -5,7 +5,8 @@ import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family, Sample } from '../../observe/prometheus.ts'
 import { backupWarnings, lastBackupMs } from '../backup/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
-import type { MemberFacts } from './describe-member.ts'
+import { type MemberFacts, memberAddresses, peerStates } from './describe-member.ts'
+import { standbySites } from './standby-verdict.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }
 const PREFIX = 'rocketmq_dledger_'
@@ -14,6 +15,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
   return [
     ...raftGauges(facts),
     ...peerGauges(facts),
+    ...standbyGauges(facts),
     ...clusterFamilies(facts.links, facts.broker.brokerGroups.rejoinReason !== undefined),
     ...logFamilies(facts),
     ...queueGauges(facts),
@@ -68,6 +70,39 @@ function peerGauges({ broker, config }: MemberFacts): readonly Family[] {
       'peer_last_contact_milliseconds',
       'How long a peer has not answered this leader.',
       samples((peer) => peer.silentTicks * config.raft.tickMs),
+    ),
+  ]
+}
+
+function standbyGauges(facts: MemberFacts): readonly Family[] {
+  const { log, settings } = facts.broker
+  const listed = memberAddresses(facts)
+  const flagOf = (member: number): number =>
+    Number(listed.some(({ id, standby }) => id === member && standby))
+  const objective = settings.value('standby.recoveryPointMsMax') / 1000
+  const points = (log.leading ? standbySites(listed, peerStates(facts)) : []).map(
+    ({ name, recoveryPointMs = Infinity }) => ({
+      labels: { standby_site: name },
+      value: recoveryPointMs / 1000,
+    }),
+  )
+  return [
+    gauge('standby', 'Whether this member is a standby.', flagOf(facts.config.id)),
+    gauge(
+      'peer_standby',
+      'Whether a peer of this leader is a standby.',
+      log.status.peers.map(({ peer }) => ({ labels: { peer: String(peer) }, value: flagOf(peer) })),
+    ),
+    gauge(
+      'recovery_point_seconds',
+      'The age of the oldest command that a standby site lacks; +Inf if unknown. On a leader only.',
+      points,
+    ),
+    gauge('recovery_point_objective_seconds', 'The setting standby.recoveryPointMsMax.', objective),
+    gauge(
+      'recovery_point_exceeded',
+      '1 on a leader while a recovery point is unknown or above the objective.',
+      Number(points.some(({ value }) => value > objective)),
     ),
   ]
 }

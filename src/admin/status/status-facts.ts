@@ -1,5 +1,6 @@
 /** The plain data that `status` passes between its stages: gathering, judging and printing. */
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import type { StandbyStatus } from '../../rpc/generated/monitor-types.ts'
 
 /** A member that is further behind than this is catching up or stuck. */
 export const LAG_ENTRIES_MAX = 1_000
@@ -78,7 +79,15 @@ export interface GroupVerdict {
   readonly margin: number
   /** As reported by the members that answer. */
   readonly brokenLinks: readonly BrokenLink[]
+  /** Standbys included. */
   readonly members: readonly MemberFacts[]
+  /** Absent unless the group has a standby. It does not affect the verdict. */
+  readonly standby?: StandbyStatus
+}
+
+/** The members that are not standbys. */
+export function activeMembers({ members, standby }: GroupVerdict): MemberFacts[] {
+  return members.filter(({ id }) => !standby?.sites.some(({ memberIds }) => memberIds.includes(id)))
 }
 
 /** The worst of the verdicts; `unreachable` for an empty list. */

@@ -20,19 +20,27 @@ const MISADDRESSED = /^This is member \d+, not (\d+):/
 const UPGRADE_PENDING =
   /^(the group uses formats of level \d+ and could use|old entries of ledgers keep segments)/
 
+const SITES_PAGE = 'docs/operating/second-site.md'
+
 const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
 
 /** The findings about availability, the most urgent first. `cli` is the command that starts the CLI. */
 export function availabilityFindings(facts: GroupFacts, quorum: Quorum, cli: string): Finding[] {
   const { members } = facts
+  // A link to a standby counts only if `facts` includes that standby.
+  const omitted = quorum.standbys.filter((one) => !members.includes(one)).map(({ id }) => id)
+  const linked = members.map(({ status, ...member }) => ({
+    ...member,
+    status: status && { ...status, peers: status.peers.filter(({ id }) => !omitted.includes(id)) },
+  }))
   return [
     ...(quorum.missing === ''
       ? []
       : [{ reason: `${quorum.missing}: writes are unavailable`, advice: electionAdvice(quorum, cli) }]),
     ...members.flatMap((member) => memberFindings(member, members, quorum, cli)),
     ...linkFindings(members, quorum),
-    ...members.flatMap(tlsFindings),
-    ...refusals(members),
+    ...linked.flatMap(tlsFindings),
+    ...refusals(linked),
     ...(facts.superseded ?? []).filter((member) => member.status?.role !== 'refused').map(supersededFinding),
   ]
 }
@@ -61,7 +69,7 @@ export function warningsOf(facts: GroupFacts): Finding[] {
   ]
 }
 
-function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
+function electionAdvice({ voters, standbys, brokenLinks }: Quorum, cli: string): string {
   if (voters.some(({ status }) => status?.problems.some(isSupersededReason) === true)) {
     return `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
   }
@@ -74,6 +82,9 @@ function electionAdvice({ voters, brokenLinks }: Quorum, cli: string): string {
   const count = voters.length
   const needed = majorityOf(count)
   const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
+  if (voting.length === 0 && standbys.some(({ status }) => status !== undefined)) {
+    return `start the members of the active site, or restore the network to them. Only if that site is lost, see what a failover may lose: ${cli} site failover (${SITES_PAGE}#failing-over)`
+  }
   if (voting.length < needed) {
     return `start at least ${needed - voting.length} more of the ${count} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
   }
@@ -144,6 +155,10 @@ function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Q
   }
   if (members.some(({ status }) => isConnected(status, member.id))) {
     const advice = `${who} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
+    return { reason, advice }
+  }
+  if (quorum.standbys.includes(member)) {
+    const advice = `after a failover, bring the old site back with: ${cli} site return (${SITES_PAGE}#returning-the-old-site). Otherwise start the standby, or restore the network to it (${runbook('standby-behind')})`
     return { reason, advice }
   }
   const replace = replaceAdvice(member, members, quorum, cli)

@@ -2,7 +2,7 @@
  * Derives the leader, the broken peer links and the failure margin of a group from what its members report about each
  * other. Whether the CLI reaches a member does not decide any of them. Pure.
  */
-import type { MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
+import type { MemberAddress, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import { type BrokenLink, LAG_ENTRIES_MAX, type MemberFacts } from './status-facts.ts'
 
 /** A follower that is connected but has not responded to the leader for this long does not replicate. */
@@ -14,6 +14,9 @@ export interface Quorum {
   readonly term: number
   /** Why the group cannot commit; empty when it can. */
   readonly missing: string
+  /** The newest configuration that a member reports. */
+  readonly listed: readonly MemberAddress[]
+  readonly standbys: readonly MemberFacts[]
   readonly voters: readonly MemberFacts[]
   /** The leader and the members that replicate from it, learners included. */
   readonly replicating: readonly MemberFacts[]
@@ -32,7 +35,9 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
   const states = members
     .flatMap(({ status }) => (status === undefined || status.role === 'refused' ? [] : [status]))
     .sort((a, b) => b.term - a.term || b.commitIndex - a.commitIndex)
-  const learners = states[0]?.members.filter(({ role }) => role === 'learner').map(({ id }) => id) ?? []
+  const listed = states[0]?.members ?? []
+  const standbys = members.filter((member) => listed.some(({ id, standby }) => id === member.id && standby))
+  const learners = listed.filter(({ role }) => role === 'learner').map(({ id }) => id)
   const voters = members.filter(({ id }) => !learners.includes(id))
   const needed = majorityOf(voters.length)
   const brokenLinks = brokenLinksOf(members, states)
@@ -44,6 +49,8 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       leaderId: 0,
       term: states[0]?.term ?? 0,
       missing,
+      listed,
+      standbys,
       voters,
       replicating: [],
       brokenLinks,
@@ -60,7 +67,17 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       replicationLagOf(voter.id, leader) <= LAG_ENTRIES_MAX,
   )
   const margin = Math.max(0, marginOf(dependable, needed, brokenLinks))
-  return { leaderId: claim.leaderId, term: claim.term, missing: '', voters, replicating, brokenLinks, margin }
+  return {
+    leaderId: claim.leaderId,
+    term: claim.term,
+    missing: '',
+    listed,
+    standbys,
+    voters,
+    replicating,
+    brokenLinks,
+    margin,
+  }
 }
 
 export function majorityOf(count: number): number {

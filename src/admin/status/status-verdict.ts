@@ -14,6 +14,7 @@ import {
 import { availabilityFindings, warningsOf } from './status-findings.ts'
 import { isDiskFull, majorityOf, type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
 import { denialFinding, securityNotesOf } from './status-security.ts'
+import { judgeStandby } from './standby-verdict.ts'
 
 /** The commands that advice names. */
 export interface Commands {
@@ -26,20 +27,28 @@ export interface Commands {
 export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledger-cli' }): GroupVerdict {
   const answering = facts.members.filter((member) => member.status !== undefined)
   const quorum = quorumOf(facts.members)
+  const { listed, standbys } = quorum
+  const active = facts.members.filter((member) => !standbys.includes(member))
   const findings =
     answering.length === 0
       ? nobody(facts, commands)
       : [
-          ...availabilityFindings(facts, quorum, commands.cli),
-          ...laggards(facts.members, quorum),
-          ...digests(answering),
+          ...availabilityFindings({ ...facts, members: active }, quorum, commands.cli),
+          ...laggards(active, quorum),
+          ...digests(active),
         ]
+  // A finding that appears only when the standbys are included is theirs.
+  const standbyFaults = (): Finding[] =>
+    [...availabilityFindings(facts, quorum, commands.cli), ...digests(answering)].filter(
+      ({ reason }) => !findings.some((one) => one.reason === reason),
+    )
+  const leader = answering.find(({ id }) => id === quorum.leaderId)?.status
   const warnings = warningsOf(facts)
   return {
     group: facts.group,
     clusterId: answering[0]?.status?.clusterId ?? '',
     verdict: verdictOf(answering, quorum, findings),
-    summary: summaryOf(facts.members, answering.length, quorum),
+    summary: summaryOf(active, quorum),
     reasons: findings.map((finding) => finding.reason),
     warnings: warnings.map((warning) => warning.reason),
     securityNotes: securityNotesOf(facts.members, commands.cli),
@@ -49,6 +58,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
     margin: quorum.margin,
     brokenLinks: quorum.brokenLinks,
     members: facts.members,
+    ...(standbys.length > 0 && { standby: judgeStandby(listed, standbys, leader, standbyFaults()) }),
   }
 }
 
@@ -114,7 +124,8 @@ function digests(answering: readonly MemberFacts[]): Finding[] {
   }))
 }
 
-function summaryOf(members: readonly MemberFacts[], answering: number, quorum: Quorum): string {
+function summaryOf(members: readonly MemberFacts[], quorum: Quorum): string {
+  const answering = members.filter(({ status }) => status !== undefined).length
   const count = members.length
   const denied = members.filter((member) => member.denied !== undefined).length
   const ofAll = `of ${count} member${count === 1 ? '' : 's'}`

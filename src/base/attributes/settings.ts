@@ -166,6 +166,17 @@ export const GROUP_SETTINGS = {
       zh: '最近的备份超过此时间或没有备份时，备份即为逾期。0 表示 26 小时，且仅在首次备份之后生效。',
     },
   },
+  'standby.recoveryPointMsMax': {
+    ...GROUP,
+    kind: 'milliseconds',
+    min: 100,
+    max: 720 * HOUR_MS,
+    label: { en: 'Recovery point objective', zh: '恢复点目标' },
+    help: {
+      en: 'A standby site that is further behind is reported as degraded. Sends never wait for it.',
+      zh: '备用站点落后超过此时间即报告为降级。发送从不等待备用站点。',
+    },
+  },
 } as const satisfies Record<string, SettingDefinition>
 
 const QUOTA = { scopes: ['user', 'namespace', 'topic'], min: 1, max: UNBOUNDED } as const

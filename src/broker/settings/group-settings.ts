@@ -11,9 +11,14 @@ import {
 } from '../../config/config.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
+const RECOVERY_POINT_MS_DEFAULT = 60_000
+
 /** The part of a member's configuration that the log can override. */
 export interface GroupConfig
-  extends Pick<BrokerConfig, 'retention' | 'transactions' | 'messages' | 'topics' | 'groups' | 'backup'> {
+  extends Pick<
+    BrokerConfig,
+    'retention' | 'transactions' | 'messages' | 'topics' | 'groups' | 'backup' | 'standby'
+  > {
   readonly remoting?: Pick<RemotingConfig, 'autoCreateTopics' | 'routeGraceMs'> | undefined
   readonly amqp?: Pick<AmqpConfig, 'autoCreateTopics'> | undefined
 }
@@ -111,6 +116,8 @@ function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number 
     'transactions.checkIntervalMs': stored('transactions.checkIntervalMs') ?? transactions.checkIntervalMs,
     'transactions.checksMax': stored('transactions.checksMax') ?? transactions.checksMax,
     'backup.ageHoursMax': stored('backup.ageHoursMax') ?? config.backup?.ageHoursMax ?? 0,
+    'standby.recoveryPointMsMax':
+      stored('standby.recoveryPointMsMax') ?? config.standby?.recoveryPointMsMax ?? RECOVERY_POINT_MS_DEFAULT,
   }
 }
 

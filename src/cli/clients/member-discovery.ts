@@ -7,6 +7,7 @@ import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.t
 import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { REGISTER_EVERY_MS } from '../../namesrv/client.ts'
 import { UsageError } from '../exit-codes.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 
 const NAME_SERVER_MS_MAX = 5_000
 /** All probes of a command end within this time. */
@@ -165,6 +166,10 @@ export function membersOf(groups: readonly BrokerGroup[], groupName: string | un
   // A restored group is listed beside its former cluster until that expires.
   const [chosen] = groups
     .filter(({ group }) => groupName === undefined || group === groupName)
+    .filter(
+      (one) =>
+        !groups.some(({ group, clusterId }) => group === one.group && supersedes(clusterId, one.clusterId)),
+    )
     .toSorted((a, b) => silentMsOf(a) - silentMsOf(b))
   if (chosen === undefined || chosen.members.length === 0) {
     const others = names.length === 0 ? '' : `, only ${names.join(', ')}`

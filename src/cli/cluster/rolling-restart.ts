@@ -48,8 +48,14 @@ export async function planRestart(options: RestartOptions, ports: RestartPorts):
     const message = `nothing was restarted: group ${fragile.group} has too few voters to serve during a restart; --allow-downtime accepts that`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }
+  // Only a standby can be absent from a healthy group.
+  for (const { group, members } of groups) {
+    for (const { id } of members.filter(({ status }) => status === undefined))
+      ports.report(`Skipping member ${id} of ${group}: this standby does not answer`)
+  }
   return groups.flatMap(({ group, members, leaderId }) =>
     members
+      .filter(({ status }) => status !== undefined)
       .toSorted((a, b) => Number(a.id === leaderId) - Number(b.id === leaderId))
       .map(({ id, endpoint }) => ({
         group,

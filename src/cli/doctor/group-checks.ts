@@ -18,9 +18,10 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
   ])
   const answers = asked.flatMap(({ answer }) => (answer.ok ? [answer.value] : []))
   const statuses = answers.map(({ status }) => status)
+  // Each site may have its own address for broker id 0, and only that of the active site is in use.
   const failover = [...new Set(statuses.map(({ clusterId }) => clusterId))].map((id) =>
     checkGroupFailover(
-      statuses.filter(({ clusterId }) => clusterId === id),
+      statuses.filter((one) => one.clusterId === id && !listsStandby(one, one.id)),
       probes,
     ),
   )
@@ -61,6 +62,8 @@ function checkMember(endpoint: string, status: MemberStatus, all: readonly Membe
     ...status.peers.map(({ id, connected, refusal }) => {
       const link = about('peer', `${name} to member ${id}`)
       if (refusal !== '') return link.failure(refusal, 'correct the configuration of one of the two members')
+      if (!connected && (listsStandby(status, id) || listsStandby(status, status.id)))
+        return link.warning('not connected, which affects only the standby', 'run site status')
       return connected
         ? link.ok('connected')
         : link.failure('not connected', 'run doctor -c FILE on both hosts')
@@ -87,4 +90,8 @@ function unchecked(statuses: readonly MemberStatus[]): Finding[] {
   return [...new Map(missing.map(({ id, clientEndpoint }) => [clientEndpoint, id]))].map(([endpoint, id]) =>
     about('member', endpoint).warning(`member ${id} was not checked`, 'add its address to --endpoints'),
   )
+}
+
+function listsStandby({ members }: MemberStatus, id: number): boolean {
+  return members.some((member) => member.id === id && member.standby === true)
 }

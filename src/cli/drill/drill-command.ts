@@ -1,7 +1,7 @@
 /** `drill`: partitions a broker group on its own hosts while `verify` checks its traffic, and prints a verdict. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { newestState } from '../../admin/status/cluster-findings.ts'
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
+import { type GroupVerdict, activeMembers } from '../../admin/status/status-facts.ts'
 import { gather } from '../../admin/status/status-gather.ts'
 import { judgeGroup } from '../../admin/status/status-verdict.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -97,7 +97,8 @@ async function drill(options: DrillOptions): Promise<void> {
   using ask = openStatusClient()
   const status = async (name: string | undefined): Promise<GroupVerdict> => {
     const groups = (await gather(addresses, ask)).map((facts) => judgeGroup(facts))
-    return groupAt(groups, addresses, name)
+    const found = groupAt(groups, addresses, name)
+    return { ...found, members: activeMembers(found) }
   }
   const group = await status(options.brokerGroup)
   const hosts = hostsText(group, ssh)

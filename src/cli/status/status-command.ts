@@ -12,7 +12,7 @@ import { judgeCluster } from '../../admin/status/cluster-verdict.ts'
 import { statusJson, statusText } from './status-render.ts'
 import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
-const WAIT_MS_DEFAULT = 60_000
+export const WAIT_MS_DEFAULT = 60_000
 const EXIT_CODES: Readonly<Record<Verdict, number>> = {
   healthy: 0,
   degraded: 1,
@@ -116,6 +116,6 @@ export function watchSeconds(text: string): number {
   throw new InvalidArgumentError('give seconds from 0.1 to 3600.')
 }
 
-function codeOf(groups: readonly GroupVerdict[]): number {
+export function codeOf(groups: readonly GroupVerdict[]): number {
   return EXIT_CODES[worstOf(groups.map((group) => group.verdict))]
 }

@@ -12,6 +12,8 @@ import {
 } from '../../admin/status/status-facts.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { type Column, tableText } from '../output/text-table.ts'
+import { secondsText } from '../../admin/status/standby-verdict.ts'
+import { quorumOf } from '../../admin/status/status-quorum.ts'
 
 const DIGEST_DIGITS = 8
 const CELLS_BEFORE_ERROR = 3
@@ -38,7 +40,36 @@ function clusterLines(groups: readonly GroupVerdict[], paint: Paint): string[] {
   return [`Cluster: ${healthy} of ${joined.length} broker groups healthy${remarks.join('')}.`]
 }
 
-function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
+/** The text of `site status`. */
+export function sitesText(groups: readonly GroupVerdict[], paint: Paint): string {
+  return groups
+    .map((group) => {
+      const lacksStandby = group.standby === undefined && group.verdict !== 'unreachable'
+      const standby = lacksStandby
+        ? ['The group has no standby (docs/operating/second-site.md).']
+        : standbyLines(group, paint)
+      return [...verdictLines(group, paint), ...standby].join('\n')
+    })
+    .join('\n\n')
+}
+
+function standbyLines({ standby, members }: GroupVerdict, paint: Paint): string[] {
+  if (standby === undefined) return []
+  const verdict = standby.verdict === 'healthy' ? 'healthy' : 'degraded'
+  const objective = standby.objectiveMs > 0 ? ` (objective ${secondsText(standby.objectiveMs)})` : ''
+  const sites = standby.sites.map(({ name, memberIds, recoveryPointMs }) => {
+    const count = members.filter(({ id, status }) => status !== undefined && memberIds.includes(id)).length
+    const point = recoveryPointMs === undefined ? 'unknown' : secondsText(recoveryPointMs)
+    return `site ${name}, ${count} of ${countText(memberIds.length, 'member')} answering, recovery point ${point}`
+  })
+  return [
+    `Its standby is ${paint(verdict, verdict.toUpperCase())}: ${sites.join('; ')}${objective}. Active site: ${standby.activeSites.join(', ') || 'not named'}.`,
+    ...labelled('why', standby.reasons),
+    ...labelled('do', standby.advice),
+  ]
+}
+
+function verdictLines(group: GroupVerdict, paint: Paint): string[] {
   const name = group.group === '' ? 'The cluster' : `Group ${group.group}`
   const isDenied = group.verdict === 'unreachable' && group.members.some(({ denied }) => denied !== undefined)
   return [
@@ -46,7 +77,14 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     ...labelled('why', group.reasons),
     ...labelled('warn', group.warnings),
     ...labelled('do', group.advice),
+  ]
+}
+
+function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
+  return [
+    ...verdictLines(group, paint),
     ...labelled('note', [...group.securityNotes, ...failoverNotes(group.members)]),
+    ...standbyLines(group, paint),
     '',
     tableText(columnsOf(group.members), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
@@ -136,6 +174,10 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     cell: (member: MemberFacts) => String(value(member) ?? '-'),
   })
   const statuses = members.flatMap(({ status }) => status ?? [])
+  const { listed, standbys } = quorumOf(members)
+  const siteOf = (member: MemberFacts): string => listed.find(({ id }) => id === member.id)?.site ?? '-'
+  const roleOf = (member: MemberFacts): string | undefined =>
+    member.status?.role === 'follower' && standbys.includes(member) ? 'standby' : member.status?.role
   const isMixed = (field: 'version' | 'formatLevelKnown'): boolean =>
     new Set(statuses.map((status) => status[field])).size > 1
   return [
@@ -144,8 +186,9 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     {
       head: 'ROLE',
       worth: 9,
-      cell: (member) => member.status?.role ?? (member.denied === undefined ? 'unreachable' : 'no access'),
+      cell: (member) => roleOf(member) ?? (member.denied === undefined ? 'unreachable' : 'no access'),
     },
+    ...(listed.some(({ site }) => site) ? [{ head: 'SITE', worth: 8, cell: siteOf }] : []),
     number('TERM', 8, (member) => member.status?.term),
     number('LAST', 5, (member) => member.status?.lastIndex),
     number('COMMITTED', 7, (member) => member.status?.commitIndex),

@@ -1,6 +1,6 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
 import { recordersOf } from '../../admin/status/cluster-findings.ts'
-import { type GroupVerdict, type Verdict, VERDICTS } from '../../admin/status/status-facts.ts'
+import { type GroupVerdict, type Verdict, VERDICTS, activeMembers } from '../../admin/status/status-facts.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const POLL_MS = 250
@@ -55,9 +55,11 @@ function pendingJoin(groups: readonly GroupVerdict[]): string | undefined {
 }
 
 /** Only what the leader does by itself counts, so a group of mixed versions has nothing pending. */
-function pendingSetup({ group, members, leaderId }: GroupVerdict): string | undefined {
-  const states = members.flatMap(({ status }) => status ?? [])
-  const level = Math.min(...states.map(({ formatLevelKnown }) => formatLevelKnown))
+function pendingSetup(verdict: GroupVerdict): string | undefined {
+  const { group, members, leaderId } = verdict
+  const states = activeMembers(verdict).flatMap(({ status }) => status ?? [])
+  // An absent standby holds the level back.
+  const level = Math.min(...members.map(({ status }) => status?.formatLevelKnown ?? 0))
   if (states.some(({ formatLevel }) => formatLevel < level)) {
     return `${group} has not reached format level ${level} yet`
   }

@@ -107,6 +107,11 @@ export class RemotingServer implements ConnectionHost {
     for (const cancel of this.#waiting) cancel()
   }
 
+  /** Makes all clients reconnect, because their address now leads to another member. */
+  closeConnections(): void {
+    for (const connection of this.#connections) connection.closeFor('moved')
+  }
+
   /** Closes the connections to an IP address that is leaving this host. Nothing more can arrive on them. */
   closeConnectionsTo(host: string): void {
     const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv6(address) ? 'ipv6' : 'ipv4')

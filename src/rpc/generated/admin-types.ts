@@ -95,6 +95,9 @@ export interface MemberAddress {
   readonly joining: boolean
   /** The voter that is removed when this learner becomes a voter; 0 for none. */
   readonly replaces: number
+  readonly site?: string
+  /** A learner that copies the log for another site. */
+  readonly standby?: boolean
 }
 
 export interface StateDigest {
@@ -114,6 +117,8 @@ export interface PeerStatus {
   readonly usesTls?: boolean
   /** Why this member cannot dial the peer with TLS; absent if it can, or does not try. */
   readonly tlsError?: string
+  /** On the leader, for a standby: the age of the oldest committed command that it lacks, or 0. Absent if unknown. */
+  readonly behindMs?: number
 }
 
 export interface MemberStatus {
@@ -132,6 +137,8 @@ export interface MemberStatus {
   readonly digests: readonly StateDigest[]
   readonly members: readonly MemberAddress[]
   readonly peers: readonly PeerStatus[]
+  /** The setting standby.recoveryPointMsMax. Absent unless the group has a standby. */
+  readonly recoveryPointMsMax?: number
   readonly uptimeMs: number
   readonly diskFreeBytes: number
   readonly diskTotalBytes: number

@@ -55,6 +55,27 @@ export interface BrokerGroupStatus {
   readonly members: readonly ObservedMember[]
   /** One for each ordered pair of members. */
   readonly links: readonly MemberLink[]
+  /** Absent unless the group has a standby. It does not affect the group's verdict. */
+  readonly standby?: StandbyStatus
+}
+
+export interface StandbyStatus {
+  /** healthy or degraded. */
+  readonly verdict: string
+  /** The sites of the voters. */
+  readonly activeSites: readonly string[]
+  readonly sites: readonly StandbySite[]
+  /** The setting standby.recoveryPointMsMax; 0 if neither the leader nor a standby answers. */
+  readonly objectiveMs: number
+  readonly reasons: readonly string[]
+  readonly advice: readonly string[]
+}
+
+export interface StandbySite {
+  readonly name: string
+  readonly memberIds: readonly number[]
+  /** The age of the oldest committed command that a failover to this site would lose, or 0. Absent if unknown. */
+  readonly recoveryPointMs?: number
 }
 
 export interface ObservedMember {

@@ -33,7 +33,11 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
   DledgerGroupUnreachable: [[of('broker_group_available'), '1x29 0', '0x30']],
   DledgerRejoinPending: [[of('rejoin_pending'), '0x30', '1x30']],
   DledgerFrequentElections: [[of('leader_changes_total'), '1x24 2 3 4x3', '0+1x30']],
-  DledgerReplicationLag: [[of('peer_lag_entries'), '0x25 5000x4', '5000x30']],
+  DledgerReplicationLag: [
+    [of('peer_lag_entries'), '0x25 5000x4', '5000x30'],
+    [of('peer_lag_entries', 2), '5000x30', '0x30'],
+    [of('peer_standby', 2), '1x30', '1x30'],
+  ],
   DledgerDiskSpaceLow: [
     [of('disk_free_bytes'), '11x30', '9x30'],
     [of('disk_total_bytes'), '100x30', '100x30'],
@@ -74,6 +78,7 @@ const CASES: Readonly<Record<string, readonly Input[]>> = {
   DledgerDeadLetters: [[`rocketmq_send_to_dlq_messages_total${CONSUMER}`, '4x30', '4x25 5x4']],
   DledgerTransactionsParked: [[of('transactions_parked'), '0x30', '2x30']],
   DledgerBackupOverdue: [[of('backup_overdue'), '0x25 1x4', '1x30']],
+  DledgerStandbyBehind: [[of('recovery_point_exceeded'), '0x29 1', '1x30']],
 }
 
 test('the configuration and its rules are valid', () => {

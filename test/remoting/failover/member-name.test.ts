@@ -41,7 +41,7 @@ async function open(peers: Record<number, string | null>, { leader = 1, host = '
     await setImmediate()
     return [...new Set([1, 2, 3].map(() => zone?.apexAddress() ?? 'SERVFAIL'))].sort()
   }
-  return { name, answers }
+  return { name, answers, members }
 }
 
 test('a member directs clients to itself only from its start until it begins to stop', async () => {
@@ -70,4 +70,11 @@ test('a member that never reached its peers gives their client hosts, unless it 
   name.start()
   expect(await answers()).toEqual(['127.0.0.2', '127.0.0.3'])
   expect(await (await open({}, { host: '127.0.1.1' })).answers()).toEqual(['SERVFAIL'])
+})
+
+test('a standby answers with the address of an active member', async () => {
+  const { name, answers, members } = await open({})
+  name.start()
+  for (const member of members.slice(0, 2)) Object.assign(member, { role: 'learner', goal: 'standby' })
+  expect(await answers()).toEqual(['127.0.0.3'])
 })

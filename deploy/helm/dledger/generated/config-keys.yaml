@@ -101,6 +101,8 @@ transactions:
   checksMax: true
 backup:
   ageHoursMax: true
+standby:
+  recoveryPointMsMax: true
 raft:
   tickMs: true
   heartbeatTicks: true

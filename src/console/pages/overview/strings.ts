@@ -9,6 +9,9 @@ export const t = strings({
     partialView: (id: number, group: string) =>
       `This is the view of member ${id} of ${group}. If it is cut off, the other members may still have a leader. Check their consoles before you recover anything.`,
     needsLeader: 'Consumer lag is unknown without a leader',
+    standby: 'Standby',
+    recoveryPoint: (site: string, seconds: number | undefined, objective: number) =>
+      `Site ${site}: recovery point ${seconds === undefined ? 'unknown' : `${seconds} s`}, objective ${objective} s.`,
     reasons: 'Why',
     warnings: 'Warnings',
     advice: 'What to do',
@@ -66,6 +69,9 @@ export const t = strings({
     partialView: (id, group) =>
       `这是 ${group} 的成员 ${id} 看到的状态。如果它被网络隔离，其他成员可能仍有 Leader。执行任何恢复操作之前，请先查看它们的控制台。`,
     needsLeader: '没有 Leader，无法获知消费堆积',
+    standby: '备用站点',
+    recoveryPoint: (site, seconds, objective) =>
+      `站点 ${site}：恢复点${seconds === undefined ? '未知' : ` ${seconds} 秒`}，目标 ${objective} 秒。`,
     reasons: '原因',
     warnings: '警告',
     advice: '处理建议',

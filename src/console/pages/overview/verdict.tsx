@@ -2,7 +2,7 @@
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { BrokerGroupStatus, ClusterStatus } from '../../../rpc/generated/monitor-types.ts'
-import { Button, href, Notice, visible } from '../../kit/index.ts'
+import { Badge, Button, href, Notice, visible } from '../../kit/index.ts'
 import { summaryText, verdictName, verdictTone, worstFirst } from '../raft/status.tsx'
 import { mayHaveHiddenLeader } from '../raft/topology.ts'
 import { t } from './strings.ts'
@@ -43,6 +43,9 @@ export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Ele
       <Findings title={t.reasons} sentences={sentences(({ reasons }) => reasons)} />
       <Findings title={t.warnings} sentences={sentences(({ warnings }) => warnings)} />
       <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} />
+      {groups.map((group) => (
+        <Standby key={group.group} group={group} isNamed={groups.length > 1} />
+      ))}
       {notes.length > 0 && (
         <details class="verdict-notes">
           <summary>{t.securityNotes(notes.length)}</summary>
@@ -50,6 +53,34 @@ export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Ele
         </details>
       )}
     </section>
+  )
+}
+
+function Standby({
+  group: { group, standby },
+  isNamed,
+}: {
+  readonly group: BrokerGroupStatus
+  readonly isNamed: boolean
+}): JSX.Element | null {
+  if (!standby) return null
+  const points = standby.sites.map(({ name, recoveryPointMs: ms }) =>
+    t.recoveryPoint(visible(name), ms && Math.ceil(ms / 100) / 10, standby.objectiveMs / 1_000),
+  )
+  return (
+    <div class="verdict-findings">
+      <h3>{t.standby}</h3>
+      <div>
+        <p>
+          <Badge tone={verdictTone(standby.verdict)} hasDot>
+            {verdictName(standby.verdict)}
+          </Badge>{' '}
+          {isNamed && `${group}: `}
+          {points.join(' ')}
+        </p>
+        {standby.reasons.length > 0 && <Sentences sentences={[...standby.reasons, ...standby.advice]} />}
+      </div>
+    </div>
   )
 }
 

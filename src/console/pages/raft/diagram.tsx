@@ -139,7 +139,7 @@ function Cross({ at }: { readonly at: Point }): JSX.Element {
 
 /** Voters are round and learners are square. */
 function Shape({ node, at }: { readonly node: Node; readonly at: Point }): JSX.Element {
-  const isLearner = node.membership === 'learner' || node.membership === 'joining'
+  const isLearner = node.membership !== 'voter' && node.membership !== 'leaving'
   const isCrowned = node.role === 'leader' || node.role === 'staleLeader'
   const sign = SIGNS[node.role]
   const side = 2 * NODE_RADIUS

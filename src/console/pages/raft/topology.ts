@@ -11,13 +11,14 @@ export type Role =
   | 'staleLeader'
   | 'follower'
   | 'learner'
+  | 'standby'
   | 'candidate'
   | 'preCandidate'
   | 'refused'
   | 'silent'
 
 /** A member's place in the newest known configuration. `leaving` votes only in the old half of a joint configuration. */
-export type Membership = 'voter' | 'learner' | 'joining' | 'leaving'
+export type Membership = 'voter' | 'learner' | 'standby' | 'joining' | 'leaving'
 
 export type LinkState = 'up' | 'down' | 'unknown'
 
@@ -125,6 +126,7 @@ function nodeOf(member: ObservedMember, group: BrokerGroupStatus, newest: Member
 }
 
 function membershipOf(address: MemberAddress | undefined): Membership {
+  if (address?.standby === true) return 'standby'
   if (address?.role === 'learner') return address.joining ? 'joining' : 'learner'
   return address?.role === 'leaving' ? 'leaving' : 'voter'
 }
@@ -134,6 +136,7 @@ function roleOf(status: MemberStatus | undefined, membership: Membership, newest
   const { role, term } = status
   if (role === 'leader') return term < newestTerm ? 'staleLeader' : 'leader'
   if (role === 'candidate' || role === 'preCandidate' || role === 'refused') return role
+  if (membership === 'standby') return membership
   return membership === 'learner' || membership === 'joining' ? 'learner' : 'follower'
 }
 
