@@ -9,7 +9,7 @@ import { HOST_PLACEHOLDER } from '../drill/drill-hosts.ts'
 import { UsageError } from '../exit-codes.ts'
 import { type HostFile, SECRET_FILES } from '../init/deployment.ts'
 import { DEPLOYMENT_FILE } from '../init/deployment-file.ts'
-import { hostsOf, parseSite, type Site } from '../init/site.ts'
+import { hostsOf, parseSite, type Site, siteNamesOf, withoutSite } from '../init/site.ts'
 import { isConfirmed } from '../input/confirmation.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { resolveSecurity } from '../options/security-options.ts'
@@ -42,6 +42,7 @@ interface DeployFlags {
   readonly yes?: true
   readonly json?: true
   readonly ssh?: string
+  readonly withoutSite?: string
   readonly wait: number
   readonly package?: string
   readonly renewCertificates?: true
@@ -86,6 +87,10 @@ export function addDeployCommand(program: Command): void {
       WAIT_SECONDS,
     )
     .option('--package <FILE>', 'install this archive with Node instead of the running program')
+    .option(
+      '--without-site <NAME>',
+      'leave the hosts and members of this site alone, because it is unreachable',
+    )
     .option('--renew-certificates', 'give every server a new key and certificate')
     .option('--allow-downtime', 'restart a member even if its group cannot serve without it')
     .option('--allow-degraded', 'continue although an updated member reports a problem')
@@ -105,38 +110,53 @@ function exitInterrupted(): void {
 
 async function deploy(directory: string, flags: DeployFlags): Promise<void> {
   const { dryRun = false, json = false } = flags
-  const report = json ? note : say
   const ssh = sshHosts(flags.ssh)
   const release = flags.package === undefined ? ownRelease() : archiveRelease(flags.package)
   const path = join(directory, DEPLOYMENT_FILE)
   await refuseUnfinishedRestore(directory)
-  const site = await openSite(directory, ssh, dryRun)
-  using locked = dryRun ? undefined : await lockHosts(ssh, hostsOf(site))
+  const site = withoutSite(await openSite(directory, ssh, dryRun), flags.withoutSite)
+  using locked = dryRun ? undefined : await lockHosts(ssh, hostsOf(site), absenceHint(site, flags))
   using cluster = openSiteCluster(site)
   const run: Run = { directory, flags, site, release, hosts: locked ?? ssh, cluster }
 
-  let prepared = await prepare(run)
-  for (const [at, step] of prepared.steps.entries())
-    report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
-  const isEmpty = prepared.steps.length === 0
-  if (!dryRun) {
-    if (!isEmpty && flags.yes !== true) prepared = await confirm(run, prepared)
-    await apply(run, prepared, ssh)
-  }
-  const steps = prepared.steps.map((step) => ({
+  const first = await planAndApply(run, ssh)
+  const rest = first.isPartial && !dryRun ? (await planAndApply(run, ssh)).steps : []
+  const steps = [...first.steps, ...rest].map((step) => ({
     type: step.type,
     host: 'host' in step ? step.host : undefined,
     description: stepText(step),
     changes: changedLines(step),
   }))
   if (json) say(JSON.stringify({ version: release.version, steps, dryRun }))
-  else if (isEmpty) say(`Nothing to change: the hosts match ${path}.`)
+  else if (steps.length === 0) say(`Nothing to change: the hosts match ${path}.`)
   else
     say(
       dryRun
         ? 'Dry run: nothing was changed.'
         : `The cluster matches ${path}, runs version ${release.version} and is healthy.`,
     )
+  if (flags.withoutSite !== undefined)
+    note(`warning: ${flags.withoutSite} was left out. Deploy again when it is back.`)
+}
+
+async function planAndApply(run: Run, ssh: Hosts): Promise<Plan> {
+  const { dryRun, json, yes } = run.flags
+  const report = json ? note : say
+  let prepared = await prepare(run)
+  for (const [at, step] of prepared.steps.entries())
+    report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
+  if (prepared.isPartial) report('Changes of the standby site are planned when every group has a leader.')
+  if (dryRun) return prepared
+  if (prepared.steps.length > 0 && yes !== true) prepared = await confirm(run, prepared)
+  await apply(run, prepared, ssh)
+  return prepared
+}
+
+/** A line to follow the failure to reach a host. */
+export function absenceHint(site: Site, flags: Pick<DeployFlags, 'withoutSite'>): string {
+  return siteNamesOf(site).length > 1 && flags.withoutSite === undefined
+    ? '\nIf a site is unreachable, add --without-site with its name.'
+    : ''
 }
 
 /** Reads or adopts the deployment, and gives its credentials to all connections. */

@@ -11,16 +11,30 @@ import { quorumOf } from '../../admin/status/status-quorum.ts'
 import { digestFault } from '../../admin/status/status-verdict.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../cluster/rolling-restart.ts'
-import { brokerUnitOf } from '../init/deployment.ts'
+import { hostOf } from '../drill/drill-hosts.ts'
+import { brokerUnitOf, type Deployment, siteOf } from '../init/deployment.ts'
 import { obstacleTo, pollUntil } from '../status/status-wait.ts'
 import type { Plan } from './plan.ts'
+import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
 import { checkCredentials, type SiteCluster } from './site-cluster.ts'
-import type { Admission, FoundedState, HostStep, Member, Step, Update } from './steps.ts'
+import type {
+  Admission,
+  Dismissal,
+  FoundedState,
+  HostStep,
+  Member,
+  Placement,
+  Retirement,
+  Step,
+  Update,
+} from './steps.ts'
 
 /** Without steps, the groups get only the time to get over an election or a brief lag. */
 const IDLE_WAIT_MS_MAX = 10_000
+const SITES_UNSUPPORTED = 'sites need format level 15, which the group has not activated'
 
 export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'waiting'> {
   readonly cluster: SiteCluster
@@ -56,7 +70,12 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
     { ...execution, waitMs },
     names,
     'the hosts match the file, but the cluster is not healthy',
-    unhealthy,
+    (group) =>
+      unhealthy(group) ??
+      silentMember(
+        group,
+        sets.flatMap(({ hosts }) => hosts),
+      ),
   )
 }
 
@@ -78,14 +97,11 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
       return (await execution.cluster.join(step.groups)).forEach((warning) =>
         execution.report(`warning: ${warning}`),
       )
+    case 'place':
+      return place(step, execution)
     case 'retire':
-      return execution
-        .run(step)
-        .catch((error: unknown) =>
-          execution.report(
-            `warning: if ${step.host} still exists, disable its dledger units. ${messageOf(error)}`,
-          ),
-        )
+    case 'dismiss':
+      return release(step, execution)
     case 'found':
     case 'backup':
     case 'removeCaKey':
@@ -128,7 +144,7 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
           `${step.host} was not restarted`,
           (group) =>
             obstacleToStop(group, idIn(group)) ??
-            (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated)),
+            (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated, step.set)),
         )
   const before = await awaitSpare()
   const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
@@ -140,7 +156,12 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
   if (led.length > 0) await awaitSpare()
   await execution.run(step)
   const healthy = before.filter(({ verdict }) => verdict === 'healthy').map(({ group }) => group)
-  await awaitGroups(execution, healthy, `a group did not recover from the restart of ${step.host}`, unhealthy)
+  await awaitGroups(
+    execution,
+    healthy,
+    `a group did not recover from the restart of ${step.host}`,
+    (group) => unhealthy(group) ?? silentMember(group, [step.host]),
+  )
 }
 
 /** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
@@ -161,30 +182,98 @@ function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
 
 /** Rule: a change reaches no member without problems while a member that already has the change reports one. */
 function obstacleToSpread(
-  { group, members, reasons }: GroupVerdict,
+  verdict: GroupVerdict,
   id: number | undefined,
   outdated: readonly Member[],
+  { hosts, groups }: Deployment,
 ): Obstacle {
+  const { group, members, reasons } = verdict
   const problemsOf = (member: MemberFacts): string[] =>
     reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
   const own = members.find((member) => member.id === id)
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
-  const [problem] = quorumOf(members)
-    .voters.filter((member) => !outdated.some((one) => one.group === group && one.id === member.id))
+  const isUpdated = (member: MemberFacts): boolean =>
+    !outdated.some((one) => one.group === group && one.id === member.id)
+  const kept = groups.find(({ name }) => name === group)?.memberIds ?? []
+  const updated = members.filter((member) => kept.includes(member.id) && isUpdated(member))
+  const [problem = silentMember({ ...verdict, members: updated }, hosts)] = quorumOf(members)
+    .voters.filter(isUpdated)
     .flatMap(problemsOf)
   return problem && `the change may have degraded ${group} (--allow-degraded continues): ${problem}`
 }
 
-async function admit(step: Admission, execution: Execution): Promise<void> {
+/** Each standby catches up before the next is added, so that the next one copies the log within its site. */
+function admit(step: Admission, execution: Execution): Promise<unknown> {
   const { cluster } = execution
-  await awaitGroups(execution, [step.group], `member ${step.id} is not a voter yet`, async (group) => {
-    const list = await cluster.list(group)
-    if (list?.committed !== true) return `${step.group} has no leader, or is changing its members`
+  const isVoter = step.standbySite === undefined
+  const site = siteOf(step.set, step.host)
+  let neededIndex: number | undefined
+  const failure = `member ${step.id} is not a ${isVoter ? 'voter' : 'standby'} yet`
+  return changeMembers(execution, step, failure, async (group, list) => {
+    if (site !== undefined && votingSites(step.set, list).includes(site) !== isVoter) throw switched()
+    if (!isVoter && !list.supportsSites) return SITES_UNSUPPORTED
+    neededIndex ??= list.lastIndex
     const member = list.members.find(({ id }) => id === step.id)
+    const isCaughtUp = (member?.matchIndex ?? -1) >= neededIndex
     if (member === undefined) await cluster.admit(group, step)
-    if (member?.role === 'voter' && list.members.every(({ id }) => id !== step.oldId)) return undefined
+    else if (isVoter && member.standby && member.replaces === 0 && isCaughtUp)
+      await cluster.promote(group, step.id)
+    const hasRole = isVoter ? member?.role === 'voter' : isCaughtUp
+    if (hasRole && list.members.every(({ id }) => id !== step.oldId)) return undefined
     return `member ${step.id} of ${step.group} has ${member?.matchIndex ?? 0} of ${list.lastIndex} entries`
   })
+}
+
+function place(step: Placement, execution: Execution): Promise<unknown> {
+  return changeMembers(execution, step, `member ${step.id} has no site yet`, async (group, list) => {
+    if (!list.supportsSites) return SITES_UNSUPPORTED
+    await execution.cluster.place(group, step)
+    return undefined
+  })
+}
+
+/** Rule: a member that a switch has made a voter since the planning is neither disabled nor removed. */
+function release(step: Dismissal | Retirement, execution: Execution): Promise<unknown> {
+  return changeMembers(execution, step, `member ${step.id} was not removed`, async (group, { members }) => {
+    if (members.some(({ id, role }) => id === step.id && role === 'voter')) throw switched()
+    if (step.type === 'dismiss') await execution.cluster.remove(group, step.id)
+    else
+      await execution
+        .run(step)
+        .catch((error: unknown) =>
+          execution.report(
+            `warning: if ${step.host} still exists, disable its dledger units. ${messageOf(error)}`,
+          ),
+        )
+    return undefined
+  })
+}
+
+/** Repeats `attempt` with the committed membership until no obstacle is left. */
+function changeMembers(
+  execution: Execution,
+  { group: name }: Member,
+  failure: string,
+  attempt: (group: GroupVerdict, list: MemberList) => Promise<Obstacle>,
+): Promise<unknown> {
+  return awaitGroups(execution, [name], failure, async (group) => {
+    const list = await execution.cluster.list(group)
+    return list?.committed === true
+      ? attempt(group, list)
+      : `${name} has no leader, or is changing its members`
+  })
+}
+
+function switched(): BrokerError {
+  return new BrokerError('ILLEGAL_OPERATION', 'the active site has changed since the plan was made')
+}
+
+/** The health of a group leaves out its standbys, so those on `hosts` are checked separately. */
+function silentMember({ group, members }: GroupVerdict, hosts: readonly string[]): Obstacle {
+  const silent = members.find(
+    ({ endpoint, status }) => status === undefined && hosts.includes(hostOf(endpoint)),
+  )
+  return silent && `${memberName(silent)} of ${group} does not answer: ${silent.error}`
 }
 
 /** An interrupted join can leave a group degraded until the join is repeated. */

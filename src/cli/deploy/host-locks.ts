@@ -15,7 +15,11 @@ echo locked
 while read -r -t ${SILENCE_SECONDS_MAX}; do :; done`
 
 /** Locks `names` until the disposal. The result refuses to run a script once any lock is lost. */
-export async function lockHosts(hosts: Hosts, names: readonly string[]): Promise<Hosts & Disposable> {
+export async function lockHosts(
+  hosts: Hosts,
+  names: readonly string[],
+  hint: string = '',
+): Promise<Hosts & Disposable> {
   const inputs: PassThrough[] = []
   const heartbeat = setInterval(() => inputs.forEach((input) => input.write('\n')), HEARTBEAT_MS)
   const release = (): void => {
@@ -42,7 +46,7 @@ export async function lockHosts(hosts: Hosts, names: readonly string[]): Promise
     })
   await onAll(names, lock).catch((cause: unknown) => {
     release()
-    const message = `nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).\n${messageOf(cause)}`
+    const message = `nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).\n${messageOf(cause)}${hint}`
     throw new BrokerError('ILLEGAL_OPERATION', message, { cause })
   })
   return {

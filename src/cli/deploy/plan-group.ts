@@ -4,10 +4,10 @@ import { z } from 'zod'
 import { majorityOf } from '../../admin/status/status-quorum.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { splitEndpoint } from '../../config/config.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { hostOf } from '../drill/drill-hosts.ts'
 import {
+  atSite,
   brokerUnitOf,
   dataDirectoryOf,
   type Deployment,
@@ -15,18 +15,24 @@ import {
   type Group,
   GROUPS_SUFFIX,
   memberConfigPathOf,
+  siteOf,
 } from '../init/deployment.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
 import type { HostFacts } from './observe.ts'
-import type { Admission, Facts, Retirement } from './steps.ts'
+import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
+import type { Admission, Facts, Retirement, Step } from './steps.ts'
 
 export interface GroupPlan {
   /** With the cluster id and the member ids that it has after the plan. */
   readonly group: Group
   readonly isNew: boolean
+  /** The hosts at the standby site. */
+  readonly standbyHosts: readonly string[]
   /** Ascending by id, because a group refuses an id below one that it has admitted. */
   readonly admissions: readonly Admission[]
   readonly retirements: readonly Retirement[]
+  /** Removes the standbys that the file lacks, and records the members' sites. */
+  readonly siteChanges: readonly Step[]
 }
 
 const installedSchema = z.looseObject({
@@ -40,6 +46,8 @@ const installedSchema = z.looseObject({
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPlan {
   const { name } = group
+  const fault = siteFault(set, name, facts)
+  if (fault !== undefined) refuse(fault)
   const identities = set.hosts.map((host) => factsOf(facts, host).identities.get(name))
   const present = identities.flatMap((identity) => identity ?? [])
   const list = facts.groups.get(name)?.list
@@ -52,15 +60,7 @@ export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPla
     )
   for (const host of set.hosts) checkMember(set, group, host, factsOf(facts, host))
 
-  if (!hasRun(set, name, facts)) {
-    if (
-      identities.some(
-        (one, at) => one && (one.memberId !== at + 1 || one.members.length !== set.hosts.length),
-      )
-    )
-      refuse(`the founding of ${name} began with another list of hosts: put that list back`)
-    return { group: { ...group, clusterId }, isNew: true, admissions: [], retirements: [] }
-  }
+  if (!hasRun(set, name, facts)) return planFounding(set, { ...group, clusterId }, facts)
   const empty = set.hosts.filter((_, at) => identities[at] === undefined)
   if (list === undefined && empty.length > 0) {
     refuse(
@@ -69,16 +69,50 @@ export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPla
         : `${name} needs a leader to replace its member on ${empty.join(', ')}: start its other members`,
     )
   }
-  let nextId = Math.max(list?.nextId ?? 0, ...present.map(({ memberId }) => memberId + 1))
-  const memberIds = identities.map((identity) => identity?.memberId ?? nextId++)
+  const standbyHosts = list === undefined ? [] : hostsOutside(set, votingSites(set, list)[0])
+  const nextId = Math.max(list?.nextId ?? 0, ...present.map(({ memberId }) => memberId + 1))
+  const newcomers = votersFirst(empty, standbyHosts)
+  const memberIds = set.hosts.map((host, at) => identities[at]?.memberId ?? nextId + newcomers.indexOf(host))
   if (new Set(memberIds).size < memberIds.length) refuse(`two hosts of ${name} hold the same member`)
   const planned = { ...group, clusterId, memberIds }
+  const admissions = list === undefined ? [] : admissionsOf(set, planned, standbyHosts, list)
   return {
     group: planned,
     isNew: false,
-    admissions: list === undefined ? [] : admissionsOf(set, group, memberIds, list),
+    standbyHosts,
+    admissions,
     retirements: retirementsOf(set, planned, facts),
+    siteChanges:
+      list === undefined
+        ? []
+        : [...dismissalsOf(set, planned, admissions, list), ...placements(set, planned, admissions, list)],
   }
+}
+
+function planFounding(set: Deployment, group: Group, facts: Facts): GroupPlan {
+  const { name } = group
+  const site = foundingSite(set, name, facts)
+  const founders = atSite(set, site).hosts
+  if (founders.length === 0) refuse(`${name} must be founded at ${site}, which --without-site leaves out`)
+  const standbyHosts = hostsOutside(set, site)
+  const memberIds = set.hosts.map((host) => votersFirst(set.hosts, standbyHosts).indexOf(host) + 1)
+  for (const [at, host] of set.hosts.entries()) {
+    const identity = factsOf(facts, host).identities.get(name)
+    if (identity && (identity.memberId !== memberIds[at] || identity.members.length !== founders.length))
+      refuse(`the founding of ${name} began with another list of hosts: put that list back`)
+  }
+  const planned = site === undefined ? group : { ...group, memberIds }
+  const admissions = standbyHosts.map((host) => admissionOn(set, planned, host, standbyHosts))
+  const siteChanges = placements(set, planned, admissions, undefined)
+  return { group: planned, isNew: true, standbyHosts, admissions, retirements: [], siteChanges }
+}
+
+function hostsOutside(set: Deployment, site: string | undefined): string[] {
+  return set.hosts.filter((host) => siteOf(set, host) !== site)
+}
+
+function votersFirst(hosts: readonly string[], standbyHosts: readonly string[]): string[] {
+  return hosts.toSorted((a, b) => Number(standbyHosts.includes(a)) - Number(standbyHosts.includes(b)))
 }
 
 export function refuse(reason: string): never {
@@ -151,38 +185,99 @@ export function checkMember(set: Deployment, { name, ports }: Group, host: strin
   }
 }
 
+function admissionOn(
+  set: Deployment,
+  { name, ports, memberIds }: Group,
+  host: string,
+  standbyHosts: readonly string[],
+): Admission {
+  return {
+    type: 'admit',
+    set,
+    group: name,
+    host,
+    id: memberIds?.[set.hosts.indexOf(host)] ?? broken('each host has a member id'),
+    oldId: 0,
+    peerEndpoint: endpointOf(host, ports.peer),
+    clientEndpoint: endpointOf(host, ports.client),
+    standbySite: standbyHosts.includes(host) ? siteOf(set, host) : undefined,
+  }
+}
+
+/** The members that no host in the file holds. Those at a site that is left out are not judged. */
+function strangersOf(
+  set: Deployment,
+  { memberIds = [] }: Group,
+  { members }: MemberList,
+): MemberList['members'] {
+  const absent = set.sites?.find(({ name }) => atSite(set, name).hosts.length === 0)
+  return members.filter(
+    ({ id, site, clientEndpoint }) =>
+      !memberIds.includes(id) &&
+      (absent === undefined || (siteOf(set, hostOf(clientEndpoint)) ?? site) !== absent.name),
+  )
+}
+
+/** A host is disabled first, because only the member list shows the need for that. */
+function dismissalsOf(
+  set: Deployment,
+  group: Group,
+  admissions: readonly Admission[],
+  list: MemberList,
+): Step[] {
+  return strangersOf(set, group, list)
+    .filter(({ standby }) => standby)
+    .flatMap(({ id, clientEndpoint }): Step[] => {
+      const member = { group: group.name, id, host: hostOf(clientEndpoint) }
+      const steps: Step[] = []
+      if (!set.hosts.includes(member.host))
+        steps.push({ type: 'retire', ...member, set, clusterId: group.clusterId })
+      if (!admissions.some(({ oldId }) => oldId === id)) steps.push({ type: 'dismiss', ...member })
+      return steps
+    })
+}
+
 function admissionsOf(
-  { hosts }: Deployment,
-  { name, ports }: Group,
-  ids: readonly number[],
-  { members, nextId }: MemberList,
+  set: Deployment,
+  group: Group,
+  standbyHosts: readonly string[],
+  list: MemberList,
 ): Admission[] {
-  const strangers = members.filter(({ id }) => !ids.includes(id))
+  const { name } = group
+  const { members, nextId } = list
+  const strangers = strangersOf(set, group, list)
   const leaving = new Set(
     strangers.filter(
-      ({ id, role }) => role !== 'learner' && !members.some(({ replaces }) => replaces === id),
+      ({ id, role, standby }) =>
+        (role !== 'learner' || standby) && !members.some(({ replaces }) => replaces === id),
     ),
   )
-  const admissions = hosts.flatMap((host, at): Admission[] => {
-    const id = ids[at] ?? broken('each host has a member id')
-    const addresses = {
-      peerEndpoint: endpointOf(host, ports.peer),
-      clientEndpoint: endpointOf(host, ports.client),
-    }
+  const admissions = set.hosts.flatMap((host): Admission[] => {
+    const admission = admissionOn(set, group, host, standbyHosts)
+    const { id, standbySite } = admission
     const listed = members.find((member) => member.id === id)
     if (listed === undefined && id < nextId)
       refuse(
         `member ${id} on ${host} was removed from ${name}. To use the host again, stop that member and empty its data directory.`,
       )
-    if (listed !== undefined && !listed.joining) return []
-    const old = listed
-      ? undefined
-      : ([...leaving].find(({ peerEndpoint }) => peerEndpoint === addresses.peerEndpoint) ??
-        [...leaving].find(({ clientEndpoint }) => !hosts.includes(splitEndpoint(clientEndpoint)?.host ?? '')))
+    // A member that was absent at a failover is a standby at the active site.
+    const needsVote = listed?.standby === true && standbySite === undefined
+    if (listed !== undefined)
+      return listed.joining || listed.replaces !== 0 || needsVote
+        ? [{ ...admission, oldId: listed.replaces }]
+        : []
+    const candidates = [...leaving].filter(({ standby, site }) =>
+      standby ? site === siteOf(set, host) : standbySite === undefined,
+    )
+    const old =
+      candidates.find(({ peerEndpoint }) => peerEndpoint === admission.peerEndpoint) ??
+      candidates.find(({ clientEndpoint }) => !set.hosts.includes(hostOf(clientEndpoint)))
     if (old !== undefined) leaving.delete(old)
-    return [{ type: 'admit', group: name, host, id, oldId: listed?.replaces ?? old?.id ?? 0, ...addresses }]
+    return [{ ...admission, oldId: old?.id ?? 0 }]
   })
-  const [surplus] = [...strangers.filter(({ joining }) => joining), ...leaving]
+  const [surplus] = [...strangers.filter(({ joining }) => joining), ...leaving].filter(
+    ({ standby }) => !standby,
+  )
   if (surplus !== undefined)
     refuse(
       `no host in the file has member ${surplus.id} of ${name} (${surplus.clientEndpoint}). List its host, or run "dledger-cli member remove ${surplus.id} --broker-group ${name}".`,

@@ -16,9 +16,13 @@ export function stepText(step: Step): string {
     case 'record':
       return `record ${step.group} as ${step.state} in ${FOUNDED_FILE}`
     case 'admit':
-      return `${step.host}: ${step.oldId === 0 ? 'add' : `replace member ${step.oldId} with`} the new member ${step.id} of ${step.group}`
+      return `${step.host}: ${step.oldId === 0 ? 'add' : `replace member ${step.oldId} with`} the new member ${step.id} of ${step.group}${step.standbySite === undefined ? '' : `, as a standby at ${step.standbySite}`}`
+    case 'place':
+      return `${step.host}: record that member ${step.id} of ${step.group} is at ${step.site}`
+    case 'dismiss':
+      return `${step.host}: remove the standby ${step.id} from ${step.group}`
     case 'retire':
-      return `${step.host}: disable the replaced member ${step.id} of ${step.group}, if the host answers`
+      return `${step.host}: disable the former member ${step.id} of ${step.group}, if the host answers`
     case 'join':
       return `join ${step.groups.join(', ')} to the cluster, and extend all topics`
     case 'backup':

@@ -9,18 +9,22 @@ import {
   endpointOf,
   type Group,
   memberConfigPathOf,
+  neighborsOf,
   SECRET_FILES,
 } from '../init/deployment.ts'
 import { secretPath } from '../init/host-files.ts'
 import { BACKUP_TIMER_UNIT } from './observe.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
-import type { Desired, Facts, Step, Update } from './steps.ts'
+import { startableHosts } from './plan-sites.ts'
+import type { Admission, Desired, Facts, Step, Update } from './steps.ts'
 
 export interface Plan {
   readonly steps: readonly Step[]
   /** The host sets with the ids that their groups and members have after the steps. */
   readonly sets: readonly Deployment[]
+  /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
+  readonly isPartial: boolean
 }
 
 interface SetPlan {
@@ -34,7 +38,8 @@ export function plan(desired: Desired, facts: Facts): Plan {
     failoverFaults.map((fault) => `${host}: ${fault}`),
   )
   if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
-  const plans = desired.site.sets.map((set): SetPlan => {
+  const plans = desired.site.sets.map((whole): SetPlan => {
+    const set = startableHosts(whole, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
     return {
@@ -57,7 +62,7 @@ export function plan(desired: Desired, facts: Facts): Plan {
   if (hasCluster && existing.length < groups.length && ![...facts.groups.values()].some(({ list }) => list))
     refuse('a group can only be added while the cluster has a leader, which confirms that the group is new')
 
-  const builder = new PlanBuilder(desired, facts)
+  const builder = new PlanBuilder(desired, facts, groups)
   const { steps } = builder
   for (const group of existing)
     if (!facts.founded.has(group)) steps.push({ type: 'record', group, state: 'founded' })
@@ -67,8 +72,10 @@ export function plan(desired: Desired, facts: Facts): Plan {
   for (const one of plans) builder.foundGroups(one, needsJoin)
   if (joining.length > 0) steps.push({ type: 'join', groups: joining })
   for (const group of joining) steps.push({ type: 'record', group, state: 'founded' })
+  for (const one of plans) builder.changeSites(one)
   for (const set of sets) builder.finish(set)
-  return { steps, sets }
+  const isPartial = sets.some(({ sites }) => sites) && existing.some((name) => !facts.groups.get(name)?.list)
+  return { steps, sets, isPartial }
 }
 
 class PlanBuilder {
@@ -76,8 +83,10 @@ class PlanBuilder {
   readonly #desired: Desired
   /** The hosts are as the steps so far leave them. */
   #facts: Facts
+  readonly #groups: readonly GroupPlan[]
 
-  constructor(desired: Desired, facts: Facts) {
+  constructor(desired: Desired, facts: Facts, groups: readonly GroupPlan[]) {
+    this.#groups = groups
     this.#desired = desired
     this.#facts = facts
   }
@@ -97,12 +106,13 @@ class PlanBuilder {
 
   /** Precedes all restarts, because a group that lacks a member cannot spare another. */
   replaceMembers({ set, groups }: SetPlan): void {
-    const joiningSet = withGroups(set, groups.map(withJoinKeys))
     for (const host of set.hosts) {
-      const joiners = namesOf(groups.filter(({ admissions }) => admissions.some((one) => one.host === host)))
+      const joiners = namesOf(
+        groups.filter((group) => urgentAdmissions(group).some((one) => one.host === host)),
+      )
       if (joiners.length === 0) continue
       const whole = this.#updateOf(
-        joiningSet,
+        set,
         host,
         groups.filter(({ isNew }) => !isNew),
       )
@@ -120,10 +130,7 @@ class PlanBuilder {
         restarts: joiners.map((name) => brokerUnitOf(set, name)),
       })
     }
-    this.steps.push(
-      ...groups.flatMap(({ admissions }) => admissions),
-      ...groups.flatMap(({ retirements }) => retirements),
-    )
+    this.steps.push(...groups.flatMap(urgentAdmissions), ...groups.flatMap(({ retirements }) => retirements))
   }
 
   /** Hosts with stopped members come first, then those with silent ones, and leaders last. */
@@ -144,9 +151,10 @@ class PlanBuilder {
   foundGroups({ set, groups }: SetPlan, needsJoin: boolean): void {
     for (const {
       group: { name, clusterId },
+      standbyHosts,
     } of groups.filter(({ isNew }) => isNew)) {
       for (const host of set.hosts) {
-        if (!factsOf(this.#facts, host).identities.has(name))
+        if (!standbyHosts.includes(host) && !factsOf(this.#facts, host).identities.has(name))
           this.steps.push({ type: 'found', host, set, group: name, clusterId })
       }
       this.steps.push({ type: 'record', group: name, state: needsJoin ? 'joining' : 'founded' })
@@ -154,13 +162,19 @@ class PlanBuilder {
     for (const host of set.hosts) this.#add(this.#updateOf(set, host, groups))
   }
 
+  /** Follows the updates, because sites need a format level that an upgrade may bring. */
+  changeSites({ set, groups }: SetPlan): void {
+    for (const group of groups) this.steps.push(...group.siteChanges, ...this.#awaited(group))
+    for (const host of set.hosts) this.#add(this.#updateOf(set, host, groups))
+  }
+
   finish({ hosts, security }: Deployment): void {
-    const { backupHost } = this.#desired.site
+    const { backupHosts } = this.#desired.site
     for (const host of hosts) {
       const { enabled, active, files } = factsOf(this.#facts, host)
-      const isEnabled = host === backupHost
+      const isEnabled = backupHosts.includes(host)
       if (
-        backupHost !== undefined &&
+        backupHosts.length > 0 &&
         [enabled, active].some((units) => units.has(BACKUP_TIMER_UNIT) !== isEnabled)
       )
         this.steps.push({ type: 'backup', host, isEnabled })
@@ -169,14 +183,32 @@ class PlanBuilder {
     }
   }
 
+  /** The admissions that are not among the steps yet. */
+  #awaited({ admissions }: GroupPlan): Admission[] {
+    return admissions.filter((admission) => !this.steps.includes(admission))
+  }
+
   #updateOf(set: Deployment, host: string, groups: readonly GroupPlan[]): Update {
-    return planHost(set, host, factsOf(this.#facts, host), this.#desired.release.program, namesOf(groups))
+    const joining = this.#groups
+      .filter(({ group }) => set.groups.includes(group))
+      .map((one) => withJoinKeys(one.group, this.#awaited(one)))
+    return planHost(
+      withGroups(set, joining),
+      host,
+      factsOf(this.#facts, host),
+      this.#desired.release.program,
+      namesOf(groups),
+    )
   }
 
   #add(update: Update): void {
     const { host, set, files, program, restarts, enables, interrupts } = update
     if (program === undefined && files.length + restarts.length + enables.length === 0) return
-    if (interrupts.length > 0 && set.hosts.length === 1 && !this.#desired.allowsDowntime)
+    const stopsVoter = this.#groups.some(
+      ({ group, standbyHosts }) =>
+        !standbyHosts.includes(host) && interrupts.some((one) => one.group === group.name),
+    )
+    if (stopsVoter && neighborsOf(set, host).length === 1 && !this.#desired.allowsDowntime)
       refuse(
         `${host} has the only member of its group, which stops serving during the restart; --allow-downtime accepts that`,
       )
@@ -186,8 +218,13 @@ class PlanBuilder {
   }
 }
 
+/** The admissions of voters, and of the standbys that an interrupted run has given lower ids. */
+function urgentAdmissions({ admissions }: GroupPlan): Admission[] {
+  return admissions.slice(0, admissions.findLastIndex(({ standbySite }) => standbySite === undefined) + 1)
+}
+
 /** A later update removes `join`, with which a member would start under its old id on an emptied disk. */
-function withJoinKeys({ group, admissions }: GroupPlan): Group {
+function withJoinKeys(group: Group, admissions: readonly Admission[]): Group {
   const joiners = admissions.map(
     ({ host }) => [host, [...(group.settings?.[host] ?? []), { join: group.clusterId }]] as const,
   )

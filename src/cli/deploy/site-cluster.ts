@@ -12,7 +12,7 @@ import type { Site } from '../init/site.ts'
 import { cliCommand } from '../program-path.ts'
 import { openStatusClient } from '../status/status-client.ts'
 import { refuse } from './plan-group.ts'
-import type { Admission, GroupState } from './steps.ts'
+import type { Admission, GroupState, Placement } from './steps.ts'
 
 const CALL = { timeoutMs: 20_000 }
 
@@ -22,6 +22,9 @@ export interface SiteCluster {
   list(group: GroupVerdict): Promise<MemberList | undefined>
   transfer(group: GroupVerdict, to: number): Promise<void>
   admit(group: GroupVerdict, admission: Admission): Promise<void>
+  place(group: GroupVerdict, placement: Placement): Promise<void>
+  promote(group: GroupVerdict, id: number): Promise<void>
+  remove(group: GroupVerdict, id: number): Promise<void>
   /** Joins the new groups and extends all topics to them. Returns warnings. */
   join(groups: readonly string[]): Promise<readonly string[]>
 }
@@ -63,12 +66,24 @@ export function openSiteCluster({ sets }: Site): SiteCluster & Disposable {
       using client = leaderOf(group)
       await client.call('Transfer', { to }, CALL)
     },
-    async admit(group, { id, oldId, peerEndpoint, clientEndpoint }) {
+    async admit(group, { id, oldId, peerEndpoint, clientEndpoint, standbySite: site }) {
       using client = leaderOf(group)
       const member = { id, peerEndpoint, clientEndpoint }
       await (oldId === 0
-        ? client.call('Add', member, CALL)
+        ? client.call('Add', { ...member, ...(site !== undefined && { site, standby: true }) }, CALL)
         : client.call('Replace', { ...member, oldId }, CALL))
+    },
+    async place(group, { id, site }) {
+      using client = leaderOf(group)
+      await client.call('Update', { id, site }, CALL)
+    },
+    async promote(group, id) {
+      using client = leaderOf(group)
+      await client.call('Promote', { id }, CALL)
+    },
+    async remove(group, id) {
+      using client = leaderOf(group)
+      await client.call('Remove', { id }, CALL)
     },
     async join(groups) {
       // One old group leads to its cluster. Naming more could bring back a group that was removed.

@@ -13,6 +13,7 @@ import {
 import { basename, dirname, join } from 'node:path'
 import { parseDocument } from 'yaml'
 import {
+  allHostsOf,
   type Deployment,
   directoryOf,
   endpointsOf,
@@ -36,7 +37,7 @@ export function refreshDirectory(
     for (const host of set.hosts)
       refreshHost(join(directory, directoryOf(host)), set, host, secrets.get(host) ?? [])
   }
-  const current = sets.flatMap(({ hosts }) => hosts.map(directoryOf))
+  const current = sets.flatMap(allHostsOf).map(directoryOf)
   for (const name of readdirSync(directory)) {
     if (current.includes(name) || !existsSync(join(directory, name, INSTALL_SCRIPT))) continue
     mkdirSync(join(directory, RETIRED_DIRECTORY), { recursive: true, mode: 0o700 })

@@ -61,6 +61,22 @@ export interface Admission extends Member {
   readonly clientEndpoint: string
   /** The member to replace; 0 if the group grows. */
   readonly oldId: number
+  readonly set: Deployment
+  /** `undefined`: the member becomes a voter. */
+  readonly standbySite: string | undefined
+}
+
+/** Records the site of a member. */
+export interface Placement extends Member {
+  readonly type: 'place'
+  readonly host: string
+  readonly site: string
+}
+
+/** Removes a standby from its group. */
+export interface Dismissal extends Member {
+  readonly type: 'dismiss'
+  readonly host: string
 }
 
 export interface Retirement extends Member {
@@ -87,6 +103,8 @@ export type HostStep =
 export type Step =
   | HostStep
   | Admission
+  | Placement
+  | Dismissal
   | { readonly type: 'upload'; readonly host: string; readonly version: string }
   | { readonly type: 'record'; readonly group: string; readonly state: FoundedState }
   | { readonly type: 'join'; readonly groups: readonly string[] }

@@ -1,9 +1,11 @@
 /** The systemd timer that backs up the cluster, and its service. Every host gets them; the operator enables one. */
 import {
+  allHostsOf,
   BROKER_UNIT,
   type Deployment,
-  endpointsOf,
+  endpointOf,
   isShared,
+  neighborsOf,
   SECRET_FILES,
   SECRETS_DIRECTORY,
   SERVICE_USER,
@@ -27,8 +29,11 @@ WantedBy=timers.target
 `
 
 /** Its settings are variables, which `systemctl edit` can override one by one. */
-export function backupUnit(deployment: Deployment): string {
-  const endpoints = deployment.groups.flatMap((group) => endpointsOf(deployment, group))
+export function backupUnit(deployment: Deployment, host: string): string {
+  const nearestFirst = [...new Set([...neighborsOf(deployment, host), ...allHostsOf(deployment)])]
+  const endpoints = deployment.groups.flatMap(({ ports }) =>
+    nearestFirst.map((one) => endpointOf(one, ports.client)),
+  )
   return [
     '[Unit]',
     'Description=dledger incremental backup of the cluster',

@@ -74,7 +74,9 @@ export const deploymentSchema = z.strictObject({
   joins: endpoints.optional(),
   mqtt: z.boolean().default(false),
   amqp: z.boolean().default(false),
-  backupHost: host.nullish(),
+  backupHost: z
+    .union([host, z.array(host).min(1)], 'give a host, or a list with one host of each site')
+    .nullish(),
   settings: settings.nullish(),
   nameServerSettings: settings.nullish(),
   hostSets: z.array(hostSetSchema).min(1),
@@ -92,6 +94,8 @@ const COMMENTS: Readonly<Record<string, string>> = {
   settings: "Keys of the members' configuration, such as: retention: { hours: 168 }",
   hostSets:
     'To replace a host, change its name. To add a group, append "- name: NAME" to groups, or append a host set.',
+  sites:
+    'A new cluster starts at the first site. Afterwards, "dledger-cli site status" shows the active one.',
   layout: 'The files of this group do not carry its name. Omit this key in further groups.',
 }
 
@@ -102,6 +106,8 @@ export function fileOf(
   keepsClusterIds: boolean,
 ): DeploymentFile {
   const { cluster, security, nameServers, namesrvPort, joins, hosts, dataDirectory, listen } = deployment
+  const sites =
+    deployment.sites && Object.fromEntries(deployment.sites.map((site) => [site.name, [...site.hosts]]))
   const groups = deployment.groups.map(
     (group): GroupEntry => ({
       name: group.name,
@@ -125,7 +131,7 @@ export function fileOf(
     amqp: groups.some(({ ports }) => ports?.amqp !== undefined),
     backupHost: null,
     settings: {},
-    hostSets: [{ hosts: [...hosts], data: dataDirectory, listen, groups }],
+    hostSets: [{ ...(sites ? { sites } : { hosts: [...hosts] }), data: dataDirectory, listen, groups }],
   }
 }
 

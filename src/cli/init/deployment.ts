@@ -6,8 +6,8 @@ export interface Deployment {
   /** Host names and IP addresses; IPv6 addresses have no brackets. */
   readonly hosts: readonly string[]
   /**
-   * Divides `hosts`, in their order. A cluster is founded at the first site. Rule: only the running groups know which
-   * site is active, so no file changes with a switch.
+   * All sites, even if `atSite` has narrowed `hosts` to one. A cluster is founded at the first. Rule: only the running
+   * groups know which site is active, so no file changes with a switch.
    */
   readonly sites?: readonly SiteHosts[] | undefined
   readonly cluster: string
@@ -147,9 +147,24 @@ export function siteOf({ sites }: Deployment, host: string): string | undefined 
   return sites?.find(({ hosts }) => hosts.includes(host))?.name
 }
 
-/** The client addresses of a group. */
-export function endpointsOf({ hosts }: Deployment, { ports }: Group): string[] {
-  return hosts.map((host) => endpointOf(host, ports.client))
+/** Narrows the hosts on which a command works to those of one site. The groups must have no `memberIds` yet. */
+export function atSite(deployment: Deployment, site: string | undefined): Deployment {
+  return { ...deployment, hosts: deployment.hosts.filter((host) => siteOf(deployment, host) === site) }
+}
+
+/** Includes the hosts that `atSite` has left out. */
+export function allHostsOf({ hosts, sites }: Deployment): readonly string[] {
+  return sites?.flatMap((site) => site.hosts) ?? hosts
+}
+
+/** The hosts at the site of `host`, including `host`. */
+export function neighborsOf(deployment: Deployment, host: string): readonly string[] {
+  return atSite(deployment, siteOf(deployment, host)).hosts
+}
+
+/** The client addresses of a group, at all sites. */
+export function endpointsOf(deployment: Deployment, { ports }: Group): string[] {
+  return allHostsOf(deployment).map((host) => endpointOf(host, ports.client))
 }
 
 /** `host:port`, with brackets around an IPv6 address. */

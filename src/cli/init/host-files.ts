@@ -3,6 +3,7 @@ import { Document, isMap, isSeq } from 'yaml'
 import { isWildcard } from '../../config/config.ts'
 import { BACKUP_TIMER, backupUnit } from './backup-units.ts'
 import {
+  allHostsOf,
   BACKUP_UNIT,
   BROKER_UNIT,
   dataDirectoryOf,
@@ -18,6 +19,7 @@ import {
   memberStemOf,
   NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
+  neighborsOf,
   SECRET_FILES,
   SECRETS_DIRECTORY,
   TARGET_UNIT,
@@ -65,7 +67,7 @@ export function configurationFiles(deployment: Deployment, host: string): HostFi
     ...(isShared(deployment) && deployment.joins === undefined
       ? [unitFile(`${JOIN_UNIT}.service`, joinUnit(deployment, host))]
       : []),
-    unitFile(`${BACKUP_UNIT}.service`, backupUnit(deployment)),
+    unitFile(`${BACKUP_UNIT}.service`, backupUnit(deployment, host)),
     unitFile(`${BACKUP_UNIT}.timer`, BACKUP_TIMER),
   ]
   if (deployment.nameServers !== undefined) return broker
@@ -104,7 +106,11 @@ function memberSecurity(deployment: Deployment, { name }: Group): Record<string,
 }
 
 /** The keys of a member that shares its host. Priorities name addresses, so that they outlast a replacement. */
-function sharingKeys({ hosts, groups }: Deployment, group: Group): Record<string, unknown> {
+function sharingKeys(
+  { groups }: Deployment,
+  group: Group,
+  hosts: readonly string[],
+): Record<string, unknown> {
   const preferred = preferredHosts(
     hosts,
     groups.findIndex(({ name }) => name === group.name),
@@ -134,18 +140,23 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
     peer: endpointOf(at, ports.peer),
   })
   const idAt = (index: number): number => group.memberIds?.[index] ?? index + 1
+  // `members` names the voters of a founding or a restore, so it lists only one site.
+  const neighbors = neighborsOf(deployment, host)
   const generated = {
     cluster: deployment.cluster,
     group: name,
     id: idAt(hosts.indexOf(host)),
     data: dataDirectoryOf(deployment, name),
-    members: hosts.map((one, at) => ({ id: idAt(at), ...addresses(one) })).sort((a, b) => a.id - b.id),
+    members: neighbors
+      .map((one) => ({ id: idAt(hosts.indexOf(one)), ...addresses(one) }))
+      .sort((a, b) => a.id - b.id),
     listen: {
       ...(listen === undefined ? {} : addresses(listen)),
       ...(isOnePort && failover?.address !== undefined ? { client: remotingListen } : {}),
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
-    nameServers: deployment.nameServers ?? hosts.map((one) => endpointOf(one, deployment.namesrvPort)),
+    nameServers:
+      deployment.nameServers ?? allHostsOf(deployment).map((one) => endpointOf(one, deployment.namesrvPort)),
     routes: { listMembers: true },
     remoting: {
       listen: remotingListen,
@@ -168,7 +179,7 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
         }),
       },
     }),
-    ...(isShared(deployment) && sharingKeys(deployment, group)),
+    ...(isShared(deployment) && sharingKeys(deployment, group, neighbors)),
     ...memberSecurity(deployment, group),
   }
   const document = new Document((group.settings?.[host] ?? []).reduce(withSettings, generated))

@@ -38,6 +38,7 @@ import {
   hostsOption,
   nameOption,
   nameServersOption,
+  siteOption,
   tlsNamesOption,
 } from './init-options.ts'
 import { deploymentFiles, secretFiles, STEPS_FILE, writeFiles } from './output-directory.ts'
@@ -45,8 +46,14 @@ import { remainingSteps } from './remaining-steps.ts'
 import { Secrets } from './secrets.ts'
 import { parseSite } from './site.ts'
 
+const SITE_DEFAULT = 'site-a'
+const STANDBY_SITE_DEFAULT = 'site-b'
+
 interface InitOptions {
   readonly hosts: readonly string[]
+  readonly standbyHosts?: readonly string[]
+  readonly site?: string
+  readonly standbySite?: string
   readonly out: string
   readonly cluster: string
   readonly group: string
@@ -86,6 +93,17 @@ export function addInitCommand(program: Command): void {
     .description('generate the configurations, certificates, first user and systemd units of broker groups')
     .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
     .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
+    .option(
+      '--standby-hosts <HOST,...>',
+      '1, 3 or 5 hosts at a second site, which copy the log without voting',
+      hostsOption,
+    )
+    .option('--site <NAME>', `name of the site of --hosts (default: ${SITE_DEFAULT})`, siteOption)
+    .option(
+      '--standby-site <NAME>',
+      `name of the site of --standby-hosts (default: ${STANDBY_SITE_DEFAULT})`,
+      siteOption,
+    )
     .option(
       '--client-name <NAME>',
       'DNS name with an address record for each host, with which gRPC clients fail over',
@@ -225,6 +243,7 @@ function examples(): string {
   return `Examples:
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --client-name mq.example.com
   ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --groups 3
+  ${serverCommand()} init --hosts vm1,vm2,vm3 --out conf --standby-hosts vm4,vm5,vm6
   ${serverCommand()} init --hosts vm4,vm5,vm6 --out conf-1 --group broker-1 --join conf
 `
 }
@@ -385,7 +404,8 @@ function deploymentOf(options: InitOptions): Deployment {
     }),
   )
   return {
-    hosts,
+    hosts: [...hosts, ...(options.standbyHosts ?? [])],
+    sites: sitesOf(options),
     cluster,
     clientName: options.clientName,
     groups: [first, ...others],
@@ -396,6 +416,21 @@ function deploymentOf(options: InitOptions): Deployment {
     namesrvPort,
     security: options.insecure ? 'open' : options.offlineCa ? 'offlineCa' : 'renewing',
   }
+}
+
+function sitesOf({ hosts, site, standbyHosts, standbySite }: InitOptions): Deployment['sites'] {
+  if (standbyHosts === undefined) {
+    if ((site ?? standbySite) !== undefined)
+      throw new UsageError('--site and --standby-site need --standby-hosts')
+    return undefined
+  }
+  const first = { name: site ?? SITE_DEFAULT, hosts }
+  const second = { name: standbySite ?? STANDBY_SITE_DEFAULT, hosts: standbyHosts }
+  if (first.name === second.name)
+    throw new UsageError(`both sites are named ${first.name}: give different names`)
+  const shared = hosts.find((host) => standbyHosts.includes(host))
+  if (shared !== undefined) throw new UsageError(`${shared} is in both --hosts and --standby-hosts`)
+  return [first, second]
 }
 
 function clusterIdOf(group: string, { clusterId, groups }: InitOptions): string {

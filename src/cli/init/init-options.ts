@@ -86,6 +86,14 @@ export function nameOption(text: string): string {
   )
 }
 
+/** Parses the name of a site. A name of digits would lose its position among the keys of `sites`. */
+export function siteOption(text: string): string {
+  if (/^[A-Za-z][\w-]{0,31}$/.test(text)) return text
+  throw new InvalidArgumentError(
+    `${JSON.stringify(text)} is not a site name: give 1 to 32 letters, digits, "_" or "-", starting with a letter.`,
+  )
+}
+
 /** Parses the DNS names that the members answer, one for each group. */
 export function classicNamesOption(text: string): string[] {
   return text.split(',').map((name) => parsed(failoverName, name))

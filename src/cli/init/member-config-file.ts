@@ -6,17 +6,24 @@ const MEMBER_CONFIG = /^member(?:-.+)?\.yaml$/
 
 /** The first host's files, in the order of the groups. Empty if `directory` is no such output or cannot be read. */
 export function memberConfigsIn(directory: string): string[] {
+  return configsByHost(directory)[0] ?? []
+}
+
+/** The first file of each host. */
+export function hostConfigsIn(directory: string): string[] {
+  return configsByHost(directory).flatMap((paths) => paths.slice(0, 1))
+}
+
+function configsByHost(directory: string): string[][] {
   const configsOf = (host: string): string[] =>
     entriesOf(join(directory, host))
       .filter((name) => MEMBER_CONFIG.test(name))
       // The names differ only in a number.
       .sort((a, b) => a.length - b.length)
       .map((name) => join(directory, host, name))
-  return (
-    entriesOf(directory)
-      .map(configsOf)
-      .find((paths) => paths.length > 0) ?? []
-  )
+  return entriesOf(directory)
+    .map(configsOf)
+    .filter((paths) => paths.length > 0)
 }
 
 function entriesOf(directory: string): string[] {

@@ -26,7 +26,8 @@ import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
 export function remainingSteps(deployment: Deployment, out: string, cli: string, server: string): string {
-  const { hosts, groups, nameServers, namesrvPort, security, joins } = deployment
+  const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = deployment
+  const { hosts } = first ?? deployment
   const endpoints = shellWord(endpointsOf(deployment, groups[0]).join(','))
   const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
   const oneOfEach = groups.flatMap((group) => endpointsOf(deployment, group).slice(0, 1))
@@ -49,6 +50,11 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
   return [
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
+    ...(standby === undefined
+      ? []
+      : [
+          `The numbered steps set up ${hosts.join(', ')}. Then deploy adds the standby site ${standby.name}; for your own tooling, see docs/operating/second-site.md.`,
+        ]),
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...streamNotes(deployment, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
@@ -95,7 +101,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
     consoleNote(deployment),
     ...(joins === undefined
       ? [
-          `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host, name that host as backupHost in ${DEPLOYMENT_FILE}, and deploy.`,
+          `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host${standby ? ' of each site, list them' : ', name that host'} as backupHost in ${DEPLOYMENT_FILE}, and deploy.`,
           `Without deploy, enable ${BACKUP_UNIT}.timer there. Then set backup.ageHoursMax to 1 with "config set", so that a backup that never succeeds is reported.`,
         ]
       : []),

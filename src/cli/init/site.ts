@@ -11,7 +11,8 @@ import {
 } from '../../config/config.ts'
 import { configErrorText } from '../../config/config-errors.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
-import { type Deployment, endpointOf, type Group, type Ports } from './deployment.ts'
+import { UsageError } from '../exit-codes.ts'
+import { atSite, type Deployment, endpointOf, type Group, type Ports, siteOf } from './deployment.ts'
 import {
   type DeploymentFile,
   deploymentSchema,
@@ -20,12 +21,14 @@ import {
 } from './deployment-file.ts'
 import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
 import { memberConfig, namesrvConfig } from './host-files.ts'
+import { siteOption } from './init-options.ts'
 
 /** The desired state of a cluster. Rule: a host is in one set, and only the first set can run name servers. */
 export interface Site {
   readonly sets: readonly [Deployment, ...Deployment[]]
   readonly tlsNames: readonly string[]
-  readonly backupHost: string | undefined
+  /** One at each site. Empty: the timers stay as they are. */
+  readonly backupHosts: readonly string[]
 }
 
 /** Throws `BrokerError` CONFIG_INVALID, also if a server would refuse its configuration. `path` is for messages. */
@@ -49,7 +52,7 @@ export function parseSite(text: string, path: string): Site {
     const site: Site = {
       sets: [first, ...others.map((set) => ({ ...set, nameServers }))],
       tlsNames: file.tlsNames,
-      backupHost: file.backupHost ?? undefined,
+      backupHosts: [file.backupHost ?? []].flat(),
     }
     checkSite(site)
     return site
@@ -62,10 +65,29 @@ export function hostsOf({ sets }: Site): string[] {
   return sets.flatMap(({ hosts }) => hosts)
 }
 
+/** The sites of a deployment, which are the same in every host set. */
+export function siteNamesOf({ sets: [{ sites = [] }] }: Site): string[] {
+  return sites.map(({ name }) => name)
+}
+
+/** Leaves out the hosts of one of two sites. Throws `UsageError`. */
+export function withoutSite(site: Site, absent: string | undefined): Site {
+  if (absent === undefined) return site
+  const names = siteNamesOf(site)
+  if (names.length < 2) throw new UsageError('--without-site needs a deployment with two sites')
+  if (!names.includes(absent))
+    throw new UsageError(`the deployment has no site ${absent}, only ${names.join(' and ')}`)
+  const present = names.find((name) => name !== absent)
+  const [first, ...others] = site.sets
+  return { ...site, sets: [atSite(first, present), ...others.map((set) => atSite(set, present))] }
+}
+
 function hostSetOf(file: DeploymentFile, entry: HostSetEntry): Deployment {
-  const sites = entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name, hosts }))
+  const sites =
+    entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name: siteOption(name), hosts }))
   const hosts = entry.hosts ?? sites?.flatMap((site) => site.hosts) ?? []
-  if (hosts.length === 0 || (entry.hosts && sites)) throw new Error('a host set needs either "hosts" or "sites"')
+  if (hosts.length === 0 || (entry.hosts && sites))
+    throw new Error('a host set needs either "hosts" or "sites"')
   const set = { ...entry, hosts }
   const [first = broken('a host set has a group'), ...others] = set.groups.map((group) =>
     groupOf(file, set, group),
@@ -144,9 +166,28 @@ function checkSite(site: Site): void {
     const repeated = names.find((name, at) => names.indexOf(name) !== at)
     if (repeated !== undefined) throw new Error(`${repeated} is listed twice`)
   }
-  if (site.backupHost !== undefined && !hosts.includes(site.backupHost))
-    throw new Error(`backupHost ${site.backupHost} is not one of the hosts`)
+  const names = siteNamesOf(site)
+  if (names.length > 2)
+    throw new Error(
+      'give at most two sites, an active one and its standby. List voters at three sites under "hosts".',
+    )
+  if (site.sets.some(({ sites = [] }) => sites.map(({ name }) => name).join() !== names.join()))
+    throw new Error('every host set must have the same sites, in the same order')
+  checkBackupHosts(site)
   for (const set of site.sets) checkHostSet(set)
+}
+
+function checkBackupHosts(site: Site): void {
+  const covered = site.backupHosts.map((host) => {
+    const set = site.sets.find(({ hosts }) => hosts.includes(host))
+    if (set === undefined) throw new Error(`backupHost ${host} is not one of the hosts`)
+    return siteOf(set, host)
+  })
+  const bare = siteNamesOf(site).find((name) => !covered.includes(name))
+  if (covered.length > 0 && bare !== undefined)
+    throw new Error(
+      `backups would end with a failover to ${bare}: make backupHost a list with one host of each site`,
+    )
 }
 
 function checkHostSet(set: Deployment): void {

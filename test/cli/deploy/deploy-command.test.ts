@@ -107,7 +107,7 @@ test('a new site lists its members in routes and expects its backups, and adopti
   files.set('/etc/dledger/member.yaml', old)
   enabled.add('dledger-backup.timer')
   const adopted = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file')
-  expect([adopted.backupHost, configOf(adopted)]).toEqual(['a', installedConfig(old)])
+  expect([...adopted.backupHosts, configOf(adopted)]).toEqual(['a', installedConfig(old)])
 })
 
 test('a certificate is issued only for a new name or before its expiry, and a foreign CA is not dropped', async () => {

@@ -11,9 +11,10 @@ import { state } from '../made-up.ts'
 /** A started member answers, and an admitted one votes, only after this time. */
 const DELAY_MS = 400
 
+/** `hosts` is a list, as in `a, b, c`, or names sites, as in `east: [a], west: [b]`. */
 export function siteOf(hosts: string, groups = '', keys = ''): Site {
   return parseSite(
-    `{version: 1, cluster: c, security: open, ${keys} hostSets: [{hosts: [${hosts}], groups: [{name: g0, layout: single}, ${groups}]}]}`,
+    `{version: 1, cluster: c, security: open, ${keys} hostSets: [{${hosts.includes('[') ? `sites: {${hosts}}` : `hosts: [${hosts}]`}, groups: [{name: g0, layout: single}, ${groups}]}]}`,
     'file',
   )
 }
@@ -73,7 +74,8 @@ export class SiteModel {
       this.#nowMs += ms
       fire()
     }
-    await execute(await this.plan(site, version), {
+    const planned = await this.plan(site, version)
+    await execute(planned, {
       cluster: this,
       clock: { mono: () => this.#nowMs, timer },
       waitMs: 2_000,
@@ -85,16 +87,19 @@ export class SiteModel {
       report() {},
       waiting() {},
     })
+    if (planned.isPartial) await this.deploy(site, version)
   }
 
   async check() {
     return [...this.groups.values()].flatMap((group) => {
-      for (const member of group.members.filter((one) => one.joining && one.votesAtMs <= this.#nowMs)) {
+      for (const member of group.members.filter(
+        (one) => (one.joining || one.replaces) && one.votesAtMs <= this.#nowMs,
+      )) {
         group.members = group.members.filter(({ id }) => id !== member.replaces)
-        Object.assign(member, { joining: false, role: 'voter', replaces: 0 })
+        Object.assign(member, { joining: false, role: member.standby ? 'learner' : 'voter', replaces: 0 })
       }
       const up = this.#up(group)
-      const voters = up.filter(({ joining }) => !joining).map(({ id }) => id)
+      const voters = up.filter(({ role }) => role === 'voter').map(({ id }) => id)
       group.leaderId = voters.length < 2 ? 0 : voters.includes(group.leaderId) ? group.leaderId : voters[0]
       const statusOf = ({ id, host }) =>
         state(id, {
@@ -117,21 +122,51 @@ export class SiteModel {
   }
 
   async list({ group, leaderId }) {
-    return leaderId === 0 ? undefined : this.groups.get(group)
+    const list = this.groups.get(group)
+    const supportsSites = list.members.every(({ host }) => this.hosts.get(host)?.program !== '0.2.0')
+    return leaderId === 0 ? undefined : { ...list, supportsSites, lastIndex: 1 }
+  }
+
+  async place({ group }, { id, site }) {
+    this.#act(() => Object.assign(this.#member(group, id), { site }))
+  }
+
+  async promote({ group }, id: number) {
+    this.#act(() => Object.assign(this.#member(group, id), { standby: false, role: 'voter' }))
+  }
+
+  async remove({ group }, id: number) {
+    const list = this.groups.get(group)
+    this.#act(() => (list.members = list.members.filter((one) => one.id !== id)))
+  }
+
+  switchTo(site: string): void {
+    for (const member of [...this.groups.values()].flatMap(({ members }) => members))
+      Object.assign(member, {
+        standby: member.site !== site,
+        role: member.site === site ? 'voter' : 'learner',
+      })
+  }
+
+  #member(group: string, id: number) {
+    return this.groups.get(group).members.find((one) => one.id === id)
   }
 
   async transfer({ group }, to: number) {
     this.groups.get(group).leaderId = to
   }
 
-  async admit(_, step) {
+  async admit(_, { set: _set, ...step }) {
     const group = this.groups.get(step.group)
     if (step.id < group.nextId) this.faults.push('an id is reused')
     this.#act(() =>
       group.members.push({
         ...step,
         role: 'learner',
-        joining: true,
+        joining: step.standbySite === undefined,
+        standby: step.standbySite !== undefined,
+        site: step.standbySite ?? this.#member(step.group, step.oldId)?.site,
+        matchIndex: 1,
         replaces: step.oldId,
         votesAtMs: this.#nowMs + DELAY_MS,
       }),
@@ -179,7 +214,7 @@ export class SiteModel {
   #update({ set, files, program, restarts, enables }, host): void {
     this.#act(() => restarts.forEach((unit) => host.pending.add(unit)))
     const counts = () =>
-      [...this.groups.values()].map((group) => this.#up(group).filter(({ joining }) => !joining).length)
+      [...this.groups.values()].map((group) => this.#up(group).filter(({ role }) => role === 'voter').length)
     const before = counts()
     this.#act(() => restarts.forEach((unit) => host.active.delete(unit)))
     if (counts().some((count, at) => count < 2 && count < before[at]))

@@ -10,9 +10,9 @@ import { type StoreOptions } from '../../backup/store-options.ts'
 import { withStoreOptions } from '../../backup/backup-flags.ts'
 import { joinGroups } from '../../cluster/join.ts'
 import { UsageError } from '../../exit-codes.ts'
-import { bracketed, dataDirectoryOf, endpointsOf, SECRETS_DIRECTORY } from '../../init/deployment.ts'
+import { atSite, bracketed, dataDirectoryOf, endpointsOf, SECRETS_DIRECTORY } from '../../init/deployment.ts'
 import { newClusterId } from '../../init/groups.ts'
-import { hostsOf, type Site } from '../../init/site.ts'
+import { hostsOf, type Site, siteNamesOf, withoutSite } from '../../init/site.ts'
 import { isConfirmed } from '../../input/confirmation.ts'
 import { wholeSeconds } from '../../options/duration-option.ts'
 import { resolveSecurity } from '../../options/security-options.ts'
@@ -21,7 +21,7 @@ import { progressFor } from '../../output/progress.ts'
 import { note, say } from '../../output/terminal.ts'
 import { serverCommand } from '../../program-path.ts'
 import { obstacleTo, pollUntil } from '../../status/status-wait.ts'
-import { hasSteps, openSite } from '../deploy-command.ts'
+import { absenceHint, hasSteps, openSite } from '../deploy-command.ts'
 import { recordFounded } from '../founded-record.ts'
 import { lockHosts } from '../host-locks.ts'
 import { scriptOf } from '../host-scripts.ts'
@@ -43,6 +43,8 @@ const WAIT_SECONDS = 900
 interface RestoreFlags extends PointChoice, StoreOptions {
   readonly from: BackupLocation
   readonly brokerGroup?: string
+  readonly site?: string
+  readonly withoutSite?: string
   readonly scratch: string
   readonly groupProfile?: string
   readonly package?: string
@@ -80,6 +82,11 @@ export function addRestoreCommand(program: Command): void {
     .option('--time <TIME>', 'restore everything up to this time (default: the newest backups)', timeOption)
     .addOption(new Option('--backup <ID>', 'restore this backup of one group').conflicts('time'))
     .option('--broker-group <NAME>', 'restore only this broker group')
+    .option('--site <NAME>', 'with two sites: restore at this one, and empty the other')
+    .option(
+      '--without-site <NAME>',
+      'with two sites: leave this unreachable one alone, and restore at the other',
+    )
     .option('--scratch <DIR>', 'where the machine of the backups verifies them', '/var/tmp')
     .option('--group-profile <FILE>', 'profile for a restored group that refuses the present credentials')
     .option('--package <FILE>', 'install this archive on new hosts instead of the running program')
@@ -100,12 +107,14 @@ export function addRestoreCommand(program: Command): void {
 async function restore(directory: string, flags: RestoreFlags): Promise<void> {
   const { dryRun = false, json = false, from, groupProfile: profile } = flags
   const ssh = sshHosts(flags.ssh)
-  const site = await openSite(directory, ssh, dryRun)
+  const site = withoutSite(await openSite(directory, ssh, dryRun), flags.withoutSite)
   const targets = targetsOf(site, flags)
   const involved = hostsOf(site).filter(
-    (host) => host === from.host || targets.some(({ set }) => set.hosts.includes(host)),
+    (host) =>
+      host === from.host ||
+      targets.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host)),
   )
-  using locked = dryRun ? undefined : await lockHosts(ssh, involved)
+  using locked = dryRun ? undefined : await lockHosts(ssh, involved, absenceHint(site, flags))
   const run: Run = {
     directory,
     flags,
@@ -144,12 +153,28 @@ async function restore(directory: string, flags: RestoreFlags): Promise<void> {
     )
   if (needsDeploy === true)
     run.report(
-      `Next, run "${serverCommand()} deploy ${shellWord(directory)}": a restore does not update the other units and files of the hosts.`,
+      `Next, run "${serverCommand()} deploy ${shellWord(directory)}${flags.withoutSite === undefined ? '' : ` --without-site ${flags.withoutSite}`}": a restore does not ${siteNamesOf(site).length > 1 ? 'add the standbys or ' : ''}update the other units and files of the hosts.`,
     )
 }
 
-function targetsOf({ sets }: Site, { brokerGroup, backup }: RestoreFlags): Target[] {
-  const all = sets.flatMap((set) => set.groups.map((group) => ({ set, group })))
+/** The file does not say which site is active, and the groups may be unable to, so the operator chooses. */
+function restoredSite(site: Site, flags: RestoreFlags): string | undefined {
+  const names = siteNamesOf(site).filter((name) => name !== flags.withoutSite)
+  if (flags.site === undefined ? names.length < 2 : names.includes(flags.site)) return flags.site ?? names[0]
+  throw new UsageError(
+    names.length === 0
+      ? 'the deployment names no sites: omit --site'
+      : `give the site that is to be active: --site ${names.join(' or --site ')}`,
+  )
+}
+
+function targetsOf(site: Site, flags: RestoreFlags): Target[] {
+  const { brokerGroup, backup } = flags
+  const all = site.sets.flatMap((whole) => {
+    const set = atSite(whole, restoredSite(site, flags))
+    const standbyHosts = whole.hosts.filter((host) => !set.hosts.includes(host))
+    return set.groups.map((group) => ({ set, group, standbyHosts }))
+  })
   const targets = all.filter(({ group }) => group.name === (brokerGroup ?? group.name))
   if (targets.length === 0)
     throw new UsageError(
@@ -184,19 +209,31 @@ async function journalFor(run: Run, targets: readonly Target[]): Promise<Journal
   return { version: 1, options, hosts, groups: planRestore(surveys) }
 }
 
-async function roomsOf({ set, group }: Target, hosts: Hosts): Promise<Survey['rooms']> {
+async function roomsOf({ set, group, standbyHosts }: Target, hosts: Hosts): Promise<Survey['rooms']> {
   const script = roomScript(dataDirectoryOf(set, group.name))
   return new Map(
-    await onAll(set.hosts, async (host) => [host, parseRoom(await hosts.run(host, script))] as const),
+    await onAll(
+      [...set.hosts, ...standbyHosts],
+      async (host) => [host, parseRoom(await hosts.run(host, script))] as const,
+    ),
   )
 }
 
-function optionsText({ from: { host, path }, time, backup, brokerGroup }: RestoreFlags): string {
+function optionsText({
+  from: { host, path },
+  time,
+  backup,
+  brokerGroup,
+  site,
+  withoutSite: absent,
+}: RestoreFlags): string {
   return Object.entries({
     from: host === undefined ? path : `${bracketed(host)}:${path}`,
     time: time === undefined ? undefined : new Date(time).toISOString(),
     backup,
     'broker-group': brokerGroup,
+    site,
+    'without-site': absent,
   })
     .flatMap(([name, value]) => (value === undefined ? [] : `--${name} ${shellWord(value)}`))
     .join(' ')
@@ -267,7 +304,9 @@ async function replace(
   await onAll(run.involved, (host) =>
     hosts.run(
       host,
-      host === site.backupHost ? scriptOf({ type: 'backup', host, isEnabled: true }) : RESUME_BACKUPS,
+      site.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))
+        ? scriptOf({ type: 'backup', host, isEnabled: true })
+        : RESUME_BACKUPS,
     ),
   )
 }

@@ -39,6 +39,7 @@ export async function restoreMembers(jobs: readonly Job[], ports: RestorePorts):
   for (const job of jobs) {
     const ids = await restoredIds(job, hosts)
     const names = job.set.hosts.filter((_, at) => ids[at] === undefined)
+    names.push(...job.standbyHosts.filter((host) => job.plan.oldData[host] !== 'none'))
     if (names.length > 0) remaining.set(job, names)
   }
   for (const [job, names] of remaining) {
@@ -52,7 +53,8 @@ export async function restoreMembers(jobs: readonly Job[], ports: RestorePorts):
     )
   }
   for (const [job, names] of remaining) {
-    report(`Restoring ${job.group.name} on ${names.join(', ')}`)
+    const restored = names.filter((host) => job.set.hosts.includes(host))
+    if (restored.length > 0) report(`Restoring ${job.group.name} on ${restored.join(', ')}`)
     await onAll(names, (host) => restoreMember(job, host, ports))
   }
   for (const job of jobs) {
@@ -85,6 +87,7 @@ async function restoreMember(job: Job, host: string, { hosts, source }: RestoreP
     fate !== 'deleted' && fate !== 'none',
   )
   await hosts.run(host, `${stopScript(job)}\n${clear}`, { timeoutMs: COPY_MS_MAX })
+  if (job.standbyHosts.includes(host)) return
   const input = new PassThrough()
   const script = withConfig(
     job,
@@ -119,7 +122,7 @@ rm -f ${PENDING_DIRECTORY}/${unit}`
 }
 
 /** Runs `script` with the member's configuration in the temporary file `$config`. */
-function withConfig({ set, group }: Target, host: string, script: string): string {
+function withConfig({ set, group }: Pick<Target, 'set' | 'group'>, host: string, script: string): string {
   return `config=$(mktemp /etc/dledger/.restore-XXXXXX.yaml)
 trap 'rm -f "$config"' EXIT
 printf %s ${shellWord(memberConfig(set, group, host))} >"$config"

@@ -1,7 +1,7 @@
 /** Decides what a restore does with each group and with the present data on each host. */
 import { z } from 'zod'
 import { parseBrokerConfig } from '../../../config/config-file.ts'
-import { dataDirectoryOf, type Deployment, type Group } from '../../init/deployment.ts'
+import { allHostsOf, dataDirectoryOf, type Deployment, type Group } from '../../init/deployment.ts'
 import { DEPLOYMENT_FILE } from '../../init/deployment-file.ts'
 import { memberConfig } from '../../init/host-files.ts'
 import { bytesText } from '../../output/format.ts'
@@ -21,8 +21,11 @@ export const GROUP_PLAN = POINT.extend({
 export type GroupPlan = z.output<typeof GROUP_PLAN>
 
 export interface Target {
+  /** With the hosts of one site, which get the backup. */
   readonly set: Deployment
   readonly group: Group
+  /** The hosts of the other site. They are emptied, and `deploy` adds them as standbys again. */
+  readonly standbyHosts: readonly string[]
 }
 
 export interface Survey extends Target {
@@ -38,7 +41,10 @@ export function planRestore(surveys: readonly Survey[]): GroupPlan[] {
     const restoredBytes = neighbors.reduce((sum, other) => sum + other.point.bytes, 0)
     const oldData: GroupPlan['oldData'] = {}
     for (const [host, { freeBytes, usedBytes, asideFreeBytes }] of rooms) {
-      const { log } = parseBrokerConfig(memberConfig(set, group, host), DEPLOYMENT_FILE)
+      const { log } = parseBrokerConfig(
+        memberConfig({ ...set, hosts: allHostsOf(set) }, group, host),
+        DEPLOYMENT_FILE,
+      )
       if (log.segmentBytes !== point.segmentBytes)
         refuse(
           `the backup of ${group.name} needs the setting log.segmentBytes: ${point.segmentBytes} in ${DEPLOYMENT_FILE}`,
@@ -80,7 +86,7 @@ export function planText(
   return [
     `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)}):`,
     ...Object.entries(oldData).flatMap(([host, fate]) => [
-      `  ${host} ${fates[fate]}`,
+      `  ${host} ${fates[fate]}${set.hosts.includes(host) ? '' : ', and stays stopped until deploy makes it a standby'}`,
       ...(copies[host] ?? []).map((copy) =>
         copy.isExpired
           ? `  ${host} DELETES ${copyText(set, group, copy)}, which is over ${COPY_DAYS} days old`
