@@ -243,7 +243,7 @@ export class SiteModel {
       program: host.program,
       readyMs: config.logLevel === 'debug' ? Infinity : this.#nowMs + DELAY_MS,
     })
-    if (this.groups.has(group)) return
+    if (join || this.groups.has(group)) return
     const members = config.members.map((one) => ({
       id: one.id,
       host: one.client.split(':')[0],
