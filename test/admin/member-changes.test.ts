@@ -7,6 +7,8 @@ import { SimGroup, type SimMember } from '../support/sim-group.ts'
 
 const SILENT_TICKS = 20
 let group: SimGroup
+let supportsSites: boolean
+let full: readonly number[]
 /** How members that are to come answer. */
 let meet: (id: NodeId) => Promise<string>
 
@@ -23,8 +25,8 @@ function attach(member: SimMember): void {
     meet: ({ id }) => meet(id),
     probe: async (id, peer) => (peer === `moved${id}:1` ? undefined : 'ECONNREFUSED'),
     folderOf: (id) => `folder-${id}`,
-    supportsSites: () => true,
-    shortageOf: async () => undefined,
+    supportsSites: () => supportsSites,
+    shortageOf: async (id) => (full.includes(id) ? 'is full' : undefined),
     silentTicks: SILENT_TICKS,
     clock: group.clock,
     logger: new QuietLogger(),
@@ -36,6 +38,8 @@ function attach(member: SimMember): void {
 
 beforeEach(async () => {
   changesAt.clear()
+  supportsSites = true
+  full = []
   meet = (id) => Promise.resolve(`folder-${id}`)
   group = await SimGroup.start(3)
   for (const member of group.members) attach(member)
@@ -307,5 +311,118 @@ describe('the addresses of a member', () => {
     const next = await group.leader()
     expect(next.id).not.toBe(id)
     expect(next.known.inLog.find((member) => member.id === id)?.peer).toBe(`moved${id}:1`)
+  })
+})
+
+function nameSite(id: number, site: string): Promise<void> {
+  return ask((changes) => changes.update({ id: nodeId(id), peer: '', client: `h${id}:2`, site }))
+}
+
+test('a site needs a valid name and level 15, and a standby needs a site', async () => {
+  const add = (site: string): Promise<void> =>
+    ask((changes) => changes.add(newMember(4, { standby: true, site })))
+  await expect(add('')).rejects.toThrow('needs a site')
+  await expect(add('a b')).rejects.toThrow('a site name')
+  supportsSites = false
+  await expect(add('west')).rejects.toThrow('level 15')
+  await expect(nameSite(1, 'east')).rejects.toThrow('level 15')
+  supportsSites = true
+  await add('west')
+  await expect(ask((changes) => changes.switchSite('west'))).rejects.toThrow('member 1 has no site')
+})
+
+describe('two sites', () => {
+  const at = (id: number): SimMember => group.members[id - 1] as SimMember
+  const switchTo = (site: string): Promise<unknown> => ask((changes) => changes.switchSite(site))
+  const votersAt = (id: number): string =>
+    at(id)
+      .known.inLog.flatMap((one) => (one.role === 'learner' ? [] : one.id))
+      .join()
+
+  beforeEach(async () => {
+    for (const id of [1, 2, 3]) {
+      await nameSite(id, 'east')
+      await joined()
+      await ask((changes) => changes.add(newMember(id + 3, { standby: true, site: 'west' })))
+    }
+    await group.converge()
+  })
+
+  test('swap roles under traffic, and every command has a known outcome', async () => {
+    group.linkDelayMs = 25
+    const acknowledged: string[] = []
+    const outcomes = new Set<string>()
+    for (const site of ['west', 'east', 'west']) {
+      const leader = await group.leader()
+      const switched = changesAt.get(leader.id)?.switchSite(site)
+      await group.until('the leader steps down', () => {
+        const text = `at ${group.clock.mono()}`
+        group.propose(leader, text).then(
+          () => acknowledged.push(text),
+          ({ outcome }) => outcomes.add(outcome),
+        )
+        return leader.server?.leading === false
+      })
+      expect(await switchTo(site)).toEqual(await switched)
+      await group.converge()
+    }
+    expect([...outcomes]).toEqual(['none'])
+    expect(at(4).machine.texts).toEqual(acknowledged)
+    expect([votersAt(1), at(1).known.activeIds]).toEqual(['4,5,6', [4, 5, 6]])
+  })
+
+  test('do not switch without a ready majority, or for a check', async () => {
+    await expect(switchTo('north')).rejects.toThrow('sites: east, west')
+    await ask((changes) => changes.switchSite('west', true))
+    full = [4]
+    group.isolate(at(5), true)
+    const leader = await group.leader()
+    await ask(() => group.propose(leader, 'before'))
+    await expect(switchTo('west')).rejects.toThrow('member 4 is full, member 5 is more than 2 s behind')
+    await expect(switchTo('west')).rejects.toThrow('member 5 does not answer')
+    await ask(() => group.propose(leader, 'after'))
+    expect(votersAt(1)).toBe('1,2,3')
+  })
+
+  test('switch without an absent member, which votes when it returns', async () => {
+    group.isolate(at(4), true)
+    await group.run(1_000)
+    expect(await switchTo('west')).toEqual({ voters: [5, 6], joining: [4] })
+    group.isolate(at(4), false)
+    await group.until('all vote', () => votersAt(4) === '4,5,6')
+  })
+
+  test('finish a switch whose leader crashes in the joint configuration', async () => {
+    group.linkDelayMs = 25
+    const leader = await group.leader()
+    changesAt
+      .get(leader.id)
+      ?.switchSite('west')
+      .catch(() => undefined)
+    await group.until('both sites vote', () => votersAt(4) === '1,2,3,4,5,6')
+    group.crash(leader)
+    await group.until('the target leads', () => [4, 5, 6].some((id) => at(id).server?.leading))
+    const next = await group.leader()
+    await ask(() => group.propose(next, 'after'))
+    await group.until('the switch ends', () => votersAt(4) === '4,5,6')
+  })
+
+  test.each([
+    [1, { role: 'voter', goal: 'none', site: 'east' }],
+    [4, { role: 'learner', goal: 'standby', site: 'west' }],
+  ])('pass the site and role of member %i to its replacement', async (old, inherited) => {
+    await joined()
+    const replace = (): Promise<void> =>
+      ask((changes) => changes.add(newMember(7, { replaces: nodeId(old) })))
+    await replace()
+    await group.until('it is replaced', () => rolesAt(at(2))[old] === undefined)
+    await group.run(500)
+    await replace()
+    expect(at(2).known.inLog.at(-1)).toMatchObject({ id: 7, replaces: 0, ...inherited })
+  })
+
+  test('let a single standby be promoted', async () => {
+    await ask((changes) => changes.promote(nodeId(5)))
+    await group.until('it votes', () => votersAt(5) === '1,2,3,5')
   })
 })

@@ -136,6 +136,9 @@ export class SimGroup {
   stateBytesPerSecond = 1 << 30
   /** Records that one member asks another for come in runs of so many bytes at most. */
   fetchBytesMax = 1 << 20
+  /** The members that the log treats as standbys, and whether the disks have room for what only they need. */
+  readonly standbys = new Set<NodeId>()
+  hasSurplus = true
   readonly #schedule: (run: () => void) => void = (run) => void setImmediate(run)
 
   constructor(count: number, seed: number, sizes: LogSizes) {
@@ -226,6 +229,8 @@ export class SimGroup {
         size: commands.reduce((sum, command) => sum + command.size, 0),
         chunks: commands.flatMap((command) => command.chunks),
       }),
+      isStandby: (peer) => this.standbys.has(peer),
+      retainsForStandbys: () => this.hasSurplus,
       snapshots: this.#snapshots(member),
       events: {
         snapshotReceived: () => void this.#reopen(member, server),

@@ -251,6 +251,8 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['Add', 'superUser', { id: 9 }, 'ILLEGAL_OPERATION'],
       ['Replace', 'superUser', { id: 9 }, 'BAD_REQUEST'],
       ['Update', 'superUser', { id: 9 }, 'BAD_REQUEST'],
+      ['Promote', 'superUser', { id: 9 }, 'ILLEGAL_OPERATION'],
+      ['SwitchSite', 'superUser', { site: 'nowhere' }, 'ILLEGAL_OPERATION'],
       ['Remove', 'superUser', { id: 9 }, 'ILLEGAL_OPERATION'],
       ['Transfer', ['Update Cluster:*'], { to: leaderId }],
     ),

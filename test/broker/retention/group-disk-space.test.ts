@@ -16,6 +16,7 @@ import { SimDisk } from '../../support/sim-disk.ts'
 const MIB = 1024 * 1024
 const RESERVE_BYTES = 100 * MIB
 const [ONE, TWO, THREE] = [nodeId(1), nodeId(2), nodeId(3)] as const
+const STANDBY = nodeId(9)
 
 let clock: ManualClock
 let disk: SimDisk
@@ -42,6 +43,7 @@ beforeEach(async () => {
       peers: () => [...free.keys()],
       ask: (peer) => {
         const answer = free.get(peer) ?? null
+        if (answer === null && peer === STANDBY) return new Promise(() => undefined)
         if (answer === null) return Promise.reject(new BrokerError('CLOSED', 'not connected'))
         if (answer === 'old') return Promise.reject(new BrokerError('NOT_IMPLEMENTED', 'what is that?'))
         return Promise.resolve({
@@ -52,6 +54,7 @@ beforeEach(async () => {
       },
     },
     voters: () => [ONE, TWO, THREE],
+    isStandby: (peer) => peer === STANDBY,
     isUpgraded: () => true,
     clock,
   })
@@ -204,4 +207,15 @@ test('a leader without room for copies hands over to a member with half of its r
   await own.currentSpace()
   await become(50, 49)
   expect([...space.unfitToLead]).toEqual([ONE, THREE])
+})
+
+test('a full standby is spared, and a stalled one delays no decision', async () => {
+  free.set(STANDBY, 1)
+  await become(500, 500)
+  await become(500, 500)
+  expect([space.spares(STANDBY), space.hasSurplus]).toEqual([true, true])
+  await become(50, 50)
+  free.set(STANDBY, null)
+  await become(150, 500)
+  expect([space.hasSpace, space.hasSurplus]).toEqual([true, false])
 })

@@ -99,6 +99,16 @@ describe('what a peer says', () => {
     expect(log.lastIndex).toBeLessThan(22)
   })
 
+  test('is not awaited from an absent standby', async () => {
+    const { disk, whole } = await filled()
+    const copy = disk.copy()
+    copy.edit(paths(disk).at(-1) ?? '', (bytes) => bytes.fill(1))
+    const voter = serveOf(whole, () => logIndex(0))
+    const source = sourceOf(voter, voter, undefined)
+    await openRepairing(copy, { ...source, isStandby: (peer) => peer === source.peers[2] }, { term: term(9) })
+    expect(segmentsOf(copy)).toEqual(segmentsOf(disk))
+  })
+
   test('lets nothing be cut before those have answered who belong to the group by now', async () => {
     const { disk, whole } = await filled()
     const copy = disk.copy()

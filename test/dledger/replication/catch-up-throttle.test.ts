@@ -83,3 +83,16 @@ test('while a member receives a state, less is appended than it receives', () =>
   for (let n = 0; n < 4; n++) second(100, 0)
   expect(second(100, 0, { state: 'snapshot' })).toBeLessThanOrEqual(32)
 })
+
+test.each([true, false])('only a standby may fall behind without a limit (standby: %s)', (isStandby) => {
+  const log = {
+    start: { endOf: (index: number) => index * MIB },
+    get end() {
+      return end * MIB
+    },
+  }
+  const raft = { status: () => ({ peers: [peer] }) }
+  brake = CatchUpThrottle.of({ raft, log, tickMs: 25, logger, isStandby: () => isStandby } as never)
+  for (let n = 0; n < 9; n++) second(100, 2)
+  expect(second(100, 2) === Infinity).toBe(isStandby)
+})

@@ -160,3 +160,21 @@ describe('a new member of a group whose log begins late', () => {
     expect(added.server?.status.configuration.configuration).toMatchObject({ voters, learners: [added.id] })
   })
 })
+
+test('a slow standby holds expired segments only while the disks have room', async () => {
+  const { group, leader, behind } = await withOneBehind(1_000)
+  const { retained, snapshots } = leader.server ?? expect.fail('the leader runs')
+  group.standbys.add(behind.id)
+  await fill(group, 30)
+  group.isolate(behind, false)
+  await group.until('the transfer begins', () => snapshots.heldFrom !== undefined)
+  await raise(group, 5 * SEGMENT)
+  expect(retained.span.start).toBe(3 * SEGMENT)
+  expect(retained.sharedEnd).toBeLessThan(retained.appliedEnd)
+  group.hasSurplus = false
+  await group.run(200)
+  expect([retained.span.start, retained.sharedEnd]).toEqual([5 * SEGMENT, retained.appliedEnd])
+  await group.run(10_000)
+  await group.until('the standby has a snapshot', () => behind.statesTaken > 0 && behind.server !== null)
+  await expectEqual(group)
+})

@@ -183,6 +183,16 @@ const members: Story = {
         await after.ask(`${service}/Transfer`, { to: next.id })
         await expect.poll(async () => (await next.admin.describeMember())?.role, WAIT).toBe('leader')
       }
+      await after.ask(`${MEMBERS}/Add`, {
+        ...addressesOf(await joined(group, 6)),
+        standby: true,
+        site: 'west',
+      })
+      for (const id of [first.id, second.id, 5]) await after.ask(`${MEMBERS}/Update`, { id, site: 'east' })
+      await vi.waitFor(() => after.ask(`${MEMBERS}/SwitchSite`, { site: 'west' }), WAIT)
+      await after.ask(`${MEMBERS}/Promote`, { id: 5 })
+      const switched = { [first.id]: 'learner', [second.id]: 'learner', 5: 'voter', 6: 'voter' }
+      await expect.poll(() => rolesOf(after), WAIT).toEqual(switched)
     }
   },
 }

@@ -105,3 +105,10 @@ test('a full directory refuses another group and still updates a recorded one', 
   scene.apply(Array.from({ length: BROKER_GROUPS_MAX - 2 }, (_, n) => other(`g${n}`)))
   expect(scene.apply([other('extra'), other('b')])).toMatchObject([{ code: 'LIMIT_REACHED' }, DONE])
 })
+
+test('a group of eleven members needs level 15', () => {
+  const members = Array.from({ length: 11 }, (_, id) => ({ id, peer: 'x:1', client: 'x:2' }))
+  const atLevel = (level: number): unknown =>
+    new Scene().apply([{ type: 'activate', level }, other('b', { members })])[1]
+  expect([atLevel(14), atLevel(15)]).toMatchObject([{ code: 'BAD_REQUEST' }, DONE])
+})
