@@ -58,6 +58,8 @@ async function bundle(name, entry, format) {
     strict: true,
     entryFileNames: `[name].${extension}`,
     chunkFileNames: `[name]-[hash].${extension}`,
+    // What every command loads goes into one file. Otherwise each on-demand import splits it further.
+    codeSplitting: name !== 'dledger-cli' || { groups: [{ name: 'common', tags: ['$initial'] }] },
     sourcemap: true,
     sourcemapExcludeSources: true,
     comments: false,
