@@ -135,6 +135,7 @@ export async function openStorage(
       examine: examineRows,
       bytesPerSecond: catchUpBytesPerSecond,
       log: options,
+      foundedAt: known?.identity.foundedAt,
       logger: snapshotLogger,
       signal: repair.signal,
     }))

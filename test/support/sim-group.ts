@@ -104,7 +104,9 @@ export class SimMember {
   /** Hears that the member leads, or leads no more. */
   onLeading: (leading: boolean) => void = () => undefined
   /** It did not found the group: nobody told it who belongs to it. */
-  readonly joins: boolean
+  joins: boolean
+  /** As in the identity. */
+  foundedAt = 0
   /** States that it has taken. */
   statesTaken = 0
   /** The size of the Raft messages that it sent and the records that it served. */
@@ -202,7 +204,8 @@ export class SimGroup {
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,
-        configurations: log.configurations,
+        configurations: log.configurations.filter(({ index }) => index > member.foundedAt),
+        foundedAt: member.foundedAt,
         appliedIndex: member.machine.appliedIndex,
         sizeOf: (index) => log.sizeAtMost(index),
       },

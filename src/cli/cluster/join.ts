@@ -223,14 +223,20 @@ async function contact(
 
 /** Tries the peer ports in both directions between each joining group and each other group. */
 async function peerFaults(
-  { joining, rejoining, records }: JoinPlan,
+  { joining, rejoining, records, isRejoin }: JoinPlan,
   contacts: readonly Contact[],
 ): Promise<string[]> {
   const isNew = (name: string): boolean =>
     [...joining, ...rejoining].some((group) => ownOf(group).name === name)
   const faults = contacts.map(async (from) => {
     const groups = records.filter(({ name }) => name !== nameOf(from) && (isNew(name) || isNew(nameOf(from))))
-    return (await from.call('Probe', { groups })).faults
+    if (!isRejoin) return (await from.call('Probe', { groups })).faults
+    // After a site failover, the members of the lost site are still listed.
+    const unreachable = groups.map(async (group) => {
+      const probed = await from.call('Probe', { groups: [group] })
+      return probed.faults.length < group.members.length ? [] : probed.faults
+    })
+    return (await Promise.all(unreachable)).flat()
   })
   return (await Promise.all(faults)).flat()
 }

@@ -5,6 +5,7 @@
  * 1. The identity gets the successor's cluster id. From here on no old member exchanges an entry or a vote with it.
  * 2. The term advances.
  * 3. A configuration with this member as the only voter is appended in that term.
+ * 4. The identity records where the successor begins, which fences the offsets of classic consumers.
  *
  * After a crash before step 3 the member has its whole log and no quorum, and the recovery is run again.
  */
@@ -60,6 +61,8 @@ export async function forceSingleVoter(recovery: ForcedRecovery): Promise<number
       const body = [encodeConfiguration(configuration)]
       const record = log.prepareRecord(next, logIndex(log.lastIndex + 1), body, configuration)
       await log.write([{ cut: null, records: [record] }])
+      const founded = { ...identity, members: [], foundedAt: record.index - 1 }
+      await IdentityStore.succeed(disk, founded, clusterId)
       return highestId + 1
     } finally {
       await log.close()

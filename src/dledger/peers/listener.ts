@@ -206,7 +206,9 @@ export class Listener {
       return
     }
     const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
-    const greeting = checkHello(hello, { clusterId, group, ownId, isMember })
+    // A successor's member is checked like any other before its greeting fences this one.
+    const expectedId = supersedes(hello.clusterId, clusterId) ? hello.clusterId : clusterId
+    const greeting = checkHello(hello, { clusterId: expectedId, group, ownId, isMember })
     if (typeof greeting === 'string') {
       const isMismatch = hello.toId === ownId && (hello.group !== group || hello.clusterId !== clusterId)
       const reason =
@@ -233,6 +235,10 @@ export class Listener {
   ): Promise<void> {
     const verdict = await this.#handlers.judgePeer(greeting)
     if (connection.ended) return
+    if (hello.clusterId !== this.#options.clusterId) {
+      this.#greetedBySuccessor(connection, hello, verdict)
+      return
+    }
     if (!verdict.accepted) {
       this.#refuse(connection, hello, verdict)
       return
@@ -241,6 +247,17 @@ export class Listener {
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
     this.#pendingSockets.delete(pendingSocket)
     this.#owner.accepted(connection, greeting, pendingSocket.serial)
+  }
+
+  /** Fences this member even if it cannot dial the successor. A superseded member's verdict must not stop the successor. */
+  #greetedBySuccessor(connection: Connection, hello: Hello, { accepted }: Verdict): void {
+    const { clusterId, ownId } = this.#options
+    const refusal = `Member ${ownId} still belongs to the superseded cluster "${clusterId}": run "site return"`
+    this.#refuse(connection, hello, { accepted: false, reason: refusal, folderRefused: false })
+    if (!accepted || !this.#owner.isMember(hello.fromId)) return
+    const about = { peer: hello.fromId, channel: 'raft', direction: 'in', refused: 'own' } as const
+    const reason = supersededReason(hello.clusterId, clusterId)
+    this.#handlers.onConnection({ type: 'refused', ...about, reason, folderRefused: true })
   }
 
   #refuse(connection: Connection, hello: Hello, verdict: Verdict & { readonly accepted: false }): void {

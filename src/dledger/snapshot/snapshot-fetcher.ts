@@ -12,6 +12,7 @@ import { type LogStoreOptions, shapeOf } from '../log/log-options.ts'
 import { LogStore } from '../log/log-store.ts'
 import { RecordsGone } from '../repair/records-gone.ts'
 import { keepTail } from './log-tail.ts'
+import { withOwnPrefix } from './own-prefix.ts'
 import { SideFiles } from './side-files.ts'
 import { encodeSnapshotCall } from './snapshot-calls.ts'
 import { decodeHead, type SnapshotHead } from './snapshot-head.ts'
@@ -23,6 +24,8 @@ const ASK_EVERY_MS = 500
 export interface SnapshotFetcherOptions extends SnapshotOptions {
   /** The options with which the log is opened. */
   readonly log: LogStoreOptions & { readonly term: Term }
+  /** As in the member's identity. */
+  readonly foundedAt?: number | undefined
   readonly clock: Clock
   readonly logger: Logger
   readonly signal: AbortSignal
@@ -41,7 +44,8 @@ export async function openOrFetchSnapshot<Opened>(
       return await open()
     } catch (error) {
       if (!(error instanceof RecordsGone)) throw error
-      await takeSnapshot(options(), error.index)
+      const given = options()
+      await withOwnPrefix(given, shapeOf(given.log), (source) => takeSnapshot({ ...given, source }, error.index))
     }
   }
 }

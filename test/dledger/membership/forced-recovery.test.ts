@@ -47,6 +47,7 @@ test('a recovered survivor leads alone with its whole log, and no old id is give
   expect(await recover(group, survivor)).toBe(4)
   expect((await identityOf(survivor)).clusterId).toBe('prod.r1-00000000')
   await group.startMember(survivor)
+  expect((await identityOf(survivor)).foundedAt).toBe((survivor.log?.configurations.at(-1)?.index ?? 0) - 1)
   expect(await group.leader()).toBe(survivor)
   expect(survivor.machine.texts).toEqual(TEXTS)
   expect(survivor.known.highestId).toBe(3)
