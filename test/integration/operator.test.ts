@@ -1,4 +1,5 @@
 /** What an operator does with `dledger-cli`, each verb seen through another one. */
+import { fileURLToPath } from 'node:url'
 import { SimpleConsumer } from 'rocketmq-client-nodejs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Group } from '../../harness/group.ts'
@@ -108,4 +109,11 @@ test('members of a group that subscribe to different things are named', async ()
   expect(clients).toHaveLength(2)
   expect(warnings).toEqual([expect.stringContaining('members of consumer group readers differ')])
   for (const consumer of consumers) await consumer.shutdown()
+})
+
+test('a file of site return is sent once, however often the command runs', async () => {
+  const file = fileURLToPath(new URL('../formats/exported-messages-1.jsonl', import.meta.url))
+  expect((await run('produce', '--resend', file)).text).toContain('repeat the command with --create')
+  expect(await json('produce', '--resend', file, '--create')).toMatchObject({ sent: 5, undecided: 1 })
+  expect(await json('produce', 'rescued', '--resend', file)).toMatchObject({ sent: 0, present: 5 })
 })
