@@ -28,7 +28,8 @@ const HELP = `npm run sim -- [options]
   --short          seeds last as long as in tests: a tenth of the time, and less to do
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
                    service: whole brokers with retention, clients and the conservation check,
-                   directed: short seeds of whole brokers, each aimed at a condition such as full disks
+                   directed: short seeds of whole brokers, each aimed at a condition such as full disks,
+                   sites: whole brokers at two sites, with switches, failovers and returns
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core
   --seed X         replays one seed and prints the end of its trace
@@ -144,7 +145,7 @@ async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = ['node', 'service', 'directed'].includes(kind)
+  const ring = ['node', 'service', 'directed', 'sites'].includes(kind)
     ? `--ring ${kind}`
     : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''

@@ -49,7 +49,7 @@ export async function auditMember(
   const { machine, problems } = await loadMachine(directory.kv.copy())
   const loadFaults = [...problems, ...faultsOf(machine)]
   assert(loadFaults.length === 0, 'the stored rows load without problems', { id, loadFaults })
-  cluster.watchdog.checkDigest(machine)
+  cluster.watchdog.checkDigest(machine, member.clusterId)
   // Tables rebuilt from a checkpoint have an older floor than the log, and do not serve requests yet.
   if (cluster.watchdog.isReplaying(broker.machine)) return
   const queues = Array.from(broker.machine.queues(), ({ queue }) => queue)

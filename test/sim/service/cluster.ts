@@ -51,6 +51,7 @@ export class Cluster implements MemberEnvironment {
   answered = 0
   lostBelow = 0
   checkTransaction: MemberEnvironment['checkTransaction'] = () => false
+  watch: MemberEnvironment['watch'] = (_, broker) => this.accounts.watch(broker)
   readonly #trace: Trace
   readonly #prng: Prng
   #faultsActive = 0

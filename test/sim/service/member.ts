@@ -20,6 +20,7 @@ import { LedgerLeader } from '../../../src/ledger-service/ledger-leader.ts'
 import type { LedgersView } from '../../../src/broker/machine/ledger/view.ts'
 import { examineRows } from '../../../src/broker/load-machine.ts'
 import { Rebuilds } from '../../../src/dledger/tables/rebuilds.ts'
+import { membersIn } from '../../../src/dledger/replication/commit-observer.ts'
 import { Raft } from '../../../src/raft/index.ts'
 import { hasCode } from '../../../src/store/has-code.ts'
 import type { DiskOperation } from '../../support/sim-disk.ts'
@@ -29,11 +30,11 @@ import type { PeerCalls } from '../peer-calls.ts'
 import type { Scheduler } from '../scheduler.ts'
 import type { Serve } from '../member-environment.ts'
 import type { Tally } from '../tally.ts'
-import type { Accounts } from './accounts/accounts.ts'
 import type { CallNetwork } from './call-network.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { assembleCore, type MemberCore } from './member-core.ts'
 import { DISK_RESERVE_BYTES, RAFT_TIMES, type ServiceSettings, turnUnitsOf } from './settings.ts'
+import { identityOf, Membership } from './sites/membership.ts'
 import type { Watchdog } from './watchdog.ts'
 
 /** The operations that have latency on a healthy disk, besides reads. A write only reaches the page cache. */
@@ -58,6 +59,7 @@ export interface Service {
   readonly log: OpenedDirectory['log']
   readonly rebuilds: Rebuilds
   readonly jobs: readonly JobHealth[]
+  readonly changes: Membership['changes']
 }
 
 /** A member's interface to the simulated cluster. */
@@ -71,9 +73,10 @@ export interface MemberEnvironment {
   readonly calls: PeerCalls<ServiceMember>
   readonly tally: Tally
   readonly watchdog: Watchdog
-  readonly accounts: Accounts
   /** With `lostBytes`, queues can point to deleted bytes below this position. */
   lostBelow: number
+  /** Called for each process of a member, before it starts. */
+  watch(member: ServiceMember, broker: Broker): void
   loggerOf(id: NodeId): Logger
   /** Adds a line to the trace. */
   note(line: string): void
@@ -88,6 +91,8 @@ interface Process {
   readonly clock: MemberClock
   readonly rebuilds: Rebuilds
   core?: MemberCore
+  /** Only in a group with sites. */
+  membership?: Membership
   serve: Serve | null
   service: Service | null
 }
@@ -95,6 +100,8 @@ interface Process {
 export class ServiceMember {
   readonly id: NodeId
   directory = new DataDirectory()
+  /** As of the last start; empty in a group without sites. */
+  clusterId = ''
   /** Every sync takes at least this long. */
   syncFloorUs = 0
   /** Takes effect at the next start. */
@@ -238,6 +245,12 @@ export class ServiceMember {
 
   async #open(process: Process): Promise<void> {
     const { settings, links, calls } = this.#world
+    if (settings.siteEpisodes !== undefined) {
+      const identity = await identityOf(this.#world, this)
+      if (identity.fenced !== undefined) return this.stop(false)
+      this.clusterId = identity.clusterId
+      process.membership = new Membership(this.#world, identity)
+    }
     const peers = this.#world.ids.filter((id) => id !== this.id)
     const repair: LogRepair = {
       source: { peers, fetch: (peer, first, bytesMax) => calls.fetch(this.id, peer, first, bytesMax) },
@@ -274,6 +287,7 @@ export class ServiceMember {
     })
     const { broker } = core
     process.core = core
+    process.membership?.attach(broker, process.clock)
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     broker.retention.moveLedgersBy(new EntryMover(shared))
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
@@ -285,7 +299,7 @@ export class ServiceMember {
       opened.log.indexer.health,
       sweeper.health,
     ]
-    this.#world.accounts.watch(broker)
+    this.#world.watch(this, broker)
     this.#world.watchdog.watch(this, broker, process.clock, jobs)
     core.start()
     await broker.start()
@@ -309,6 +323,7 @@ export class ServiceMember {
       log: opened.log,
       rebuilds: process.rebuilds,
       jobs,
+      changes: process.membership?.changes,
     }
     links.started(this.id)
   }
@@ -320,7 +335,13 @@ export class ServiceMember {
     memory: MemberCore['memory']['group'],
   ): Broker {
     const { settings, links, calls } = this.#world
-    const peers = (): readonly NodeId[] => snapshots.source.peers
+    const { membership } = process
+    const raft = this.#openRaft(opened, membership?.identity)
+    membership?.known.follow(membersIn(raft))
+    const peers = (): readonly NodeId[] =>
+      membership?.known.members.flatMap(({ id }) => (id === this.id ? [] : id)) ?? snapshots.source.peers
+    const isStandby = (id: NodeId): boolean => membership?.known.hasStandby(id) === true
+    const clockPeers = (): NodeId[] => peers().filter((id) => isStandby(id) === isStandby(this.id))
     const ask = <T>(peer: NodeId, read: (service: Service) => T): Promise<T> =>
       calls.call(this.id, peer, ({ service }) =>
         service === null ? undefined : Promise.resolve(read(service)),
@@ -330,7 +351,8 @@ export class ServiceMember {
       {
         ...opened,
         id: this.id,
-        raft: this.#openRaft(opened),
+        raft,
+        ...(membership && { clusterId: this.clusterId, foundedAt: membership.identity.foundedAt }),
         link: {
           sendRaft: (to, chunks, mayOvertake = false, sent = nothing) => {
             const isSent = this.#process === process && links.send(this.id, to, chunks, mayOvertake)
@@ -353,7 +375,8 @@ export class ServiceMember {
         diskReserveBytes: DISK_RESERVE_BYTES,
         memory,
         admit: (command) => (sentCount(command) === 0 ? null : memory.admit(sentCount(command))),
-        peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
+        isStandby,
+        peerClocks: { peers: clockPeers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
         peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : settings.releasedLevel) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskSpace) },
         snapshots,
@@ -371,10 +394,12 @@ export class ServiceMember {
         leadingChanged: (leading) => {
           if (leading) memory.start()
           else memory.stop()
+          membership?.changes?.lead(leading)
           process.core?.leadershipChanged()
           this.#world.disturbed()
           this.onLeadership()
         },
+        membersChanged: (logged) => membership?.known.follow(logged),
         catalogChanged: nothing,
         applied: () => void opened.ledgers.takeChanged(),
         snapshotReceived: () => {
@@ -392,11 +417,11 @@ export class ServiceMember {
     this.start(rebuilds)
   }
 
-  #openRaft({ log, meta, machine }: OpenedDirectory): Raft {
+  #openRaft({ log, meta, machine }: OpenedDirectory, identity?: Membership['identity']): Raft {
     return new Raft({
       ...RAFT_TIMES,
       id: this.id,
-      voters: this.#world.ids,
+      voters: identity?.members ?? this.#world.ids,
       priorities: this.#world.settings.priorities,
       seed: this.#prng.uint32(),
       inflightCountMax: 64,
@@ -409,7 +434,7 @@ export class ServiceMember {
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,
-        configurations: log.configurations,
+        configurations: log.configurations.filter(({ index }) => index > (identity?.foundedAt ?? 0)),
         appliedIndex: machine.appliedIndex,
         sizeOf: (index) => log.sizeAtMost(index),
       },

@@ -13,6 +13,7 @@ import { conditionsOf } from './conditions/conditions.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
+import { Sites } from './sites/sites.ts'
 import { isAboutUnreadable, statusOf } from './status.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
@@ -69,6 +70,12 @@ async function run(
   progress: { committed: number; terms: number; isDone: boolean },
 ): Promise<void> {
   const { settings, tally } = cluster
+  if (settings.siteEpisodes !== undefined) {
+    await new Sites(cluster).run()
+    await checkMembers(cluster)
+    const { index, term } = newestOf(cluster)
+    return void Object.assign(progress, { committed: index, terms: term, isDone: true })
+  }
   if (settings.faults.has('aged')) tally.add(`fault: counters near 2^${Math.log2(settings.boundary)}`)
   if (settings.faults.has('deadLetterFlood')) tally.add('fault: flood of dead letters')
   const conditions = conditionsOf(cluster)

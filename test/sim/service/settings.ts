@@ -88,6 +88,8 @@ export interface ServiceSettings {
   readonly releasedLevel: number
   /** A directed seed has only the load of its conditions. */
   readonly isDirected?: boolean
+  /** The number of switches and failovers, in a seed whose members after the third are at a second site. */
+  readonly siteEpisodes?: number
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 
@@ -153,6 +155,24 @@ export function drawDirectedSettings(seed: number, without: readonly string[] = 
     upgradeMs: faults.has('upgrade') ? prng.below(40_000, 1) : 0,
     releasedLevel: RELEASED_LEVELS.previous,
     isDirected: true,
+  }
+}
+
+/** `powerCut` interrupts failovers and returns, and `outage` lets retention pass a site that is cut off. */
+export function drawSiteSettings(seed: number, without: readonly string[] = []): ServiceSettings {
+  const prng = new Prng(seed * 7541 + 47)
+  const drawn = (['crash', 'powerCut', 'partition', 'breaks', 'outage'] as const).filter(() =>
+    prng.chance(0.7),
+  )
+  const settings = drawServiceSettings(seed)
+  return {
+    ...settings,
+    nodeCount: prng.pick([4, 5, 6, 6, 6]),
+    faults: new Set(drawn.filter((fault) => !without.includes(fault))),
+    retention: { ...settings.retention, ...BY_SIZE, bytes: prng.pick([4, 8, 64]) * LOG_SHAPE.segmentBytes },
+    linkUs: prng.pick([300, 3000, 30_000]),
+    upgradeMs: 0,
+    siteEpisodes: 4,
   }
 }
 

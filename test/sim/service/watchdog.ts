@@ -37,8 +37,8 @@ export class Watchdog {
   /** The ends of the segments that were compacted. */
   readonly compactedEnds = new Set<number>()
   readonly #cluster: Cluster
-  /** The digest of each index at which some member wrote its tables. */
-  readonly #digests = new Map<number, string>()
+  /** The digest of each cluster id and index at which some member wrote its tables. */
+  readonly #digests = new Map<string, string>()
   /** The highest index that any member had applied when a machine was loaded. */
   readonly #replayEnds = new WeakMap<BrokerMachine, number>()
   /** The times of each job's failures since its last success, recorded independently of `JobHealth`. */
@@ -63,10 +63,11 @@ export class Watchdog {
     clock: MemberClock,
     jobs: readonly JobHealth[],
   ): void {
+    const { clusterId } = member
     this.#replayEnds.set(machine, this.#appliedIndex)
     after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
     after(machine, 'apply', () => this.compactedEnds.add(machine.compactedTo))
-    after(machine, 'drain', () => this.checkDigest(machine))
+    after(machine, 'drain', () => this.checkDigest(machine, clusterId))
     // Simulated time does not advance during a promise loop, so only a hook inside the loop can stop it.
     after(machine, 'queue', () => this.#step())
     after(machine, 'pointerInMemory', () => this.#step())
@@ -92,11 +93,11 @@ export class Watchdog {
   }
 
   /** Checks that a machine's digest equals that of every other machine at the same index. */
-  checkDigest(machine: BrokerMachine): void {
+  checkDigest(machine: BrokerMachine, clusterId = ''): void {
     const { index, digest } = machine.digests().applied
-    const known = this.#digests.get(index) ?? digest
+    const known = this.#digests.get(`${clusterId}/${index}`) ?? digest
     assert(digest === known, 'machines have equal digests at equal indexes', { index, digest, known })
-    this.#digests.set(index, digest)
+    this.#digests.set(`${clusterId}/${index}`, digest)
   }
 
   /** Counts the commands of an entry that were not refused, when the first member applies it. */
