@@ -6,7 +6,7 @@ import type { Credentials } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
 import { resolveSecurity } from '../options/security-options.ts'
 import { SECRET_FILES } from './deployment.ts'
-import { memberConfigsIn } from './member-config-file.ts'
+import { allConfigsIn, memberConfigsIn } from './member-config-file.ts'
 
 export interface ExistingCluster {
   readonly cluster: string
@@ -38,9 +38,10 @@ export async function readExistingCluster(directory: string): Promise<ExistingCl
     )
   }
   const { cluster, nameServers, tls } = first
+  const all = allConfigsIn(directory).map((file) => loadBrokerConfig(file))
   return {
     cluster,
-    groups: [groupOf(first), ...others.map(groupOf)],
+    groups: [groupOf(first, all), ...others.map((other) => groupOf(other, all))],
     nameServers,
     administrator:
       tls === undefined ? undefined : await administratorIn(join(directory, SECRET_FILES.profile)),
@@ -48,10 +49,11 @@ export async function readExistingCluster(directory: string): Promise<ExistingCl
   }
 }
 
-function groupOf({ group, members, remoting, mqtt, amqp }: BrokerConfig): ExistingGroup {
+function groupOf({ group, remoting, mqtt, amqp }: BrokerConfig, all: readonly BrokerConfig[]): ExistingGroup {
+  const members = all.flatMap((config) => (config.group === group ? config.members : []))
   return {
     name: group,
-    endpoints: members.map(({ client }) => client),
+    endpoints: [...new Set(members.map(({ client }) => client))],
     addresses: members.flatMap(({ client, peer }) => [client, peer]),
     failoverHost: remoting?.failover && failoverHost(remoting.failover),
     streamPorts: [mqtt?.listen, mqtt?.plaintextListen, amqp?.listen, amqp?.plaintextListen].flatMap(

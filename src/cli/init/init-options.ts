@@ -9,6 +9,7 @@ import type { z } from 'zod'
 import { parseList } from '../../base/text/human-input.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
+import { siteNameFault } from '../../dledger/membership/site-rules.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 
 const GROUP_SIZES = [1, 3, 5]
@@ -88,10 +89,9 @@ export function nameOption(text: string): string {
 
 /** Parses the name of a site. A name of digits would lose its position among the keys of `sites`. */
 export function siteOption(text: string): string {
-  if (/^[A-Za-z][\w-]{0,31}$/.test(text)) return text
-  throw new InvalidArgumentError(
-    `${JSON.stringify(text)} is not a site name: give 1 to 32 letters, digits, "_" or "-", starting with a letter.`,
-  )
+  const fault = /^\d+$/.test(text) ? 'add a letter' : siteNameFault(text)
+  if (fault === undefined) return text
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not a site name: ${fault}.`)
 }
 
 /** Parses the DNS names that the members answer, one for each group. */

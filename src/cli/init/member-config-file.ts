@@ -9,9 +9,9 @@ export function memberConfigsIn(directory: string): string[] {
   return configsByHost(directory)[0] ?? []
 }
 
-/** The first file of each host. */
-export function hostConfigsIn(directory: string): string[] {
-  return configsByHost(directory).flatMap((paths) => paths.slice(0, 1))
+/** The files of all hosts. Each lists only the members at its own site. */
+export function allConfigsIn(directory: string): string[] {
+  return configsByHost(directory).flat()
 }
 
 function configsByHost(directory: string): string[][] {

@@ -16,7 +16,7 @@ import {
 } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
 import { SECRET_FILES } from '../init/deployment.ts'
-import { hostConfigsIn } from '../init/member-config-file.ts'
+import { allConfigsIn } from '../init/member-config-file.ts'
 
 export interface SecurityFlags {
   /** Only `selectContext` reads this flag. */
@@ -128,14 +128,13 @@ function credentialsOf(
 
 /** The output directory of `init` stands for the profile in it. That of an open group has none, only addresses. */
 async function readProfileOrDirectory(path: string): Promise<Layer> {
-  const [config, ...others] = hostConfigsIn(path)
+  const [config, ...others] = allConfigsIn(path)
   if (config === undefined) return readProfile(path)
   const { parseBrokerConfig } = await import('../../config/config-file.ts')
   const read = (file: string): ReturnType<typeof parseBrokerConfig> =>
     parseBrokerConfig(decodeSavedText(readFileSync(file)), file)
   const { group, members, tls } = read(config)
   if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))
-  // A configuration lists only the members at its own site.
   const all = [
     ...members,
     ...others.map(read).flatMap((other) => (other.group === group ? other.members : [])),

@@ -1,6 +1,7 @@
 /** The planner and the executor with a standby site, on a model of the hosts. */
+import { readFileSync } from 'node:fs'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { withoutSite } from '../../../src/cli/init/site.ts'
+import { parseSite, withoutSite } from '../../../src/cli/init/site.ts'
 import { SiteModel, siteOf } from './site-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
@@ -61,6 +62,13 @@ test.each([
     for (const [name, { active }] of model.hosts)
       expect(active.has('dledger-broker')).toBe(to.sets[0].hosts.includes(name))
   }
+})
+
+test('a file of version 1 with sites keeps its meaning', () => {
+  expect(parseSite(readFileSync('test/formats/deployment-1-sites.yaml', 'utf8'), 'file')).toMatchObject({
+    backupHosts: ['a', 'x'],
+    sets: [{ hosts: ['a', 'b', 'c', 'x'], sites: [{ name: 'east' }, { name: 'west', hosts: ['x'] }] }],
+  })
 })
 
 test('a switch leaves nothing to change, and the active site cannot be removed or divided', async () => {

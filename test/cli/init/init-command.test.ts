@@ -68,6 +68,18 @@ test.each([['a'], ['a,b,c'], ['a;b;c;d;e']])(
   },
 )
 
+test('only the first of two sites founds the group, and the profile and name servers cover both', async () => {
+  await expect(init('--hosts', 'a', '--standby-hosts', 'a')).rejects.toThrow('a is in both')
+  const steps = await init('--hosts', 'a', '--standby-hosts', 'x', '--insecure')
+  expect(steps.match(/\w+(?= sudo .*member init)/g)).toEqual(['a'])
+  expect(loadBrokerConfig(join(out, 'a', 'member.yaml'))).toMatchObject({
+    members: [{ id: 1 }],
+    nameServers: ['a:9876', 'x:9876'],
+  })
+  expect(JSON.stringify(await resolveSecurity({ profile: out }, {}))).toMatch(/a:8081.*x:8081/)
+  await expect(init('--hosts', 'x', '--group', 'other', '--join', out)).rejects.toThrow('x:8081 belongs to')
+})
+
 test('the saved steps begin with deploy, and put settings where deploy keeps them', async () => {
   await init('--hosts', 'a,b,c', '--insecure', '--classic-address', '10.0.0.9/24')
   expect(textOf('README').split('\n')[0]).toContain(`deploy ${out}`)

@@ -25,12 +25,17 @@ case $script in
   *'systemctl stop dledger-broker'*) echo 'asked to stop' >&2; exit 1 ;;
 esac`
 
-async function restore(flags: string[], journal?: string): Promise<{ error: string; scripts: string }> {
+async function restore(
+  flags: string[],
+  journal?: string,
+  file = FILE,
+): Promise<{ error: string; scripts: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-restore-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const ssh = join(directory, 'ssh')
   writeFileSync(ssh, SSH)
-  writeFileSync(join(directory, 'deployment.yaml'), FILE)
+  writeFileSync(join(directory, 'deployment.yaml'), file)
+  writeFileSync(`${ssh}.log`, '')
   if (journal) copyFileSync(journal, join(directory, 'unfinished-restore.json'))
   using _ = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   const program = new Command().exitOverride()
@@ -55,6 +60,15 @@ test.each([
   const { error, scripts } = await restore(['--dry-run', '--broker-group', 'g0', ...flags])
   expect(error).toBe('')
   expect(scripts.match(/snapshot (inspect|verify).*/g)).toEqual(Array(2).fill(expect.stringContaining(point)))
+})
+
+test('with two sites, the operator chooses the one to restore, and the other stops unless it is left out', async () => {
+  const file = FILE.replace('hosts: [a]', 'sites: { east: [b], west: [a] }')
+  const errorOf = async (...flags: string[]): Promise<string> =>
+    (await restore(['--yes', '--broker-group', 'g0', ...flags], undefined, file)).error
+  expect(await errorOf()).toContain('--site east or --site west')
+  expect(await errorOf('--site', 'west')).toContain('a: asked to stop\nb: asked to stop')
+  expect(await errorOf('--without-site', 'east')).toContain('a: asked to stop\nThe restore')
 })
 
 test('a journal of version 1 is continued with its own backup', async () => {
