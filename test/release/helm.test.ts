@@ -118,7 +118,26 @@ test('each value reaches its place', () => {
   expect(configOf('dledger-0').join).toBeUndefined()
 })
 
+test('a backup to a bucket mounts its secrets and no claim', () => {
+  const backup = { url: 's3://b/prod', s3SecretName: 'store', keySecretName: 'key' }
+  const { containers, volumes } = render({ backup })['CronJob/dledger-backup'].spec.jobTemplate.spec.template
+    .spec
+  const [{ command, env, volumeMounts }] = containers
+  expect(command[3]).toBe(backup.url)
+  expect(env.slice(-2)).toEqual([
+    { name: 'DLEDGER_S3_CONFIG', value: `${volumeMounts[0].mountPath}/s3.yaml` },
+    { name: 'DLEDGER_BACKUP_KEY_FILE', value: `${volumeMounts[1].mountPath}/backup.key` },
+  ])
+  expect(volumes.slice(0, 2)).toMatchObject([
+    { name: volumeMounts[0].name, secret: { secretName: 'store' } },
+    { name: volumeMounts[1].name, secret: { secretName: 'key' } },
+  ])
+  expect(JSON.stringify(volumes)).not.toContain('claimName')
+})
+
 test.each([
+  [{ backup: { url: 's3://b' } }, 'backup.url and backup.s3SecretName'],
+  [{ backup: { s3SecretName: 's' } }, 'backup.url and backup.s3SecretName'],
   [{ config: { retension: { hours: 1 } } }, 'config.retension is not a configuration key'],
   [{ config: { retention: { huors: 1 } } }, 'config.retention.huors is not a configuration key'],
   [{ config: { retention: 1 } }, 'config.retention must be a section'],

@@ -61,6 +61,11 @@ backup:
   enabled: false
   # The PersistentVolumeClaim for the backups. The chart neither creates nor deletes it.
   claimName: dledger-backups
+  # Instead of the claim: s3://BUCKET/PREFIX, and a Secret with s3.yaml and the CA file that it names, if any.
+  url: ''
+  s3SecretName: ''
+  # A Secret with backup.key, which encrypts the backups.
+  keySecretName: ''
   schedule: '*/15 * * * *'
   keep: 7d
   deadlineSeconds: 21600
