@@ -39,3 +39,16 @@ test('a URL names no host, and may end with a slash', async () => {
     { host: 'vm1', path: '//b' },
   ])
 })
+
+test.for([
+  ['b', { addressing: 'virtual', endpoint: 'http://127.0.0.1:1' }, 'addressing: path'],
+  ['b', { addressing: 'virtual', endpoint: 'http://[::1]' }, 'addressing: path'],
+  ['B', { addressing: 'virtual' }, 'addressing: path'],
+  ['b', { ca: 's3.yaml' }, 'no certificate'],
+])('bucket %s with %j is refused', async ([bucket, settings, text]) => {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-s3-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const s3Config = join(directory, 's3.yaml')
+  writeFileSync(s3Config, JSON.stringify(settings))
+  await expect(openStore(`s3://${bucket}/p`, { s3Config }, ENV)).rejects.toThrow(text)
+})

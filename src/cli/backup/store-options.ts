@@ -69,6 +69,10 @@ async function openBucket(
   if (bucket === undefined || /\/\.\.?(?:\/|$)/.test(path))
     throw new UsageError('the URL of backups must be s3://BUCKET[/PREFIX]')
   const settings = settingsOf(s3Config, env)
+  // A URL ignores an invalid host name, and the store would then take the prefix for the bucket.
+  const host = `${bucket}.${new URL(settings.endpoint).hostname}`
+  if (settings.addressing === 'virtual' && (!URL.canParse(`http://${host}`) || /[A-Z]/.test(bucket)))
+    throw new UsageError(`${host} cannot be the host name of a bucket: use "addressing: path"`)
   const { s3Client } = await import('../../admin/backup/storage/s3-client.ts')
   const { S3Store } = await import('../../admin/backup/storage/s3-store.ts')
   const clock = new RealClock()
@@ -95,7 +99,13 @@ function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Setting
     throw new UsageError(`invalid S3 settings in ${file ?? '--s3-config'}: ${problems.join('; ')}`)
   }
   const { ca } = parsed.data
-  return { ...parsed.data, ca: ca && readText(resolve(dirname(file ?? '.'), ca)) }
+  return { ...parsed.data, ca: ca && readCertificates(resolve(dirname(file ?? '.'), ca)) }
+}
+
+function readCertificates(file: string): string {
+  const text = readText(file)
+  if (text.includes('CERTIFICATE-----')) return text
+  throw new UsageError(`${file} holds no certificate in PEM format`)
 }
 
 function readText(file: string): string {

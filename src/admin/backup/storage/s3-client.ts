@@ -163,5 +163,8 @@ function failureOf(
 
 /** Node reports a host with several unreachable addresses as an `AggregateError` without a message. */
 function reasonOf(error: unknown): string {
-  return messageOf(error instanceof AggregateError ? error.errors[0] : error)
+  const reason = messageOf(error instanceof AggregateError ? error.errors[0] : error)
+  if (/wrong version number|packet length too long/.test(reason)) return 'the endpoint does not offer TLS'
+  const isUntrusted = /self.signed|unable to .* certificate/.test(reason)
+  return isUntrusted ? `${reason}: name the store's CA as "ca" in the S3 settings` : reason
 }
