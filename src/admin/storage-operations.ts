@@ -32,7 +32,11 @@ const COMPACT = {
 const MEMBER_LOGS = leaderRead('storage/memberLogs', json(z.object({})), json<MemberLog[]>())
 const SCAN = { ...leaderCall('storage/scanTopic', json<Scan>(), json<ScanPage>()), ...LONG }
 const base64Batch = json<Omit<RestoreBatch, 'messages'> & { readonly messages: readonly string[] }>()
-const RESTORE = { ...leaderCall('storage/restoreMessages', base64Batch, EMPTY_JSON), ...LONG }
+const RESTORE = {
+  ...leaderCall('storage/restoreMessages', base64Batch, EMPTY_JSON),
+  ...LONG,
+  charges: 'request',
+} as const
 
 export class StorageOperations {
   readonly #calls: Calls

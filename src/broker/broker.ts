@@ -190,6 +190,7 @@ export class Broker {
   readonly lite: LiteOperations
   readonly delays: MessageRecall
   readonly room: RetainedBudget
+  readonly memory: MemoryAdmission | undefined
   readonly timerMetrics = new TimerMetrics()
   readonly traffic: Traffic
   readonly usage: Usage
@@ -222,6 +223,7 @@ export class Broker {
     this.users = new UserWatch(machine.users)
     this.brokerGroups = new DirectoryWatch(machine.brokerGroups, options.clusterId)
     this.#clock = clock
+    this.memory = options.memory
     const turns = new Turns(() => clock.mono(), options.schedule ?? setImmediate)
     this.clientClock = clockWithDeferredTimers(clockInTurns(clock, turns))
     const scheduler = new Scheduler(clock, options.schedule ?? setImmediate, options.turnUnits)

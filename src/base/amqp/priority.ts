@@ -11,6 +11,14 @@ export function queueIdOfPriority(priority: number): number {
   return (Math.min(priority, PRIORITY_QUEUE_COUNT - 1) + LOWEST_QUEUE_ID) % PRIORITY_QUEUE_COUNT
 }
 
+/** Whether a message for this queue adds the priority queues to the topic. */
+export function lacksPriorityQueue(
+  topic: { readonly jmsPriority: boolean; readonly queueCount: number },
+  queueId: number,
+): boolean {
+  return topic.jmsPriority && queueId >= topic.queueCount && queueId < PRIORITY_QUEUE_COUNT
+}
+
 /** Sorts queues that are in the order of their ids. */
 export function byAscendingPriority<Queue>(queues: readonly Queue[]): Queue[] {
   return [...queues.slice(LOWEST_QUEUE_ID), ...queues.slice(0, LOWEST_QUEUE_ID)]

@@ -3,6 +3,7 @@
  * earlier run may arrive after the scan has begun. A session ensures that: opening one ends the topic's previous session
  * and waits for its batch, and a session ends with the term.
  */
+import { lacksPriorityQueue } from '../../base/amqp/priority.ts'
 import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { messageUnits, QUERIES } from '../../base/scheduler.ts'
@@ -20,6 +21,7 @@ import {
   timerRowKey,
 } from '../machine/index.ts'
 import type { TopicView } from '../machine/view.ts'
+import { fullCatalogRefusal } from '../memory-budgets.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { HeldOffsets } from './held-offsets.ts'
@@ -27,6 +29,9 @@ import { fingerprintOf, headerOf, restoredMessage } from './restored-message.ts'
 
 const PAGE_ITEMS_MAX = 4_096
 const PAGE_BYTES_TARGET = 16 * 1024 * 1024
+/** The wait for memory ends before the call times out. */
+const MEMORY_WAIT_MS_MAX = 30_000
+const MEMORY_POLL_MS = 1_000
 const FIRST: ScanPosition = { queue: 0, dueMs: 0, offset: 0 }
 
 /** Queue 0 stands for the timers, whose offset is the timer id. */
@@ -153,12 +158,26 @@ export class TopicRestore {
     }
   }
 
+  /** The log would refuse the batch, and a refusal costs the command another scan of the whole topic. */
+  async #awaitMemory(): Promise<void> {
+    const { memory, clientClock } = this.#broker
+    for (let waitedMs = 0; ; waitedMs += MEMORY_POLL_MS) {
+      const refusal = memory?.admit(0) ?? null
+      if (refusal === null) return
+      if (waitedMs >= MEMORY_WAIT_MS_MAX) throw refusal
+      await clientClock.sleep(MEMORY_POLL_MS, new AbortController().signal)
+    }
+  }
+
   /** The topic's permission does not apply, so that an operator can keep producers out during the restore. */
   async #store(topic: TopicView, batch: RestoreBatch, term: number): Promise<void> {
-    const { log, room, lite, groupSpace } = this.#broker
+    const { machine, log, room, lite, groupSpace } = this.#broker
     const { session, sequence, queueId, liteTopic, isPending } = batch
     if (batch.messages.length === 0) return
+    await this.#awaitMemory()
     groupSpace.requireSpace()
+    const full = lacksPriorityQueue(topic, queueId) ? fullCatalogRefusal(machine) : null
+    if (full !== null) throw full
     const now = this.#broker.storeTime()
     const messages = batch.messages.map((stored, at) =>
       restoredMessage(stored, { topic, now, isPending, identity: `${session}/${sequence}/${at}` }),

@@ -4,7 +4,7 @@ import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { expiresAtOf } from '../../broker/consume/time-to-live.ts'
-import { MESSAGE_TYPE_FIFO } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/machine/index.ts'
 import { fingerprintOf, headerOf } from '../../broker/restore/restored-message.ts'
 import type { ScanPosition, TopicRestore } from '../../broker/restore/topic-restore.ts'
 import type { SavedMessage } from '../../admin/backup/saved-topic.ts'
@@ -25,6 +25,8 @@ export interface TargetQueues {
   /** The queues that can be chosen, and those over which message groups are spread. */
   readonly count: number
   readonly writableCount: number
+  /** The topic has the type PRIORITY, so its last queue takes all higher priorities. */
+  readonly isPriority: boolean
 }
 
 export interface CopyCounts {
@@ -58,12 +60,13 @@ export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: C
       counts.restored++
       if (isPending) counts.delayed++
       if (dryRun || target === undefined) continue
+      if (bytes + stored.length > ENTRY_BYTES_TARGET) await flush()
       const queueId = queueIdOf(message, target)
       const key = `${queueId}/${isPending}/${liteTopic}`
       const batch = batches.get(key) ?? { queueId, liteTopic, isPending, messages: [] }
       batches.set(key, batch)
       bytes += stored.length
-      if (batch.messages.push(stored) === BATCH_MESSAGES_MAX || bytes >= ENTRY_BYTES_TARGET) await flush()
+      if (batch.messages.push(stored) === BATCH_MESSAGES_MAX) await flush()
     }
   }
   await flush()
@@ -96,8 +99,12 @@ async function addCount(scratch: Kv, name: string, change: number): Promise<bool
 }
 
 /** A message group goes where its new messages go. A classic producer has chosen the queue itself. */
-function queueIdOf({ stored, queueId }: SavedMessage, { count, writableCount }: TargetQueues): number {
-  const { messageType, isClassic, hash } = headerOf(stored)
+function queueIdOf(
+  { stored, queueId }: SavedMessage,
+  { count, writableCount, isPriority }: TargetQueues,
+): number {
+  const { messageType, isClassic, hash, value } = headerOf(stored)
+  if (isPriority) return Math.min(messageType === MESSAGE_TYPE_PRIORITY ? value : queueId, count - 1)
   if (messageType !== MESSAGE_TYPE_FIFO || isClassic === true) return queueId % count
   return Number(BigInt.asUintN(32, hash)) % writableCount
 }

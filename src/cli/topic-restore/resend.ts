@@ -17,7 +17,8 @@ import { countText } from '../output/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { copyMissing } from './copy-missing.ts'
-import { leaderOf, resuming } from './restore-topic.ts'
+import { leaderOf } from './restore-topic.ts'
+import { resuming } from './resuming.ts'
 import { describe, queuesOf } from './target-topic.ts'
 
 const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
@@ -100,10 +101,10 @@ async function sendParts(
         'BAD_REQUEST',
         `broker group ${group} has no topic "${name}": repeat the command with --create, or without the lines of that topic`,
       )
-    const { restored, present, expired } = await resuming(() =>
+    const { restored, present, expired } = await resuming((onStored) =>
       copyMissing(messagesOf(part, scratch), {
         name,
-        leader: leaderOf(storage, place.brokerGroups),
+        leader: leaderOf(storage, place.brokerGroups, onStored),
         target: queuesOf(topic),
         scratch,
         savedAtMs: Date.now(),

@@ -1,7 +1,7 @@
 /** `topic restore`: copies one topic from a backup into a running cluster, one broker group at a time. */
 import { tmpdir } from 'node:os'
 import type { ReplayedState } from '../../admin/backup/backup-replay.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { failed, openSources, type SourceOptions } from '../backup/backup-io.ts'
@@ -16,11 +16,10 @@ import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { type CopyCounts, type Copying, copyMissing } from './copy-missing.ts'
 import { savedMessages } from '../../admin/backup/saved-topic.ts'
+import { resuming } from './resuming.ts'
 import { prepareTarget } from './target-topic.ts'
 
 const CALL = { timeoutMs: 65_000 }
-const ATTEMPTS_MAX = 5
-const TRANSIENT: readonly ErrorCode[] = ['BUSY', 'NOT_LEADER', 'TIMEOUT', 'CLOSED']
 const NOT_RESTORED =
   'Not restored: offsets, store times, consumer positions, retries, open transactions, forwards, quotas, policies, and MQTT and JMS subscriptions.'
 
@@ -103,16 +102,18 @@ async function restoreGroup(
     clusterGroups,
     dryRun,
   )
-  const copying: Copying = {
+  const copying = (onStored: () => void): Copying => ({
     name,
-    leader: leaderOf(storage, brokerGroups),
+    leader: leaderOf(storage, brokerGroups, onStored),
     target: queues,
     scratch: state.kv,
     savedAtMs,
     dryRun,
     onProgress: (text) => progress.update(`Group ${into}: ${text}`),
-  }
-  const counts = await resuming(() => copyMissing(savedMessages(state, topic, reader), copying))
+  })
+  const counts = await resuming((onStored) =>
+    copyMissing(savedMessages(state, topic, reader), copying(onStored)),
+  )
   const openTransactions = state.view.transactionsByTopic.get(topic.id) ?? 0
   return { group, into, savedAtMs, created, ...counts, openTransactions, warnings }
 }
@@ -120,29 +121,11 @@ async function restoreGroup(
 export function leaderOf(
   storage: ReturnType<typeof openFailoverClient<StorageCalls>>,
   brokerGroups: readonly string[],
+  onStored: () => void,
 ): Copying['leader'] {
   return {
     scan: (scan) => storage.call('ScanTopic', { ...scan, brokerGroups }, CALL),
-    append: async (batch) => void (await storage.call('RestoreMessages', { ...batch, brokerGroups }, CALL)),
-  }
-}
-
-export async function resuming(copy: () => Promise<CopyCounts>): Promise<CopyCounts> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await copy()
-    } catch (cause) {
-      if (!(cause instanceof BrokerError)) throw cause
-      if (cause.code === 'NOT_IMPLEMENTED')
-        throw new BrokerError(cause.code, 'a member runs a version that cannot restore a topic: upgrade it', {
-          cause,
-        })
-      if (attempt === ATTEMPTS_MAX || !TRANSIENT.includes(cause.code)) {
-        note('The restore is incomplete. The same command continues it without duplicates.')
-        throw cause
-      }
-      note(`warning: ${cause.message}; continuing, and counting what was restored so far as present`)
-    }
+    append: (batch) => storage.call('RestoreMessages', { ...batch, brokerGroups }, CALL).then(onStored),
   }
 }
 

@@ -1,6 +1,8 @@
 /** Finds or creates the topic into which a restore copies. A used or configured topic keeps its settings. */
+import { PRIORITY_QUEUE_COUNT } from '../../base/amqp/priority.ts'
 import { changes, isSame, settingsIn } from '../../base/attributes/attribute.ts'
 import {
+  DESTINATION_KINDS,
   queueCountsOf,
   TOPIC_ATTRIBUTES,
   TOPIC_RULES,
@@ -8,11 +10,14 @@ import {
 } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
-import { MESSAGE_TYPE_LITE } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY } from '../../broker/machine/index.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import type { TargetQueues } from './copy-missing.ts'
+
+/** The queues of JMS priorities are not a setting: the first message that needs one adds them. */
+const ONE_QUEUE = { queueCount: 1, writeQueueCount: 0, readQueueCount: 0 }
 
 export interface Place {
   readonly name: string
@@ -55,17 +60,24 @@ export async function prepareTarget(
       'WRONG_MESSAGE_TYPE',
       `only one of topic "${place.name}" and its backup has the type LITE: choose another name with --as`,
     )
-  const warnings = Object.entries(changes(TOPIC_ATTRIBUTES, topic, saved)).map(
+  const hasPriorities = saved.jmsPriority && topic.jmsPriority
+  const present = { ...topic, ...(hasPriorities && ONE_QUEUE) }
+  const warnings = Object.entries(changes(TOPIC_ATTRIBUTES, present, settingsOf(saved))).map(
     ([key, value]) => `the setting ${key} differs from the backup, which has ${String(value)}`,
   )
-  if (saved.jmsPriority && topic.queueCount < saved.queueCount)
-    warnings.push('the restored messages are delivered in the order of their sends, not by JMS priority')
-  return { created, warnings, queues: queuesOf(topic) }
+  if (saved.jmsPriority && saved.queueCount > 1 && !hasPriorities)
+    warnings.push('the restored messages are not delivered by JMS priority')
+  return { created, warnings, queues: queuesOf(topic, hasPriorities) }
 }
 
-export function queuesOf(topic: TopicSummary): TargetQueues {
+/** `hasPriorities`: the queue ids of both the topic and the saved messages stand for JMS priorities. */
+export function queuesOf(topic: TopicSummary, hasPriorities: boolean = topic.jmsPriority): TargetQueues {
   const writableCount = queueCountsOf(topic).writeQueueNums
-  return { writableCount, count: topic.jmsPriority ? topic.queueCount : writableCount }
+  return {
+    writableCount,
+    count: hasPriorities ? PRIORITY_QUEUE_COUNT : writableCount,
+    isPriority: topic.messageType === MESSAGE_TYPE_PRIORITY,
+  }
 }
 
 async function create(admin: AdminClient, saved: TopicView, place: Place): Promise<void> {
@@ -94,9 +106,10 @@ function creationOf(saved: TopicView): Partial<TopicSettings> {
 }
 
 function settingsOf(saved: TopicView): TopicSettings {
-  // Only an AMQP send can add the queues of JMS priorities.
-  const oneQueue = saved.jmsPriority && { queueCount: 1, writeQueueCount: 0, readQueueCount: 0 }
-  return { ...settingsIn(TOPIC_ATTRIBUTES, saved), ...oneQueue }
+  const settings = settingsIn(TOPIC_ATTRIBUTES, saved)
+  // A former JMS queue keeps its priorities, but only a queue can get them.
+  const jmsPriority = [DESTINATION_KINDS.queue, DESTINATION_KINDS.undecided].includes(saved.destination)
+  return saved.jmsPriority ? { ...settings, ...ONE_QUEUE, jmsPriority } : settings
 }
 
 export async function describe(admin: AdminClient, place: Place): Promise<TopicSummary | undefined> {

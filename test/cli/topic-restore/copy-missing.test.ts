@@ -3,7 +3,8 @@ import { expect, test } from 'vitest'
 import { replayBackup } from '../../../src/admin/backup/backup-replay.ts'
 import { saveBackup } from '../../../src/admin/backup/backup-save.ts'
 import { nodeId } from '../../../src/base/brand.ts'
-import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
+import { DESTINATION_KINDS, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import { headerOf, restoredMessage } from '../../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
@@ -19,6 +20,7 @@ import { storeMessages } from '../../../src/remoting/message/store-message.ts'
 import { messageWords } from '../../../src/broker/query/message-words.ts'
 import { deliverMessage } from '../../../src/proxy/receive/deliver-message.ts'
 import { encodeRecord } from '../../../src/remoting/message/record.ts'
+import { AmqpWorld } from '../../broker/support/amqp-world.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, requestKey, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -27,8 +29,8 @@ import { storedFor } from '../../support/stored.ts'
 
 const name = 'orders'
 
-async function start(type = TOPIC_TYPES.MIXED) {
-  const sim = await SimBroker.start({})
+async function start(type = TOPIC_TYPES.MIXED, options = {}) {
+  const sim = await SimBroker.start(options)
   await sim.finish(sim.admin.createTopic(name, type, 1))
   await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
   return sim
@@ -249,4 +251,55 @@ test.for([0, 50])('the next leader completes a restore whose leader crashed afte
   const copying = { name, leader, target, scratch: new SimKv(), savedAtMs: 0, onProgress: () => undefined }
   await sim.finish(copyMissing(each(messages.map((stored) => ({ ...BATCH, stored }))), copying))
   expect((await receive(sim)).map(bodyText)).toEqual(['a', 'b'])
+})
+
+function copyTo(leader, saved, target) {
+  const copying = { name, leader, target, scratch: new SimKv(), savedAtMs: 0, onProgress: () => undefined }
+  return copyMissing(each(saved.map((message) => ({ ...BATCH, ...message }))), copying)
+}
+
+test('a JMS queue that was created again delivers by priority', async () => {
+  const before = await AmqpWorld.start()
+  const messages = [0, 9, 4, 5].map((priority) => ({ body: `${priority}`, priority }))
+  await before.send(await before.open(), messages, name)
+  const { saved } = await backUpAndPurge(before.sim)
+  const world = await AmqpWorld.start()
+  const { sim } = world
+  await sim.finish(sim.admin.createTopic(name, TOPIC_TYPES.MIXED, 1, 0, DESTINATION_KINDS.queue))
+  await sim.finish(copyTo(new TopicRestore(sim.broker), saved, { count: 10, writableCount: 1 }))
+  expect((await world.drain(await world.attach({ address: name }))).bodies).toEqual(['9', '5', '4', '0'])
+  expect(sim.broker.machine.faults()).toEqual([])
+})
+
+async function batchesOf(saved, target) {
+  const batches = []
+  const leader = { scan: async () => ({ fingerprints: [] }), append: async (batch) => batches.push(batch) }
+  await copyTo(leader, saved, target)
+  return batches
+}
+
+test('a PRIORITY topic with other queues takes each message at its priority', async () => {
+  const redriven = { queueId: 0, stored: storedFor({ messageType: TOPIC_TYPES.PRIORITY, priority: 2 }) }
+  const saved = [redriven, { queueId: 4, stored: storedFor({}) }]
+  const batches = await batchesOf(saved, { count: 4, writableCount: 4, isPriority: true })
+  expect(batches.map(({ queueId }) => queueId)).toEqual([2, 3])
+})
+
+test('a large message has a batch of its own', async () => {
+  const saved = [900_000, 1_100_000, 1].map((size) => ({ stored: storedFor({}, {}, 'x'.repeat(size)) }))
+  expect((await batchesOf(saved, { count: 1, writableCount: 1 })).length).toBe(3)
+})
+
+test('a batch waits while the memory of a member is exhausted, but not for ever', async () => {
+  let refusal = new BrokerError('BUSY', 'no memory')
+  const sim = await start(TOPIC_TYPES.MIXED, { memory: { admit: () => refusal } })
+  const leader = new TopicRestore(sim.broker)
+  const copy = () => copyTo(leader, [{ stored: storedFor({}) }], { count: 1, writableCount: 1 })
+  const refused = copy().catch((error) => error)
+  await sim.run(31_000)
+  expect(await refused).toBe(refusal)
+  const waiting = copy()
+  await sim.run(2_000)
+  refusal = null
+  expect(await sim.finish(waiting)).toMatchObject({ restored: 1 })
 })

@@ -6,12 +6,7 @@ import {
   TRANSACTION_SENDS_MAX,
 } from '../../../base/amqp/amqp-limits.ts'
 import { viewOf } from '../../../base/bytes.ts'
-import {
-  MESSAGE_TYPE_DELAY,
-  MESSAGE_TYPE_LITE,
-  MESSAGE_TYPE_TRANSACTION,
-  type Topic,
-} from '../catalog/topics.ts'
+import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE, MESSAGE_TYPE_TRANSACTION } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
 import { RESOURCES_LEVEL } from '../levels.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'
@@ -22,9 +17,8 @@ import type { Connection } from './amqp-rows.ts'
 import { type Commit, DONE, type Refused, refusedAs, type Result, type StoredTransfer } from './operations.ts'
 import { holdsAll, settle } from './settle.ts'
 import { NO_TEMPORARY } from './temporaries.ts'
-import { PRIORITY_QUEUE_COUNT } from '../../../base/amqp/priority.ts'
-import { isRoomForQueues } from '../catalog/catalog-commands.ts'
-import { addPriorityQueues } from '../catalog/catalog-updates.ts'
+import { lacksPriorityQueue } from '../../../base/amqp/priority.ts'
+import { addPriorityQueues, priorityQueuesRefusal } from '../catalog/catalog-updates.ts'
 
 /**
  * Stores the messages and applies the settlements. All checks come first, so a refusal changes nothing. `origin` is as for
@@ -84,19 +78,13 @@ function refusalOf(
   }
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refusedAs('notFound', 'the destination has been deleted')
-  if (queueId >= topic.queueCount && topic.jmsPriority && queueId < PRIORITY_QUEUE_COUNT)
-    return priorityRefusal(state, topic)
+  if (lacksPriorityQueue(topic, queueId)) {
+    const refusal = priorityQueuesRefusal(state, topic)
+    return refusal && refusedAs(refusal.code === 'BUSY' ? 'unavailable' : 'limit', refusal.message)
+  }
   if (topic.messageType === MESSAGE_TYPE_LITE || queueId >= topic.queueCount)
     return refusedAs('invalid', `topic ${topic.name} has no such queue`)
   return undefined
-}
-
-/** Why a topic cannot get its priority queues now. A running offset reset must still name all queues when it ends. */
-function priorityRefusal(state: MachineState, topic: Topic): Refused | undefined {
-  const running = state.bulk?.command
-  if (running?.type === 'resetOffsets' && running.queues.some(({ queue }) => queue === topic.queues[0]))
-    return refusedAs('unavailable', `an offset in topic ${topic.name} is being reset`)
-  return isRoomForQueues(state) ? undefined : refusedAs('limit', 'there are too many queues')
 }
 
 function store(

@@ -6,7 +6,7 @@ import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
 import { boundTopic, isRoomForQueues, policyFault, policyOf } from './catalog-commands.ts'
-import type { LeaveTopic, Reply, UpdateGroup, UpdateTopic } from '../commands.ts'
+import type { LeaveTopic, Refused, Reply, UpdateGroup, UpdateTopic } from '../commands.ts'
 import { Consumer } from '../consume/consumer.ts'
 import { attributesOf, type GroupPolicy } from './group-policy.ts'
 import type { Group } from './groups.ts'
@@ -80,6 +80,14 @@ function reveal(state: MachineState, topic: Topic, queues: readonly Queue[]): vo
         storePullOffset(state, group, queue, minOffset)
     }
   }
+}
+
+/** Why a topic cannot get its priority queues now. A running offset reset must still name all queues when it ends. */
+export function priorityQueuesRefusal(state: MachineState, topic: Topic): Refused | undefined {
+  const running = state.bulk?.command
+  if (running?.type === 'resetOffsets' && running.queues.some(({ queue }) => queue === topic.queues[0]))
+    return refused('BUSY', `an offset in topic ${topic.name} is being reset`)
+  return isRoomForQueues(state) ? undefined : refused('LIMIT_REACHED', 'there are too many queues')
 }
 
 export function addPriorityQueues(state: MachineState, topic: Topic): void {

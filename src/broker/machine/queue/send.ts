@@ -2,12 +2,15 @@
  * Applies sends: the stored messages in an entry become pointers in consume queues. The bytes are read in place, and
  * the only allocations per message are its key and its reply.
  */
+import { lacksPriorityQueue } from '../../../base/amqp/priority.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { getUint64 } from '../../../base/bytes.ts'
+import { addPriorityQueues, priorityQueuesRefusal } from '../catalog/catalog-updates.ts'
 import { fenceOf } from '../cluster/send-fence.ts'
 import type { Reply, SentMessage, TopicId } from '../commands.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'
 import type { Queue } from './consume-queue.ts'
+import { queueOf } from './queue-choice.ts'
 import { isRepeatInApply, originalInApply, remember } from '../dedupe/duplicates.ts'
 import { keyAt } from '../dedupe/message-key.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
@@ -28,7 +31,6 @@ import {
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
-  MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
   takesTransactions,
   type Topic,
@@ -64,10 +66,17 @@ export function send(
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
   const chosenId = isToQueue ? entry.getUint32(first - 4) : undefined
-  if (chosenId !== undefined && (chosenId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)) {
+  // No topic has JMS priorities below `RESOURCES_LEVEL`.
+  const addsQueues = chosenId !== undefined && lacksPriorityQueue(topic, chosenId)
+  if (addsQueues) {
+    const refusal = priorityQueuesRefusal(state, topic)
+    if (refusal !== undefined) return refusal
+  } else if (
+    chosenId !== undefined &&
+    (chosenId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)
+  ) {
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   }
-  const chosen = chosenId === undefined ? undefined : topic.chosenQueue(chosenId)
   const fenced = fenceOf(state, topic, entry, first, end, isRepeatInApply, isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
@@ -79,6 +88,8 @@ export function send(
   if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }
+  if (addsQueues) addPriorityQueues(state, topic)
+  const chosen = chosenId === undefined ? undefined : topic.chosenQueue(chosenId)
   const messages = storeMessages(state, topic, chosen, entry, first, count, position, halves)
   if (isToQueue) return { type: 'sent', messages, position: (position + first) as LogPosition }
   return { type: 'sent', messages }
@@ -178,13 +189,6 @@ function hasRoom(
     at += size
   }
   return halves === 0 || transactions.hasRoom(halves, bytes)
-}
-
-/** Selects the queue for the message whose header is at `at`: by message group, by priority, or round robin. */
-export function queueOf(topic: Topic, type: number, entry: DataView, at: number): Queue {
-  if (type === MESSAGE_TYPE_FIFO) return topic.queueOf(entry.getUint32(at + 60))
-  if (type === MESSAGE_TYPE_PRIORITY) return topic.queueOfPriority(getUint64(entry, at + 48))
-  return topic.takeQueue()
 }
 
 /** Whether all lite topics that the messages name exist. */
