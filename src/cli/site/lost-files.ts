@@ -40,16 +40,16 @@ export class LostFiles {
   /** Durably stores the output of `site step export --json`. Returns `undefined` if it adds nothing to the earlier files. */
   async add(exportTo: (output: Writable) => Promise<unknown>): Promise<LostFile | undefined> {
     await makeDirectory(dirname(this.#stem))
-    const saved = new Set<string>()
+    const saved = new LineCounts()
     let number = 1
     for (; existsSync(this.#pathOf(number)); number++)
-      for await (const line of linesOf(createReadStream(this.#pathOf(number)))) saved.add(digestOf(line))
+      for await (const line of linesOf(createReadStream(this.#pathOf(number)))) saved.add(line)
     const path = this.#pathOf(number)
     const output = new PassThrough()
     let [last, messages] = ['', 0]
     async function* newLines(): AsyncGenerator<string> {
       for await (const line of linesOf(output)) {
-        if (last !== '' && !saved.has(digestOf(last))) {
+        if (last !== '' && !saved.take(last)) {
           messages++
           yield `${last}\n`
         }
@@ -62,10 +62,11 @@ export class LostFiles {
       const work = [writing.finally(() => output.resume()), exportTo(output).finally(() => output.end())]
       await Promise.allSettled(work)
       await Promise.all(work)
-      const { warnings } = SUMMARY.parse(JSON.parse(last))
+      const { data: summary } = SUMMARY.safeParse(JSON.parse(last || '{}'))
+      if (summary === undefined) throw new Error('the export ended early')
       if (messages === 0 && number > 1) return undefined
       await renameDurably(part, path)
-      return { path, messages, warnings }
+      return { path, messages, warnings: summary.warnings }
     } finally {
       await rm(part, { force: true })
     }
@@ -73,6 +74,23 @@ export class LostFiles {
 
   #pathOf(number: number): string {
     return `${this.#stem}-${number}.jsonl`
+  }
+}
+
+/** A message can be stored twice, so each saved line stands for one occurrence. */
+class LineCounts {
+  readonly #counts = new Map<string, number>()
+
+  add(line: string): void {
+    const digest = digestOf(line)
+    this.#counts.set(digest, (this.#counts.get(digest) ?? 0) + 1)
+  }
+
+  take(line: string): boolean {
+    const digest = digestOf(line)
+    const count = this.#counts.get(digest) ?? 0
+    if (count > 0) this.#counts.set(digest, count - 1)
+    return count > 0
   }
 }
 

@@ -1,0 +1,204 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { logIndex, nodeId } from '../../../src/base/brand.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { shapeOf } from '../../../src/dledger/log/log-options.ts'
+import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
+import { followFailovers, type OfflineMember, surveyMember } from '../../../src/dledger/membership/failover-member.ts'
+import { divergenceOf, MEMBER_SURVEY, type MemberSurvey, planFailover } from '../../../src/dledger/membership/failover-plan.ts'
+import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
+import { encodeDetails, type GroupDetails } from '../../../src/dledger/membership/member-details.ts'
+import { withOwnPrefix } from '../../../src/dledger/snapshot/own-prefix.ts'
+import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+
+type Three = [SimMember, SimMember, SimMember]
+
+const SHAPE = shapeOf({ ...TINY, clock: new ManualClock(), create: false })
+const DETAILS: GroupDetails = {
+  highestId: nodeId(6),
+  members: [1, 2, 3, 4, 5, 6].map((id) => ({
+    ...{ id: nodeId(id), peer: `h${id}:1`, client: `h${id}:2`, folderId: '', replaces: 0 },
+    ...(id <= 3 ? { goal: 'none', site: 'east' } : { goal: 'standby', site: 'west' }),
+  })),
+}
+
+function expected({ id }: SimMember): Parameters<typeof IdentityStore.read>[1] {
+  return { clusterId: 'prod', group: 'g', memberId: id, members: id <= 3 ? [1, 2, 3].map(nodeId) : [] }
+}
+
+async function twoSites(): Promise<{ group: SimGroup; east: Three; west: Three }> {
+  const group = await SimGroup.start(3, 1, TINY)
+  const east = [...group.members] as Three
+  const west: Three = [await group.join(), await group.join(), await group.join()]
+  for (const member of group.members) await IdentityStore.create(member.disk, expected(member), `f${member.id}`)
+  const target = { voters: east.map(({ id }) => id), learners: west.map(({ id }) => id), details: encodeDetails(DETAILS) }
+  void (await group.leader()).server?.requests.changeMembers(target)
+  await write(group, 'both')
+  await group.converge()
+  return { group, east, west }
+}
+
+/** Fills more than two segments. */
+async function write(group: SimGroup, text: string): Promise<void> {
+  const leader = await group.leader()
+  for (let count = 0; count < 6; count++) await Promise.all([group.propose(leader, text.padEnd(1_500)), group.run(75)])
+}
+
+async function stop(members: readonly SimMember[]): Promise<void> {
+  for (const member of members) {
+    await member.server?.close()
+    Object.assign(member, { server: null, serve: null })
+  }
+}
+
+async function offline(member: SimMember): Promise<OfflineMember> {
+  return {
+    ...{ disk: member.disk, clock: new ManualClock(), logger: new QuietLogger(), limits: SHAPE },
+    identity: (await IdentityStore.read(member.disk, expected(member))) as Identity,
+    tablesIndex: ListMachine.load(await member.kv.get(Uint8Array.of(1))).appliedIndex,
+    dropTables: async () => void Object.assign(member, { kv: new SimKv() }),
+  }
+}
+
+async function start(group: SimGroup, members: readonly SimMember[]): Promise<void> {
+  for (const member of members) {
+    const { foundedAt = 0, members: founders, fenced } = (await offline(member)).identity
+    expect(fenced).toBeUndefined()
+    await group.startMember(Object.assign(member, { foundedAt, joins: founders.length === 0 }))
+  }
+}
+
+async function surveyOf(member: SimMember): Promise<MemberSurvey> {
+  return surveyMember(await offline(member))
+}
+
+async function follow(members: readonly SimMember[], failovers: readonly Failover[]): Promise<void> {
+  for (const member of members) await followFailovers(await offline(member), failovers)
+}
+
+async function failOver(members: readonly SimMember[]): Promise<readonly Failover[]> {
+  const { followers, failovers } = planFailover(await Promise.all(members.map(surveyOf)), '00000000')
+  await follow(followers.flatMap((id) => members.filter((one) => one.id === id)), failovers)
+  return failovers
+}
+
+/** Cuts the power of `member` at each disk operation of `action` in turn, and then calls `check`. */
+async function atEachCrash(all: readonly SimMember[], member: SimMember, action: () => Promise<unknown>, check: () => Promise<void>): Promise<void> {
+  const saved = all.map((one) => ({ one, disk: one.disk, kv: one.kv }))
+  for (let crashAt = 0, isDone = false; !isDone; crashAt++) {
+    for (const { one, disk, kv } of saved) Object.assign(one, { disk: disk.copy(), kv: kv.durable() })
+    let operations = 0
+    member.disk.hook = () => {
+      if (operations++ === crashAt) member.disk.cutPower()
+    }
+    await action().catch(() => undefined)
+    isDone = operations <= crashAt
+    member.disk.crash(new Prng(crashAt))
+    member.disk = member.disk.copy()
+    await check()
+  }
+}
+
+test('a site that ran on to higher terms returns without an election, and a member can miss two failovers', async () => {
+  const { group, east, west } = await twoSites()
+  await stop(west)
+  for (let round = 0; round < 4; round++) {
+    await write(group, 'east alone')
+    await stop(east)
+    if (round < 3) await start(group, east)
+  }
+  const [late, ...early] = east
+  const first = await failOver(west)
+  await follow(early, first)
+  await start(group, early)
+  await group.run(1_500)
+  expect(early.map(({ server }) => server?.status.role)).toEqual(['follower', 'follower'])
+  await start(group, west)
+  await write(group, 'west')
+  await group.converge()
+  expect((await group.leader()).server?.status.term).toBe((first[0]?.term ?? 0) + 1)
+
+  await stop(early)
+  await write(group, 'west alone')
+  await stop(west)
+  const second = await failOver(east)
+  expect(divergenceOf(await surveyOf(late), second)).toMatchObject({ commonIndex: first[0]?.log.lastIndex, hasOwnEntries: true })
+  await follow([late, ...west], second)
+  await start(group, group.members)
+  expect(early).toContain(await group.leader())
+  await group.converge()
+  expect([...new Set(late.machine.texts.map((text) => text.trim()))]).toEqual(['both', 'west'])
+})
+
+test('a failover finishes after a power failure at any operation', async () => {
+  const { group, west } = await twoSites()
+  await stop(group.members)
+  const [source, other] = west
+  const { lastIndex } = (await surveyOf(source)).log
+  await atEachCrash(west, source, () => failOver([source, other]), async () => {
+    const last = (await failOver([source, other])).at(-1)
+    expect(await surveyOf(source)).toMatchObject({ clusterId: last?.clusterId, quorums: [[4, 5]], log: { lastIndex: lastIndex + 1 } })
+    expect(await surveyOf(other)).toMatchObject({ clusterId: last?.clusterId, quorums: [], fenced: undefined })
+  })
+})
+
+test.each([false, true])('a return finishes after a power failure at any operation (fork deleted: %s)', async (isDeleted) => {
+  const { group, east, west } = await twoSites()
+  const [old] = east
+  await stop(west)
+  await write(group, 'east alone')
+  if (isDeleted) {
+    await write(group, `floor ${old.log?.end}`)
+    await group.until('segments are deleted', () => old.log?.base.index !== 0)
+  }
+  await stop(east)
+  const failovers = await failOver(west)
+  const lastIndex = isDeleted ? 0 : failovers[0]?.log.lastIndex
+  await atEachCrash([old], old, () => follow([old], failovers), async () => {
+    await follow([old], failovers)
+    expect(await surveyOf(old)).toMatchObject({ appliedIndex: 0, log: { lastIndex }, quorums: [] })
+  })
+  await start(group, [old, ...west])
+  await write(group, 'west')
+  await group.converge()
+})
+
+test('a snapshot takes the records up to the fork from the local log', async () => {
+  const { group, east } = await twoSites()
+  await stop(group.members)
+  const source = { peers: [], fetch: () => Promise.reject(new Error('asked the peer')) }
+  await withOwnPrefix({ disk: east[0].disk, clock: group.clock, source, foundedAt: 4 }, SHAPE, async (own) => {
+    expect(await own.fetch(nodeId(4), logIndex(1), 1 << 20)).toMatchObject({ commitIndex: 4 })
+    await expect(own.fetch(nodeId(4), logIndex(5), 1 << 20)).rejects.toThrow('asked the peer')
+  })
+})
+
+/** `terms` has one digit for each entry. */
+function surveyed(id: number, terms: string, appliedIndex: number, more: Partial<MemberSurvey> = {}): MemberSurvey {
+  const runs = Array.from(`0${terms}`, (digit, first) => ({ first, term: Number(digit) }))
+  const plain = { clusterId: 'prod', term: 5, startPosition: 0, quorums: [[1, 2, 3]], details: DETAILS, failovers: [] }
+  return MEMBER_SURVEY.parse({ ...plain, id, appliedIndex, log: { runs, lastIndex: terms.length }, ...more })
+}
+
+test('a log with a higher last term is not chosen if it lacks an applied entry', () => {
+  const plan = planFailover([surveyed(4, '13', 1), surveyed(5, '12', 2), surveyed(6, '122', 1)], '00000000')
+  expect(plan.followers).toEqual([6, 4, 5])
+  expect(divergenceOf(surveyed(4, '13', 1), plan.failovers)?.commonIndex).toBe(1)
+  const stored: unknown = JSON.parse(readFileSync('test/formats/failovers-1.json', 'utf8'))
+  expect(FAILOVER_HISTORY.parse(stored).failovers).toEqual(plan.failovers)
+})
+
+test('during a switch, a failover is needed only until a member has the final configuration', () => {
+  const [east, west] = [[1, 2, 3], [4, 5, 6]]
+  const joint = [4, 5].map((id) => surveyed(id, '11', 1, { quorums: [west, east] }))
+  expect(planFailover(joint, '00000000').followers).toEqual([4, 5])
+  expect(planFailover([...joint, surveyed(6, '111', 1, { quorums: [west] })], '00000000').failover).toBeUndefined()
+})
+
+test('a member that deleted segments after the fork cannot keep its state', () => {
+  const { failovers } = planFailover([surveyed(4, '111', 3, { startPosition: 4_096 })], '00000000')
+  const lacks = (startPosition: number): unknown => divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
+  expect([4_096, 8_192].map(lacks)).toEqual([false, true])
+})
