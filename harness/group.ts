@@ -113,6 +113,16 @@ export class Group {
     return member
   }
 
+  /** Starts one more member with the group's settings and the next id. It waits to be added to the group. */
+  async grow(place: MemberPlace): Promise<Member> {
+    const member = await this.#newMember(Math.max(...this.members.map(({ id }) => id)) + 1, place)
+    member.program = this.#options.program ?? PROGRAM
+    this.members.push(member)
+    this.#configure(member, { ...this.#keysOf(member), ...joiningKeys(member, this.#clusterId) })
+    member.start()
+    return member
+  }
+
   /** Restarts a lost member with a new id and an empty data directory. It waits to be added to the group. */
   succeed(member: Member, id: number): void {
     const keys = this.#keysOf(member)

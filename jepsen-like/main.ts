@@ -26,10 +26,11 @@ import { readNodes } from './remote.ts'
 import { readSummary } from './report/summary.ts'
 import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
+import { SITE_FAULTS } from './sites/faults.ts'
+import { LAYOUTS } from './sites/layout.ts'
 import { WORKLOADS } from './workloads/all.ts'
 import { CLASSIC_ORDERLY } from './workloads/classic/orderly.ts'
 
-const MEMBERS = 3
 const WRONG_USAGE = 64
 const PARENT_WATCH_MS = 500
 
@@ -49,7 +50,7 @@ else await supervise(command.type, command.options)
 function list(): void {
   const width = Math.max(...[...FAULTS, ...GROUP_FAULTS, ...WORKLOADS].map(({ name }) => name.length)) + 2
   console.log('faults (what they need)')
-  for (const { name, needs } of FAULTS)
+  for (const { name, needs } of [...FAULTS, ...SITE_FAULTS])
     console.log(`  ${name.padEnd(width)}${needs === 'nothing' ? '' : needs}`)
   console.log('faults of a run on several groups')
   for (const { name, about } of GROUP_FAULTS) console.log(`  ${name.padEnd(width)}${about}`)
@@ -124,7 +125,7 @@ async function execute(program: string, options: RunOptions): Promise<Outcome> {
   }
   process.on('exit', cleanUp)
   const spaces =
-    why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : MEMBERS) : undefined
+    why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : LAYOUTS[options.sites].sites.length) : undefined
   const nodesText = remote?.text ?? spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
   // Heal any faults left by a run whose machine lost power.

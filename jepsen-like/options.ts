@@ -4,7 +4,11 @@ import { parseArgs } from 'node:util'
 import { BOUNDARIES } from './cluster/aging.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
 import { FAULTS } from './nemesis/faults.ts'
+import { PROCESS_FAULTS } from './nemesis/process-faults.ts'
+import { SITE_FAULTS } from './sites/faults.ts'
+import type { SiteCount } from './sites/layout.ts'
 import { isClassic, isStream, WORKLOADS } from './workloads/all.ts'
+import { FAILOVER } from './workloads/failover.ts'
 
 export const USAGE = `npm run jepsen -- [options]      one run: a group of three, clients, faults, a verdict
   --time 60          seconds of load and faults
@@ -12,8 +16,10 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --nemesis all      kinds of faults, with commas; none for a quiet run. With a plus between them they are
                      always at work together: kill-leader+isolate-follower
   --once             injects each kind once, in quick succession, however long that takes
-  --workload queue   workloads, with commas, each with a history of its own; all leaves out mqtt, jms, the classic ones and those that fill the log
+  --workload queue   workloads, with commas, each with a history of its own; all leaves out mqtt, jms, failover, the classic ones and those that fill the log
   --rate 300         sends a second of each workload
+  --sites 2          three voters and three standbys on two sites, or with 3, five voters on three sites. The faults
+                     are those of sites; kills, restarts and pauses can be named too
   --start-near 2^31  log index, log position, term, queue offsets and ids start just below 2^31, or 2^32
   --secure           authentication, TLS on every port and namespace isolation; also for all runs of a campaign
   --folder PATH      where the folder of the run is made ($KEPT_LOGS, or jepsen-runs)
@@ -49,6 +55,7 @@ export interface RunOptions {
   readonly rounds: number
   /** The members per broker group in a multi-group run. */
   readonly members: number
+  readonly sites: SiteCount
   readonly runs: number
   /** How many of a campaign's runs are executed; at least `runs` means all. */
   readonly sample: number
@@ -88,6 +95,7 @@ export function commandOf(args: readonly string[]): Command | string {
         nemesis: { type: 'string', default: 'all' },
         workload: { type: 'string' },
         members: { type: 'string' },
+        sites: { type: 'string', default: '1' },
         rate: { type: 'string', default: '300' },
         rounds: { type: 'string', default: '10' },
         runs: { type: 'string', default: '25' },
@@ -116,10 +124,12 @@ export function commandOf(args: readonly string[]): Command | string {
       throw new Error('faults of a campaign cannot be combined with a plus')
     if (type === 'groups') checkGroupsOptions(values)
     else if (values.members !== undefined) throw new Error('--members is for a run on several groups')
+    const sites = sitesOf(type, values)
     const options: RunOptions = {
       seconds: positive('time', values.time),
       seed: values.seed === undefined ? newSeed() : positive('seed', values.seed),
-      faults: chosen(
+      sites,
+      faults: sites > 1 ? siteFaultsOf(sites, values) : chosen(
         'fault',
         values.nemesis,
         (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
@@ -160,6 +170,7 @@ export function commandLine(options: RunOptions): string {
   const nemesis = hasAllFaults(options) ? 'all' : faults.join(',') || 'none'
   const more = [
     ...(once ? ['--once'] : []),
+    ...(options.sites > 1 ? [`--sites ${options.sites}`] : []),
     ...(options.secure ? ['--secure'] : []),
     ...(startNear === '' ? [] : [`--start-near ${startNear}`]),
     ...(build === '' ? [] : [`--build ${build}`]),
@@ -219,6 +230,25 @@ function checkGroupsOptions(values: Readonly<Record<string, string | boolean | u
     throw new Error('drain-group needs add-group')
 }
 
+function sitesOf(program: string, values: Readonly<Record<string, string | boolean | undefined>>): SiteCount {
+  const sites = Number(values['sites'])
+  if (sites === 1) return sites
+  if (sites !== 2 && sites !== 3) throw new Error(`--sites is 1, 2 or 3, not ${values['sites']}`)
+  if (program !== 'run') throw new Error(`--sites is not for ${program}`)
+  const foreign = ['secure', 'nodes', 'upgrade-from', 'start-near'].find((name) => Boolean(values[name]))
+  if (foreign !== undefined) throw new Error(`--${foreign} is not for a run on several sites`)
+  return sites
+}
+
+function siteFaultsOf(sites: SiteCount, { nemesis, workload }: { nemesis: string; workload?: string }): string[] {
+  const ofTwo = workload === FAILOVER.name ? 'failover workload' : 'two sites'
+  const own = SITE_FAULTS.filter(({ needs }) => needs === (sites === 2 ? ofTwo : 'three sites'))
+  // Two members are no majority here, and no older build knows sites.
+  const others = PROCESS_FAULTS.filter(({ target, needs }) => target !== 'majority' && needs === 'own members')
+  const known = nemesis === 'all' ? own : [...SITE_FAULTS, ...others]
+  return chosen('fault', nemesis, known.map(({ name }) => name))
+}
+
 function chosen(what: string, text: string, known: readonly string[]): string[] {
   if (text === 'all') return [...known]
   if (text === 'none') return []
@@ -230,7 +260,7 @@ function chosen(what: string, text: string, known: readonly string[]): string[] 
 
 function workloadsOf(
   text: string,
-  values: { readonly nodes: string; readonly secure: boolean; readonly 'upgrade-from': string },
+  values: { readonly nodes: string; readonly secure: boolean; readonly sites: string; readonly 'upgrade-from': string },
 ): string[] {
   const { nodes, secure } = values
   const needsPort = (name: string): boolean => isClassic(name) || isStream(name)
@@ -241,6 +271,11 @@ function workloadsOf(
     WORKLOADS.map(({ name }) => name),
   )
   if (text === 'all') return names.filter((name) => !filling.includes(name) && !needsPort(name))
+  if (names.includes(FAILOVER.name)) {
+    if (names.length > 1 || values.sites !== '2')
+      throw new Error('the workload failover needs --sites 2, and runs alone because the others allow no loss')
+    return names
+  }
   const [first, second] = names.filter((name) => filling.includes(name))
   if (second !== undefined)
     throw new Error(`the workloads ${first} and ${second} both fill the log: choose one`)

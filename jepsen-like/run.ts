@@ -27,12 +27,15 @@ import { withTimelines } from './report/timeline.ts'
 import type { RunReport } from './report/text.ts'
 import { CI_SHARE_MAX, conclude, machineOf, notBegun, rereadAll, startWorkloads } from './run-parts.ts'
 import { judgeSecurity } from './security.ts'
+import { SITE_FAULTS } from './sites/faults.ts'
+import { interleaved, LAYOUTS } from './sites/layout.ts'
 import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
 import { PURGE } from './workloads/purge.ts'
 
+const KNOWN_FAULTS = [...FAULTS, ...SITE_FAULTS]
 const BACK_MS_MAX = 10_000
 /** The maximum share of operations with an unknown outcome, each of which weakens the checks. */
 const UNKNOWN_SHARE_MAX = 0.01
@@ -48,14 +51,15 @@ conclude(await run(place).catch(notBegun), place)
 async function run(at: RunPlace): Promise<RunReport> {
   const testbed = await Testbed.set(at)
   const { context } = testbed
-  const possible = FAULTS.filter((fault) => testbed.allows(fault))
+  const possible = KNOWN_FAULTS.filter((fault) => testbed.allows(fault))
   const kinds = options.faults.flatMap((name) => kindOf(name, possible) ?? [])
   const classic = context.nameServer && { nameServer: context.nameServer.address, folder }
+  const members = interleaved(context.cluster, LAYOUTS[options.sites])
   const running = await startWorkloads(at, {
-    addresses: context.cluster.endpoints,
+    addresses: members.map(({ endpoint }) => endpoint),
     log: testbed.log,
     classic,
-    streams: { members: () => context.cluster.members, seed: options.seed, folder },
+    streams: { members: () => members, seed: options.seed, folder },
   })
   const histories = running.map(({ history }) => history)
   // Make the initial setup durable, so that a power cut loses only later writes.
@@ -78,18 +82,19 @@ async function run(at: RunPlace): Promise<RunReport> {
     ? []
     : [await settledJudgement(context, () => machineOf(stalls, options))]
   await Promise.all(running.map((one) => one.run.stopSending()))
-  const canRestore = judgements[0]?.verdict === true && context.ended().length === 0 && options.nodes === ''
+  const isWhole = judgements[0]?.verdict === true && context.ended().length === 0 && options.nodes === ''
+  const canRestore = isWhole && options.sites !== 2
   // A restore gives all members the same state, and would hide that they had diverged.
   const digestsBefore = canRestore ? checkDigests(await readDigests(context.cluster.endpoints)) : undefined
   const restored = canRestore
     ? await restoreFinally(context, histories, () => machineOf(stalls, options))
-    : noFinalRestore(options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts')
+    : noFinalRestore(whyNoRestore())
   if (digestsBefore !== undefined) judgements.push({ ...digestsBefore, judge: 'digests before the restore' })
   judgements.push(restored)
   // A group that did not recover delivers nothing, which must not be reported as loss.
   const serves = !nemesis.gaveUp && restored.verdict === true
   if (serves) await Promise.all(running.map((one) => one.run.drain()))
-  if (serves && canRestore) {
+  if (serves && isWhole) {
     // A compaction deletes segments too, but no message.
     const hasDeleted =
       !options.workloads.includes(PURGE.name) &&
@@ -123,7 +128,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const first = histories[0]?.events ?? []
   const availability = availabilityOf(beforeFinalRestore(first), stalls, machine)
   const missing = [
-    ...leftOut(options.faults, FAULTS, (fault) => testbed.allows(fault)),
+    ...leftOut(options.faults, KNOWN_FAULTS, (fault) => testbed.allows(fault)),
     ...notInjected(
       kinds.map(({ name }) => name),
       availability.windows,
@@ -148,6 +153,11 @@ async function run(at: RunPlace): Promise<RunReport> {
   }
 }
 
+function whyNoRestore(): string {
+  if (options.sites === 2) return 'the group has standbys'
+  return options.nodes === '' ? 'the group did not recover' : 'the members run on other hosts'
+}
+
 function restoreFinally(
   context: FaultContext,
   histories: readonly History[],
@@ -163,7 +173,7 @@ function restoreFinally(
 
 function availabilityOf(history: readonly HistoryEvent[], stalls: Stalls, machine: Machine): Availability {
   const pauseMsMax = new Map(
-    FAULTS.flatMap(({ name, pauseMsMax: ms }) => (ms === undefined ? [] : [[name, ms] as const])),
+    KNOWN_FAULTS.flatMap(({ name, pauseMsMax: ms }) => (ms === undefined ? [] : [[name, ms] as const])),
   )
   return checkAvailability(history, { pauseMsMax, backMsMax: BACK_MS_MAX, stalls: stalls.all, machine })
 }

@@ -23,14 +23,15 @@ import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
 import { hostOf } from './scripts.ts'
 import { secureWorkloads, storedName } from './security.ts'
+import { addStandbys, LAYOUTS } from './sites/layout.ts'
 import type { Judgement } from './verdict.ts'
 import { isClassic, WORKLOADS } from './workloads/all.ts'
+import { FAILOVER } from './workloads/failover.ts'
 import { JMS } from './workloads/jms.ts'
 import { MQTT } from './workloads/mqtt.ts'
 import { PURGE } from './workloads/purge.ts'
 import type { OwnLog } from './workloads/workload.ts'
 
-const MEMBERS = 3
 const NAME_SERVER_PORT = 9876
 /** The classic clients of a run refresh their routes every second. */
 const CLASSIC_DRAIN_MS = 2_000
@@ -72,11 +73,12 @@ export class Testbed {
     const { members, nodesFile, clientHost, folder, options, secureConfig } = place
     if (options.nodes !== '') return Testbed.#elsewhere(place)
     const spaces = members !== undefined
+    const layout = LAYOUTS[options.sites]
     const older = olderBuild(options.upgradeFrom)
     const programs = new Programs(folder, options.build, older)
     const throttle = new Throttle(process.ppid)
     const disks = spaces ? new ImageDisks(join(folder, 'disks'), imagesFolder(process.ppid)) : undefined
-    const classicPorts = options.workloads.some(isClassic) ? await serverPorts(MEMBERS) : undefined
+    const classicPorts = options.workloads.some(isClassic) ? await serverPorts(layout.sites.length) : undefined
     const hasNames = spaces || classicPorts !== undefined
     const names = `${clientHost}:${spaces ? NAME_SERVER_PORT : await serverPort()}`
     const nameServer = hasNames
@@ -84,14 +86,16 @@ export class Testbed {
       : undefined
     nameServer?.start()
     const lineSwitch = spaces ? startSwitch(folder, clientHost, `${nodesFile}.shapes`) : undefined
-    const places = members ?? (await loopbackPlaces(MEMBERS))
+    const places = members ?? (await loopbackPlaces(layout.sites.length))
     const hosts = places.map(hostOf)
-    const amqp = options.workloads.includes(JMS.name)
+    const failsOver = options.workloads.includes(FAILOVER.name)
+    const amqp = failsOver || options.workloads.includes(JMS.name)
     const cluster = await Group.start({
-      places,
+      places: places.slice(0, layout.founderCount),
       folder: join(folder, 'cluster'),
       config: {
         ...configOf(options),
+        ...layout.config,
         ...secureConfig?.member,
         ...(hasNames ? { nameServers: [names] } : {}),
         ...(amqp ? { amqp: { autoCreateTopics: true } } : {}),
@@ -100,7 +104,7 @@ export class Testbed {
         classicPorts === undefined
           ? {}
           : { remoting: { listen: `${hosts[id - 1]}:${classicPorts[id - 1]}`, drainMs: CLASSIC_DRAIN_MS } },
-      mqtt: options.workloads.includes(MQTT.name),
+      mqtt: failsOver || options.workloads.includes(MQTT.name),
       amqp,
       program: programs.initial,
       nodeOptions: (id) => programs.nodeOptionsOf(id),
@@ -110,6 +114,7 @@ export class Testbed {
         return join(disks.folder(id), 'data')
       },
     })
+    if (options.sites === 2) await addStandbys(cluster, layout, places.slice(layout.founderCount))
     const context = new FaultContext({ cluster, nodesFile, disks, nameServer, programs, throttle })
     await age(context, options)
     if (options.secure) await secureWorkloads(cluster.endpoints[0] ?? '')
@@ -119,6 +124,9 @@ export class Testbed {
       ...(spaces ? (['hosts', 'slow ways', 'disks', 'name server'] as const) : []),
       ...(spaces && throttle.isPossible ? (['control groups'] as const) : []),
       ...(spaces && options.workloads.includes(PURGE.name) ? (['purge workload'] as const) : []),
+      ...(options.sites === 2 ? (['two sites'] as const) : []),
+      ...(spaces && options.sites === 3 ? (['three sites'] as const) : []),
+      ...(spaces && failsOver ? (['failover workload'] as const) : []),
       ...(older === '' ? [] : (['older build'] as const)),
     ])
   }

@@ -34,6 +34,9 @@ export type Need =
   | 'name server'
   | 'older build'
   | 'purge workload'
+  | 'two sites'
+  | 'three sites'
+  | 'failover workload'
 
 export interface Fault extends Kind {
   readonly target: Target
@@ -42,6 +45,8 @@ export interface Fault extends Kind {
   readonly pauseMsMax?: number
   /** The fault needs ongoing writes, so it begins before the other faults of its step. */
   readonly needsWrites?: true
+  /** Every workload, not only the first, must write again before the run continues. */
+  readonly movesClients?: true
   begin(context: FaultContext, prng: Prng, workloads?: readonly RunningWorkload[]): Promise<Begun>
 }
 

@@ -14,6 +14,9 @@ const MISSING: Readonly<Record<Need, string>> = {
   'control groups': 'control groups cannot slow disks here',
   'name server': 'the run has no name server',
   'purge workload': 'the run lacks the workload purge, or disks of its own',
+  'two sites': 'the run lacks --sites 2',
+  'three sites': 'the run lacks --sites 3, or network namespaces',
+  'failover workload': 'the run lacks the workload failover, or network namespaces',
   'older build': 'git lacks the last release, or the run has --secure, --nodes, mqtt or jms',
 }
 

@@ -90,7 +90,7 @@ export class Nemesis {
     ])
     // Most faults are held for less than their pause bound, so their end would hide a group that never fails over.
     if (faults.length === 1 && begun[0]?.[0].pauseMsMax !== undefined)
-      await this.#awaitWrite(`during ${active[0]}`)
+      await this.#awaitWrite(`during ${active[0]}`, faults)
     // All faults end together, because a returning member may not know yet what happened meanwhile.
     await Promise.all(
       begun.map(async ([fault, one]) => {
@@ -102,15 +102,16 @@ export class Nemesis {
     if (this.gaveUp) return
     for (const [fault, one] of begun) this.#note(fault.name, 'healed', one.about)
     await this.#checkStatus(`after ${names.join(' and ')}`, expectRecoveryReported)
-    await this.#awaitWrite(`after ${names.join(' and ')}`)
+    await this.#awaitWrite(`after ${names.join(' and ')}`, faults)
   }
 
-  async #awaitWrite(when: string): Promise<void> {
-    try {
-      await this.#workloads[0]?.nextWrite()
-    } catch (error) {
-      this.#slow.push(`${when}: ${(error as Error).message}`)
-    }
+  async #awaitWrite(when: string, faults: readonly Fault[]): Promise<void> {
+    const writers = faults.some(({ movesClients }) => movesClients) ? this.#workloads : this.#workloads.slice(0, 1)
+    await Promise.all(
+      writers.map(({ name, nextWrite }) =>
+        nextWrite().catch((error: Error) => this.#slow.push(`${when}: ${error.message} (${name})`)),
+      ),
+    )
   }
 
   /** The expectations are for groups of three. A wrong report counts as slowness, which a stalled machine excuses. */

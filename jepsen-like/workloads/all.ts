@@ -4,6 +4,7 @@ import { CLASSIC_PULL } from './classic/pull.ts'
 import { CONSERVATION_WORKLOADS } from './conservation.ts'
 import { DEDUPE } from './dedupe.ts'
 import { DELAYED } from './delay.ts'
+import { FAILOVER } from './failover.ts'
 import { FIFO_GROUPS } from './fifo.ts'
 import { JMS } from './jms.ts'
 import { LEDGER_WORKLOAD } from './ledger.ts'
@@ -35,11 +36,12 @@ export const WORKLOADS: readonly Workload[] = [
   CLASSIC_PULL,
   MQTT,
   JMS,
+  FAILOVER,
 ]
 
 /** Whether the named workload uses MQTT or AMQP. Its clients have no credentials, and early releases do not serve them. */
 export function isStream(name: string): boolean {
-  return name === MQTT.name || name === JMS.name
+  return name === MQTT.name || name === JMS.name || name === FAILOVER.name
 }
 
 /** Whether the named workload uses the Remoting protocol. */

@@ -60,7 +60,7 @@ function sendRecorder(history: History): (event: MqttEvent) => void {
   }
 }
 
-class SocketNetwork implements Network {
+export class SocketNetwork implements Network {
   readonly #setting: StreamSetting
   readonly #sockets = new Set<Socket>()
 

@@ -45,12 +45,23 @@ export interface TopicSpec {
   readonly queueCount: number
 }
 
+/** The steps of a site failover that a workload takes part in. The waits reject with a timeout. */
+export interface ForkObserver {
+  /** The sites are partitioned. Waits until the old site alone has messages of every protocol, and has delivered some. */
+  diverge(): Promise<void>
+  /** Only the new site serves. Waits until it has reused the offsets, and the consumers have continued. */
+  reuseOffsets(): Promise<void>
+  /** `site return` has written this file. */
+  returned(file: string): void
+}
+
 /** A started workload. The run stops its senders, drains it, ends it, and then checks its history. */
 export interface RunningWorkload {
   /** The second half of the faults waits for this: a state that the group reaches only in a period without faults. */
   midway?(): Promise<void>
   /** Reads what a purge of the workload's topic would delete, and returns the function that purges it. */
   preparePurge?(): Promise<() => Promise<void>>
+  readonly fork?: ForkObserver
   /** Starts no more sends, and waits for those in progress. */
   stopSending(): Promise<void>
   /** Receives until every acknowledged message has arrived or deliveries stop. The group is healthy by then. */
