@@ -153,7 +153,7 @@ export interface PeerTransportOptions {
   readonly seed: number
   /** The redial backoff. It doubles from `min` to `max`, and jitter subtracts up to half. */
   readonly redialMs: { readonly min: number; readonly max: number }
-  /** From the first SYN to the answer to the greeting. With TLS, what follows the TCP connection may take longer. */
+  /** The timeout of the TCP connection, and then of the greeting. The latter is longer with TLS and after a timeout. */
   readonly connectTimeoutMs: number
   /** A connection that receives nothing for this long is destroyed and redialled. About one election timeout. */
   readonly silenceMs: number

@@ -35,6 +35,11 @@ const lookup = sharedLookup()
 
 /** A handshake costs both sides CPU time. On a busy host, giving it up early would only add to the load. */
 const TLS_HANDSHAKE_TIMEOUTS = 5
+/**
+ * Node accepts one connection per turn of its event loop, and an abandoned one keeps its place in the accept queue. With a
+ * fixed timeout, a busy peer would only ever reach abandoned connections. So the wait for its answer doubles, up to this.
+ */
+const ANSWER_TIMEOUTS_MAX = 16
 
 const HANDSHAKE_CLOSED =
   'the peer closed the connection during the TLS handshake; its peerTls.mode may be "off", or its version too old'
@@ -63,6 +68,8 @@ export class Dialer {
   #up: Connection | null = null
   #calls: CallClient | null = null
   #failures = 0
+  /** How many attempts in a row had a TCP connection and timed out. */
+  #unanswered = 0
   #failure = ''
   #refusedBefore = ''
   #stopped = false
@@ -173,8 +180,11 @@ export class Dialer {
       ended: (ending, reason) => this.#ended(ending, reason),
     })
     this.#attempt = connection
-    this.#setDeadline(connection, 1)
-    if (isTls) socket.once('connect', () => this.#setDeadline(connection, TLS_HANDSHAKE_TIMEOUTS))
+    const unanswered = this.#unanswered
+    const timeouts = Math.min(ANSWER_TIMEOUTS_MAX, (isTls ? TLS_HANDSHAKE_TIMEOUTS : 1) * 2 ** unanswered)
+    this.#unanswered = 0
+    this.#setDeadline(connection, 1, 0)
+    socket.once('connect', () => this.#setDeadline(connection, timeouts, unanswered + 1))
     connection.bindOut(linkHash(clusterId, group, ownId, this.#peer.id))
     connection.bindIn(linkHash(clusterId, group, this.#peer.id, ownId), GREETING_BYTES_MAX)
     const hello = encodeHello({
@@ -195,11 +205,12 @@ export class Dialer {
     else connection.send(FrameKind.hello, [hello], 1)
   }
 
-  /** Gives up the attempt after this many times `connectTimeoutMs`. */
-  #setDeadline(connection: Connection, timeouts: number): void {
+  /** Gives up the attempt after this many times `connectTimeoutMs`, and then sets `#unanswered`. */
+  #setDeadline(connection: Connection, timeouts: number, unanswered: number): void {
     const { clock, connectTimeoutMs } = this.#options
     this.#cancelDeadline()
     this.#cancelDeadline = clock.timer(timeouts * connectTimeoutMs, () => {
+      this.#unanswered = unanswered
       connection.end('silent', 'the peer did not answer in time')
     })
   }

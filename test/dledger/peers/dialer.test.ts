@@ -90,6 +90,41 @@ describe('dialling', () => {
     await new Promise((resolve) => mute.close(resolve))
   })
 
+  test('a peer whose accept queue takes longer than the timeout gets more time with each dial, up to a limit', async () => {
+    await using net = await Net.of(A, B)
+    const sockets: Socket[] = []
+    let greetings = 0
+    const busy = createServer((socket) => {
+      sockets.push(socket.on('error', () => undefined).once('data', () => greetings++))
+    })
+    await new Promise<void>((resolve) => busy.listen(0, '127.0.0.1', resolve))
+    const members = [{ id: B, host: '127.0.0.1', port: (busy.address() as AddressInfo).port }]
+    const timers = new Set<{ ms: number; run: () => void }>()
+    const timer = (ms: number, run: () => void) => {
+      const entry = { ms, run }
+      if (ms < 1e5) timers.add(entry)
+      return () => void timers.delete(entry)
+    }
+    const fire = (): number[] =>
+      [...timers].map((entry) => {
+        timers.delete(entry)
+        entry.run()
+        return entry.ms
+      })
+    const a = new Member(net.options(A, { members, clock: { ...net.options(A).clock, timer }, silenceMs: 4e6 }))
+    await a.transport.start()
+    const deadlines: number[] = []
+    for (let round = 1; round <= 6; round++) {
+      await until(() => greetings === round * PEER_CHANNELS.length, 'every channel has greeted')
+      deadlines.push(...new Set(fire()))
+      fire()
+    }
+    await a.transport.close()
+    for (const socket of sockets) socket.destroy()
+    busy.close()
+    expect(deadlines).toEqual([1_000, 2_000, 4_000, 8_000, 16_000, 16_000])
+  })
+
   test('a peer that answers with garbage is dropped and dialled again', async () => {
     await using net = await Net.of(A, B)
     let count = 0
