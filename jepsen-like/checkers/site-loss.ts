@@ -11,11 +11,13 @@ export interface SiteLoss {
   readonly kept: readonly string[]
   /** What `produce` then added to the topic from the files. */
   readonly rescued: readonly string[]
+  /** How many messages the files hold. `produce` skips those that the topic has, so `rescued` cannot show an excess. */
+  readonly savedCount: number
   /** What each classic consumer has read, at either site. */
   readonly consumed: ReadonlyMap<string, ReadonlySet<string>>
 }
 
-export function checkSiteLoss({ acknowledged, uncertain, kept, rescued, consumed }: SiteLoss): Judgement {
+export function checkSiteLoss({ acknowledged, uncertain, kept, rescued, savedCount, consumed }: SiteLoss): Judgement {
   const judge = 'site loss'
   const sent = new Set([...acknowledged, ...uncertain])
   const stored = new Set<string>()
@@ -32,6 +34,7 @@ export function checkSiteLoss({ acknowledged, uncertain, kept, rescued, consumed
     ...describeCases('messages from nowhere', without(stored, sent)),
     ...[...consumed].flatMap(([name, keys]) => describeCases(`messages skipped by ${name}`, without(stored, keys))),
   ]
+  if (savedCount !== rescued.length) bad.push(`the files hold ${savedCount} messages, but added ${rescued.length}`)
   if (bad.length > 0) return { judge, verdict: false, details: bad }
   const missing = without(acknowledged, new Set(kept)).length
   const details = [

@@ -62,6 +62,7 @@ class FailoverRun implements RunningWorkload, ForkObserver {
   readonly #acknowledged: string[] = []
   readonly #uncertain: string[] = []
   readonly #files: string[] = []
+  #savedCount = 0
   #paused: Reader | undefined
   /** The queue offset of the last acknowledged classic send. */
   #lastOffset = 0
@@ -101,8 +102,9 @@ class FailoverRun implements RunningWorkload, ForkObserver {
     await this.#readersCatchUp()
   }
 
-  returned(file: string): void {
-    this.#files.push(file)
+  returned({ path, messages }: Parameters<ForkObserver['returned']>[0]): void {
+    this.#files.push(path)
+    this.#savedCount += messages
   }
 
   stopSending(): Promise<void> {
@@ -114,12 +116,12 @@ class FailoverRun implements RunningWorkload, ForkObserver {
     this.#paused = undefined
     const endpoints = this.#workers.setting.addresses.join()
     const kept = await this.#keysFrom(0)
-    for (const file of this.#files) await runCli(['produce', '--file', file, '--endpoints', endpoints])
+    for (const file of this.#files) await runCli(['produce', '--resend', file, '--endpoints', endpoints])
     const rescued = await this.#keysFrom(kept.length)
     const end = kept.length + rescued.length
     await this.#workers.drain(() => Math.max(...this.#readers.map(({ offset }) => end - offset)))
     const consumed = new Map(this.#readers.map(({ name, keys }) => [`the ${name} classic consumer`, keys]))
-    this.#judgement = checkSiteLoss({ acknowledged: this.#acknowledged, uncertain: this.#uncertain, kept, rescued, consumed })
+    this.#judgement = checkSiteLoss({ acknowledged: this.#acknowledged, uncertain: this.#uncertain, kept, rescued, savedCount: this.#savedCount, consumed })
   }
 
   end(): Promise<void> {

@@ -52,7 +52,7 @@ export interface ForkObserver {
   /** Only the new site serves. Waits until it has reused the offsets, and the consumers have continued. */
   reuseOffsets(): Promise<void>
   /** `site return` has written this file. */
-  returned(file: string): void
+  returned(file: { readonly path: string; readonly messages: number }): void
 }
 
 /** A started workload. The run stops its senders, drains it, ends it, and then checks its history. */
