@@ -40,11 +40,16 @@ export async function purgeTopic(addresses: readonly string[], name: string): Pr
 }
 
 /** Asks the member at `address`, without retries, to transfer leadership to member `id`. */
-export async function transferTo(address: string, id: number): Promise<void> {
+export function transferTo(address: string, id: number): Promise<void> {
+  return callMembers(address, 'Transfer', { to: id })
+}
+
+/** One call, without retries. */
+export async function callMembers<Name extends keyof MembersCalls & string>(address: string, name: Name, request: Draft<MembersCalls[Name]['request']>): Promise<void> {
   await using members = openClient<MembersCalls>({
     service: 'dledger.v1.Members',
     address,
     ...securityOf(address),
   })
-  await members.call('Transfer', { to: id }, { timeoutMs: CALL_MS })
+  await members.call(name, request, { timeoutMs: CALL_MS })
 }

@@ -20,6 +20,7 @@ const INTEROP = `${LTS} npm run interop --`
 const SIM = 'npm run sim --'
 /** A simulation has no deadlines, so it can use the CPU time that real processes leave while they wait. */
 const BACKGROUND_SIM = `nice -n 19 ${SIM} --workers 1`
+const PROTOCOLS = 'queue,classic-pull,mqtt,jms'
 const LEADER_FAULTS = 'kill-leader,kill-all,restart-leader,pause-leader,isolate-leader,split-leader'
 
 /**
@@ -86,6 +87,9 @@ function campaigns() {
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
     part('jepsen-space', 1800, `${JEPSEN} --seed 1 --rate 50 --workload queue,delay,transactions,purge --once --nemesis purge,purge+kill-leader,compact,compact+kill-leader,reserve-reached-all,reserve-reached-follower`),
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
+    part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(20)}site-switch-crash,site-switch-crash`),
+    part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
+    part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),
     part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
     part('interop', 3600, INTEROP),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
