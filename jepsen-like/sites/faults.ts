@@ -1,9 +1,12 @@
 /** The faults of a run with `--sites`. */
+import { join } from 'node:path'
 import { runCli } from '../../harness/clients/cli.ts'
 import type { Member } from '../../harness/member.ts'
 import { eventually, sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { callMembers } from '../clients/admin.ts'
+import { failOver } from '../../src/cli/site/fail-over.ts'
+import { returnSite } from '../../src/cli/site/return-site.ts'
 import { powerCut } from '../nemesis/disk-faults.ts'
 import { type Begun, BrokenPromise, type Fault, namesOf, nothing, SILENCE_MS_MAX } from '../nemesis/fault.ts'
 import type { FaultContext } from '../nemesis/fault-context.ts'
@@ -11,6 +14,7 @@ import { EVERYTHING } from '../nemesis/schedule.ts'
 import { hostOf } from '../scripts.ts'
 import { HANG_MS } from '../verdict.ts'
 import { LAYOUTS, membersAt } from './layout.ts'
+import { localMembers } from './local-members.ts'
 
 type Loss = (context: FaultContext, members: readonly Member[], prng: Prng) => Promise<Begun>
 
@@ -26,6 +30,8 @@ const LOSSES: Readonly<Record<string, Loss>> = {
 export const SITE_FAULTS: readonly Fault[] = [
   { ...OF_A_SITE, name: 'site-switch', needs: 'two sites', pauseMsMax: SILENCE_MS_MAX, begin: switchSites },
   { ...OF_A_SITE, name: 'site-switch-crash', needs: 'two sites', begin: crashInSwitch },
+  failover('site-failover', powerCut),
+  failover('site-failover-split'),
   ...Object.entries(LOSSES).flatMap(([verb, loss]) => ['a', 'b', 'c'].map((site) => lossOf(site, verb, loss))),
 ]
 
@@ -56,6 +62,42 @@ async function switchTo({ cluster }: FaultContext, to: string): Promise<void> {
   await eventually(attempt, HANG_MS)
   const { id } = await cluster.leader()
   if (LAYOUTS[2].sites[id - 1] !== to) throw new BrokenPromise(`member ${id} leads after a switch to site ${to}`)
+}
+
+/**
+ * Partitions the sites, so that the active one alone stores some messages, and fails over. Without a `loss`, the old site
+ * keeps serving its clients. The old site must fence itself once the partition heals, and then returns as the standby.
+ */
+function failover(name: string, loss?: Loss): Fault {
+  const begin: Fault['begin'] = async (context, prng, workloads = []) => {
+    const { cluster } = context
+    const fork = workloads[0]?.fork
+    const to = await standbySite(context)
+    const survivors = membersAt(cluster, LAYOUTS[2], to)
+    const old = cluster.members.filter((member) => !survivors.includes(member))
+    const split = await partition(context, 'split', old)
+    await fork?.diverge()
+    const lost = await loss?.(context, old, prng)
+    await failOver(localMembers(context, survivors), { to, acceptDataLoss: true })
+    const undo = async (): Promise<void> => {
+      if (lost !== undefined) await fork?.reuseOffsets()
+      await split.undo()
+      await lost?.undo()
+      for (const member of old) await eventually(() => expectFenced(context, member), HANG_MS)
+      await fork?.reuseOffsets()
+      const [result] = await returnSite(localMembers(context, cluster.members), { output: join(cluster.folder, 'lost') })
+      for (const file of result?.files ?? []) fork?.returned(file)
+      if (result?.returned.length !== old.length) throw new BrokenPromise(`the return is unfinished: ${JSON.stringify(result)}`)
+      await context.level()
+    }
+    return { about: `to site ${to}`, undo }
+  }
+  return { ...OF_A_SITE, name, needs: 'failover workload', begin }
+}
+
+async function expectFenced(context: FaultContext, member: Member): Promise<void> {
+  const role = (await context.stateOf(member))?.role ?? 'silent'
+  if (role !== 'refused') throw new Error(`member ${member.id} of the old site is not fenced, but ${role}`)
 }
 
 async function standbySite({ cluster }: FaultContext): Promise<string> {
