@@ -125,7 +125,11 @@ async function execute(program: string, options: RunOptions): Promise<Outcome> {
   }
   process.on('exit', cleanUp)
   const spaces =
-    why === '' ? makeNamespaces(program === 'groups' ? hostCountOf(options.members) : LAYOUTS[options.sites].sites.length) : undefined
+    why === ''
+      ? makeNamespaces(
+          program === 'groups' ? hostCountOf(options.members) : LAYOUTS[options.sites].sites.length,
+        )
+      : undefined
   const nodesText = remote?.text ?? spaces?.nodesText
   if (nodesText !== undefined) writeFileSync(nodesFile, nodesText)
   // Heal any faults left by a run whose machine lost power.

@@ -129,11 +129,14 @@ export function commandOf(args: readonly string[]): Command | string {
       seconds: positive('time', values.time),
       seed: values.seed === undefined ? newSeed() : positive('seed', values.seed),
       sites,
-      faults: sites > 1 ? siteFaultsOf(sites, values) : chosen(
-        'fault',
-        values.nemesis,
-        (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
-      ),
+      faults:
+        sites > 1
+          ? siteFaultsOf(sites, values)
+          : chosen(
+              'fault',
+              values.nemesis,
+              (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
+            ),
       workloads: workloadsOf(
         values.workload ?? (type === 'groups' ? 'queue,fifo,forward,classic-pull' : 'queue'),
         values,
@@ -240,13 +243,22 @@ function sitesOf(program: string, values: Readonly<Record<string, string | boole
   return sites
 }
 
-function siteFaultsOf(sites: SiteCount, { nemesis, workload }: { nemesis: string; workload?: string }): string[] {
+function siteFaultsOf(
+  sites: SiteCount,
+  { nemesis, workload }: { nemesis: string; workload?: string },
+): string[] {
   const ofTwo = workload === FAILOVER.name ? 'failover workload' : 'two sites'
   const own = SITE_FAULTS.filter(({ needs }) => needs === (sites === 2 ? ofTwo : 'three sites'))
   // Two members are no majority here, and no older build knows sites.
-  const others = PROCESS_FAULTS.filter(({ target, needs }) => target !== 'majority' && needs === 'own members')
+  const others = PROCESS_FAULTS.filter(
+    ({ target, needs }) => target !== 'majority' && needs === 'own members',
+  )
   const known = nemesis === 'all' ? own : [...SITE_FAULTS, ...others]
-  return chosen('fault', nemesis, known.map(({ name }) => name))
+  return chosen(
+    'fault',
+    nemesis,
+    known.map(({ name }) => name),
+  )
 }
 
 function chosen(what: string, text: string, known: readonly string[]): string[] {
@@ -260,7 +272,12 @@ function chosen(what: string, text: string, known: readonly string[]): string[] 
 
 function workloadsOf(
   text: string,
-  values: { readonly nodes: string; readonly secure: boolean; readonly sites: string; readonly 'upgrade-from': string },
+  values: {
+    readonly nodes: string
+    readonly secure: boolean
+    readonly sites: string
+    readonly 'upgrade-from': string
+  },
 ): string[] {
   const { nodes, secure } = values
   const needsPort = (name: string): boolean => isClassic(name) || isStream(name)
@@ -273,7 +290,9 @@ function workloadsOf(
   if (text === 'all') return names.filter((name) => !filling.includes(name) && !needsPort(name))
   if (names.includes(FAILOVER.name)) {
     if (names.length > 1 || values.sites !== '2')
-      throw new Error('the workload failover needs --sites 2, and runs alone because the others allow no loss')
+      throw new Error(
+        'the workload failover needs --sites 2, and runs alone because the others allow no loss',
+      )
     return names
   }
   const [first, second] = names.filter((name) => filling.includes(name))

@@ -78,7 +78,9 @@ export class Testbed {
     const programs = new Programs(folder, options.build, older)
     const throttle = new Throttle(process.ppid)
     const disks = spaces ? new ImageDisks(join(folder, 'disks'), imagesFolder(process.ppid)) : undefined
-    const classicPorts = options.workloads.some(isClassic) ? await serverPorts(layout.sites.length) : undefined
+    const classicPorts = options.workloads.some(isClassic)
+      ? await serverPorts(layout.sites.length)
+      : undefined
     const hasNames = spaces || classicPorts !== undefined
     const names = `${clientHost}:${spaces ? NAME_SERVER_PORT : await serverPort()}`
     const nameServer = hasNames

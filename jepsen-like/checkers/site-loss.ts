@@ -17,7 +17,14 @@ export interface SiteLoss {
   readonly consumed: ReadonlyMap<string, ReadonlySet<string>>
 }
 
-export function checkSiteLoss({ acknowledged, uncertain, kept, rescued, savedCount, consumed }: SiteLoss): Judgement {
+export function checkSiteLoss({
+  acknowledged,
+  uncertain,
+  kept,
+  rescued,
+  savedCount,
+  consumed,
+}: SiteLoss): Judgement {
   const judge = 'site loss'
   const sent = new Set([...acknowledged, ...uncertain])
   const stored = new Set<string>()
@@ -32,9 +39,12 @@ export function checkSiteLoss({ acknowledged, uncertain, kept, rescued, savedCou
     ...describeCases('messages neither kept nor in a file', without(committed, stored)),
     ...describeCases('messages stored twice after the files were sent', doubled),
     ...describeCases('messages from nowhere', without(stored, sent)),
-    ...[...consumed].flatMap(([name, keys]) => describeCases(`messages skipped by ${name}`, without(stored, keys))),
+    ...[...consumed].flatMap(([name, keys]) =>
+      describeCases(`messages skipped by ${name}`, without(stored, keys)),
+    ),
   ]
-  if (savedCount !== rescued.length) bad.push(`the files hold ${savedCount} messages, but added ${rescued.length}`)
+  if (savedCount !== rescued.length)
+    bad.push(`the files hold ${savedCount} messages, but added ${rescued.length}`)
   if (bad.length > 0) return { judge, verdict: false, details: bad }
   const missing = without(acknowledged, new Set(kept)).length
   const details = [

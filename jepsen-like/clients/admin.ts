@@ -45,7 +45,11 @@ export function transferTo(address: string, id: number): Promise<void> {
 }
 
 /** One call, without retries. */
-export async function callMembers<Name extends keyof MembersCalls & string>(address: string, name: Name, request: Draft<MembersCalls[Name]['request']>): Promise<void> {
+export async function callMembers<Name extends keyof MembersCalls & string>(
+  address: string,
+  name: Name,
+  request: Draft<MembersCalls[Name]['request']>,
+): Promise<void> {
   await using members = openClient<MembersCalls>({
     service: 'dledger.v1.Members',
     address,

@@ -54,11 +54,16 @@ export class AmqpSender {
 
   /** Rejects with a `BrokerError`. */
   async send(key: string): Promise<void> {
-    this.#connection ??= new JmsConnection(this.#endpoints[this.#place++ % this.#endpoints.length] ?? '', 'sender', false)
+    this.#connection ??= new JmsConnection(
+      this.#endpoints[this.#place++ % this.#endpoints.length] ?? '',
+      'sender',
+      false,
+    )
     try {
       this.#link ??= await this.#connection.sender({ address: this.#topic, capabilities: ['topic'] })
       const answer = this.#connection.send(this.#link, key, { messageId: `ID:${key}` })
-      if (!(await Promise.race([answer, sleep(ANSWER_MS_MAX)]))) throw new ConnectionEnded('the send was not accepted')
+      if (!(await Promise.race([answer, sleep(ANSWER_MS_MAX)])))
+        throw new ConnectionEnded('the send was not accepted')
     } catch (error) {
       if (!(error instanceof ConnectionEnded)) throw error
       const outcome = this.#link === undefined ? 'none' : 'unknown'

@@ -110,7 +110,11 @@ function slow(context: FaultContext, members: readonly Member[]): Promise<Begun>
  * Suspends the members, snapshots their disks, kills them, and restarts them on the snapshots. The disks are throttled
  * just before, so that writes are in progress and only some of their sectors survive.
  */
-export async function powerCut(context: FaultContext, members: readonly Member[], prng: Prng): Promise<Begun> {
+export async function powerCut(
+  context: FaultContext,
+  members: readonly Member[],
+  prng: Prng,
+): Promise<Begun> {
   const disks = disksOf(context)
   const ends = context.throttle.isPossible
     ? members.map(({ id, pid }) => context.throttle.slow(pid, disks.deviceOf(id), 1))

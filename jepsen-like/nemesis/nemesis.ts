@@ -106,7 +106,9 @@ export class Nemesis {
   }
 
   async #awaitWrite(when: string, faults: readonly Fault[]): Promise<void> {
-    const writers = faults.some(({ movesClients }) => movesClients) ? this.#workloads : this.#workloads.slice(0, 1)
+    const writers = faults.some(({ movesClients }) => movesClients)
+      ? this.#workloads
+      : this.#workloads.slice(0, 1)
     await Promise.all(
       writers.map(({ name, nextWrite }) =>
         nextWrite().catch((error: Error) => this.#slow.push(`${when}: ${error.message} (${name})`)),

@@ -32,7 +32,9 @@ export const SITE_FAULTS: readonly Fault[] = [
   { ...OF_A_SITE, name: 'site-switch-crash', needs: 'two sites', begin: crashInSwitch },
   failover('site-failover', powerCut),
   failover('site-failover-split'),
-  ...Object.entries(LOSSES).flatMap(([verb, loss]) => ['a', 'b', 'c'].map((site) => lossOf(site, verb, loss))),
+  ...Object.entries(LOSSES).flatMap(([verb, loss]) =>
+    ['a', 'b', 'c'].map((site) => lossOf(site, verb, loss)),
+  ),
 ]
 
 async function switchSites(context: FaultContext): Promise<Begun> {
@@ -61,7 +63,8 @@ async function switchTo({ cluster }: FaultContext, to: string): Promise<void> {
     })
   await eventually(attempt, HANG_MS)
   const { id } = await cluster.leader()
-  if (LAYOUTS[2].sites[id - 1] !== to) throw new BrokenPromise(`member ${id} leads after a switch to site ${to}`)
+  if (LAYOUTS[2].sites[id - 1] !== to)
+    throw new BrokenPromise(`member ${id} leads after a switch to site ${to}`)
 }
 
 /**
@@ -85,9 +88,12 @@ function failover(name: string, loss?: Loss): Fault {
       await lost?.undo()
       for (const member of old) await eventually(() => expectFenced(context, member), HANG_MS)
       await fork?.reuseOffsets()
-      const [result] = await returnSite(localMembers(context, cluster.members), { output: join(cluster.folder, 'lost') })
+      const [result] = await returnSite(localMembers(context, cluster.members), {
+        output: join(cluster.folder, 'lost'),
+      })
       for (const file of result?.files ?? []) fork?.returned(file)
-      if (result?.returned.length !== old.length) throw new BrokenPromise(`the return is unfinished: ${JSON.stringify(result)}`)
+      if (result?.returned.length !== old.length)
+        throw new BrokenPromise(`the return is unfinished: ${JSON.stringify(result)}`)
       await context.level()
     }
     return { about: `to site ${to}`, undo }
@@ -114,12 +120,19 @@ function lossOf(site: string, verb: string, loss: Loss): Fault {
       await context.settled()
       await eventually(async () => {
         const { id } = await context.cluster.leader()
-        if (LAYOUTS[3].sites[id - 1] !== 'a') throw new Error(`member ${id} still leads outside the preferred site`)
+        if (LAYOUTS[3].sites[id - 1] !== 'a')
+          throw new Error(`member ${id} still leads outside the preferred site`)
       }, HANG_MS)
     }
     return { about: namesOf(members), undo }
   }
-  return { ...OF_A_SITE, name: `${verb}-site-${site}`, needs: 'three sites', pauseMsMax: SILENCE_MS_MAX, begin }
+  return {
+    ...OF_A_SITE,
+    name: `${verb}-site-${site}`,
+    needs: 'three sites',
+    pauseMsMax: SILENCE_MS_MAX,
+    begin,
+  }
 }
 
 async function partition(context: FaultContext, script: string, members: readonly Member[]): Promise<Begun> {

@@ -38,7 +38,11 @@ export function interleaved({ members }: Group, { sites }: Layout): Member[] {
 }
 
 /** Names the site of the voters, and adds a standby at each of `places`, by the commands that an operator uses. */
-export async function addStandbys(group: Group, { sites }: Layout, places: readonly MemberPlace[]): Promise<void> {
+export async function addStandbys(
+  group: Group,
+  { sites }: Layout,
+  places: readonly MemberPlace[],
+): Promise<void> {
   const voters = [...group.members]
   const endpoints = group.endpoints.join()
   const command = (id: number, ...words: string[]): Promise<string> =>

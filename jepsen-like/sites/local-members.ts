@@ -30,7 +30,9 @@ export function localMembers(context: FaultContext, members: readonly Member[]):
     })),
     async leaderSites() {
       const states = await Promise.all(members.map((member) => context.stateOf(member)))
-      return new Map(states.flatMap((state) => (state?.role === 'leader' ? [[GROUP_NAME, siteOf(state.id)]] : [])))
+      return new Map(
+        states.flatMap((state) => (state?.role === 'leader' ? [[GROUP_NAME, siteOf(state.id)]] : [])),
+      )
     },
     report: (line) => console.log(`  ${line}`),
   }

@@ -121,7 +121,14 @@ class FailoverRun implements RunningWorkload, ForkObserver {
     const end = kept.length + rescued.length
     await this.#workers.drain(() => Math.max(...this.#readers.map(({ offset }) => end - offset)))
     const consumed = new Map(this.#readers.map(({ name, keys }) => [`the ${name} classic consumer`, keys]))
-    this.#judgement = checkSiteLoss({ acknowledged: this.#acknowledged, uncertain: this.#uncertain, kept, rescued, savedCount: this.#savedCount, consumed })
+    this.#judgement = checkSiteLoss({
+      acknowledged: this.#acknowledged,
+      uncertain: this.#uncertain,
+      kept,
+      rescued,
+      savedCount: this.#savedCount,
+      consumed,
+    })
   }
 
   end(): Promise<void> {
@@ -171,14 +178,16 @@ class FailoverRun implements RunningWorkload, ForkObserver {
   async #everyProtocolSends(): Promise<void> {
     const start = this.#acknowledged.length
     for (const protocol of PROTOCOLS) {
-      const count = (): number => this.#acknowledged.slice(start).filter((key) => key.startsWith(protocol)).length
+      const count = (): number =>
+        this.#acknowledged.slice(start).filter((key) => key.startsWith(protocol)).length
       await until(`the ${protocol} producer did not continue`, () => count() > SENDS_MIN)
     }
   }
 
   async #readersCatchUp(): Promise<void> {
     const key = this.#acknowledged.at(-1) ?? ''
-    for (const { name, keys } of this.#readers) await until(`the ${name} consumer did not get ${key}`, () => keys.has(key))
+    for (const { name, keys } of this.#readers)
+      await until(`the ${name} consumer did not get ${key}`, () => keys.has(key))
   }
 
   async #keysFrom(start: number): Promise<string[]> {
@@ -187,7 +196,10 @@ class FailoverRun implements RunningWorkload, ForkObserver {
     const keys: string[] = []
     while (start + keys.length < end) {
       const offset = start + keys.length
-      const seen = await eventually(() => client.pull(TOPIC, ownName('auditors'), offset, PULL_BATCH, ROUTE_MS), HANG_MS)
+      const seen = await eventually(
+        () => client.pull(TOPIC, ownName('auditors'), offset, PULL_BATCH, ROUTE_MS),
+        HANG_MS,
+      )
       if (seen.length === 0) throw new Error(`${TOPIC} ends at ${end}, but has no message at ${offset}`)
       keys.push(...seen.map(({ key }) => keyOf(key)))
     }

@@ -13,7 +13,10 @@ const EXACT: SiteLoss = {
 
 test('a failover may lose what the file holds, and proves nothing if it loses nothing', () => {
   expect(checkSiteLoss(EXACT).verdict).toBe(true)
-  expect(checkSiteLoss({ ...EXACT, kept: ['a', 'b', 'c'], rescued: [], savedCount: 0, consumed: readBy('abc') }).verdict).toBe('unknown')
+  expect(
+    checkSiteLoss({ ...EXACT, kept: ['a', 'b', 'c'], rescued: [], savedCount: 0, consumed: readBy('abc') })
+      .verdict,
+  ).toBe('unknown')
 })
 
 test.each<[string, Partial<SiteLoss>]>([

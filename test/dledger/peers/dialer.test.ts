@@ -111,7 +111,9 @@ describe('dialling', () => {
         entry.run()
         return entry.ms
       })
-    const a = new Member(net.options(A, { members, clock: { ...net.options(A).clock, timer }, silenceMs: 4e6 }))
+    const a = new Member(
+      net.options(A, { members, clock: { ...net.options(A).clock, timer }, silenceMs: 4e6 }),
+    )
     await a.transport.start()
     const deadlines: number[] = []
     for (let round = 1; round <= 6; round++) {
