@@ -2,6 +2,7 @@
 import { runCli } from '../../harness/clients/cli.ts'
 import type { ConfigKeys, Group } from '../../harness/group.ts'
 import type { Member, MemberPlace } from '../../harness/member.ts'
+import { eventually } from '../../harness/wait.ts'
 
 export interface Layout {
   /** The site of each member, in the order of the ids. */
@@ -47,9 +48,10 @@ export async function addStandbys(
   const endpoints = group.endpoints.join()
   const command = (id: number, ...words: string[]): Promise<string> =>
     runCli(['member', ...words, '--site', sites[id - 1] ?? '', '--endpoints', endpoints])
+  for (const place of places) await group.grow(place)
   for (const { id } of voters) await command(id, 'update', `${id}`)
-  for (const place of places) {
-    const { id, peerAddress, endpoint } = await group.grow(place)
+  for (const { id, peerAddress, endpoint, admin } of group.members.slice(voters.length)) {
+    await eventually(() => admin.call('DescribeMember', {}))
     await command(id, 'add', '--standby', '--id', `${id}`, '--peer', peerAddress, '--client', endpoint)
   }
   await group.healthy()
