@@ -1,4 +1,4 @@
-/** Judges the standbys of a broker group apart from the group, whose service does not depend on them. Pure. */
+/** Judges the standbys of a broker group apart from the group, whose service does not depend on them. */
 import type { MemberAddress, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import type { StandbySite, StandbyStatus } from '../../rpc/generated/monitor-types.ts'
 import { type Finding, type MemberFacts, memberName, runbook } from './status-facts.ts'
