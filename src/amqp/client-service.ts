@@ -26,15 +26,14 @@ export class ClientService {
     const { config, broker, clock } = core
     const logger = core.logger.child({ part: 'amqp' })
     const levelFault = levelGate('AMQP', AMQP_LEVEL, { view: broker.machine, clock, logger })
-    const redirection = (): string | undefined => standbyNotice(core.members.members, core.ownId)
     this.listeners = new AmqpListeners({ ...core, logger }, amqp, (transport) =>
       this.holder.accept(transport),
     )
     this.holder = new AmqpHolder({
       store,
       member: holderName(config.group, core.ownId),
-      authenticate: this.listeners.admitting(async () => redirection() ?? levelFault(), authenticator(core)),
-      redirection,
+      authenticate: this.listeners.admitting(levelFault, authenticator(core)),
+      redirection: () => standbyNotice(core.members.members, core.ownId),
       messageBytesMax: () => MESSAGE_BYTES_MAX,
       idleTimeoutMs: amqp.idleTimeoutMs,
       memory: clientMemoryOf(core.overload.budget),

@@ -20,19 +20,14 @@ export class ClientService {
     const { config, broker, clock } = core
     const logger = core.logger.child({ part: 'mqtt' })
     const levelFault = levelGate('MQTT', MQTT_LEVEL, { view: broker.machine, clock, logger })
-    const redirection = (): string | undefined => standbyNotice(core.members.members, core.ownId)
-    const authenticate = authenticator(core)
     this.listeners = new MqttListeners({ ...core, logger }, mqtt, (transport) =>
       this.holder.accept(transport),
     )
     this.holder = new MqttHolder({
       store,
       member: holderName(config.group, core.ownId),
-      authenticate: this.listeners.admitting(levelFault, async (...request) => {
-        const text = redirection()
-        return text === undefined ? authenticate(...request) : { reason: 'useAnotherServer', text }
-      }),
-      redirection,
+      authenticate: this.listeners.admitting(levelFault, authenticator(core)),
+      redirection: () => standbyNotice(core.members.members, core.ownId),
       memory: clientMemoryOf(core.overload.budget),
       totals: () => {
         const { sessions, subscriptions, retained } = broker.machine.mqtt

@@ -3,13 +3,15 @@ import { broken } from '../../base/assert.ts'
 import { planMemory } from '../../base/memory/memory-plan.ts'
 import type { ListenersConfig } from '../../config/config.ts'
 import { addressOf } from '../../routing/peer-link.ts'
+import { standbyNotice } from '../../routing/standby-clients.ts'
+import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import type { StreamReader } from '../../rpc/streams/client-stream.ts'
 import { type Admission, StreamPort, type StreamPortOptions } from '../../rpc/streams/stream-port.ts'
 import type { ServerTls } from '../../rpc/transport/port-gate.ts'
 import type { Core } from '../core.ts'
 import type { Peer, Transport } from './ports.ts'
 
-export type ListenerParts = Pick<Core, 'config' | 'overload' | 'access' | 'clock' | 'logger'>
+export type ListenerParts = Pick<Core, 'config' | 'members' | 'overload' | 'access' | 'clock' | 'logger'>
 
 export interface StreamProtocol<Connection extends StreamReader>
   extends Pick<StreamPortOptions<Connection>, 'webSocket' | 'dismiss' | 'isOnePacket'> {
@@ -25,11 +27,18 @@ export class StreamListeners<Connection extends StreamReader> {
   readonly #admissions = new WeakMap<Peer, Admission>()
 
   constructor(
-    { config, overload, access, clock, logger }: ListenerParts,
+    { config, members, overload, access, clock, logger }: ListenerParts,
     { name, section, webSocket, accept, dismiss, isOnePacket }: StreamProtocol<Connection>,
   ) {
     const connectionsMax = section.connectionsMax ?? planMemory(config.memory?.limitBytes).streamConnections
     const limit = overload.connections.share(name, connectionsMax)
+    // A standby answers nothing, because MQTT.js and rhea try their next address after a lost connection but not after a refusal.
+    const standbyLog = new RefusalLog(clock, logger, 'connection closed by a standby')
+    const turnsAway = (): boolean => {
+      const reason = standbyNotice(members.members, config.id)
+      if (reason !== undefined) standbyLog.add({ reason })
+      return reason !== undefined
+    }
     const addresses = [
       [section.listen, {}],
       [section.tlsListen, { only: 'TLS' }],
@@ -51,6 +60,7 @@ export class StreamListeners<Connection extends StreamReader> {
               this.#admissions.set(stream.peer, admission)
               return accept(stream)
             },
+            turnsAway,
             dismiss,
             isOnePacket,
             clock,

@@ -36,6 +36,8 @@ export interface StreamPortOptions<Reader extends StreamReader>
   readonly isOnePacket?: PacketTest | undefined
   /** Exempts the port from the TLS mode. */
   readonly allowsPlaintext?: boolean
+  /** Whether to close a new connection without an answer. */
+  readonly turnsAway?: () => boolean
   /** Also gets the streams that the port refuses, so that the protocol can tell the client why. */
   readonly accept: (stream: ClientStream, admission: Admission) => Reader
   /** Must end the stream: the client has not authenticated in time, or a new TLS mode does not allow it. */
@@ -140,6 +142,7 @@ export class StreamPort<Reader extends StreamReader> {
     const { accept, dismiss } = this.#options
     const { gate, hasCertificate } = opened
     if (this.#acceptor.isClosing || gate.socket.destroyed) return gate.destroy()
+    if (this.#options.turnsAway?.() === true) return gate.destroy()
     const reader = accept(stream, this.#admissionOf(stream.peer, opened))
     stream.read(reader)
     gate.serve({

@@ -378,3 +378,11 @@ describe.each(['tls', 'wss'])('over %s', (carrier) => {
     expect(records.join('').slice(-7)).toBe('one,two')
   })
 })
+
+test('a connection that is turned away is closed before the protocol can answer it', async () => {
+  const { port, readers } = await open({ turnsAway: () => true })
+  const socket = connect({ host: HOST, port: port.port }).on('error', () => undefined)
+  socket.resume().write(HELLO)
+  await until(() => socket.closed || readers.length > 0)
+  expect(readers).toEqual([])
+})
