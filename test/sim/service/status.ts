@@ -59,6 +59,7 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     startedMono: 0,
     scrub: { passes: 0, bytes: 0 },
     indexBehind: () => 0,
+    behindMs: () => undefined,
     refusalOf: () => '',
     memoryProblems: service.core.memory.problems(),
     memoryRefusal: service.core.memory.group.exhaustion()?.message,
