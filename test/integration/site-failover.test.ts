@@ -32,10 +32,14 @@ test('a standby takes over, and the old site fences itself and returns with its 
   onTestFinished(() => group.close())
   const [east, west] = [await group.leader(), await group.joining(2)]
   group.members.push(west)
-  const cli = (member: Member, line: string): Promise<string> => runCli([...line.split(' '), '-e', member.endpoint])
+  const cli = (member: Member, line: string): Promise<string> =>
+    runCli([...line.split(' '), '-e', member.endpoint])
   await cli(east, 'produce orders shared --create')
   await cli(east, 'member update 1 --site east')
-  await cli(east, `member add --standby --site west --id 2 --peer ${west.peerAddress} --client ${west.endpoint}`)
+  await cli(
+    east,
+    `member add --standby --site west --id 2 --peer ${west.peerAddress} --client ${west.endpoint}`,
+  )
   const caughtUp = (): Promise<void> =>
     eventually(async () => {
       const [one, other] = (await group.states()).values()
@@ -45,7 +49,11 @@ test('a standby takes over, and the old site fences itself and returns with its 
   const cluster: SiteMembers = {
     members: [siteMember(east, 'east'), siteMember(west, 'west')],
     leaderSites: async () =>
-      new Map([...(await group.states())].filter(([, { role }]) => role === 'leader').map(([one]) => ['g', one === east ? 'east' : 'west'])),
+      new Map(
+        [...(await group.states())]
+          .filter(([, { role }]) => role === 'leader')
+          .map(([one]) => ['g', one === east ? 'east' : 'west']),
+      ),
     report: () => {},
   }
   await expect(failOver(cluster, { to: 'west', acceptDataLoss: true })).rejects.toThrow('site switch')
@@ -53,11 +61,17 @@ test('a standby takes over, and the old site fences itself and returns with its 
   await cli(east, 'produce orders lost')
   await east.signal('SIGKILL')
 
-  expect(await failOver(cluster, { to: 'west' })).toMatchObject({ done: false, groups: [{ lastEntryTimeMs: expect.any(Number) }] })
+  expect(await failOver(cluster, { to: 'west' })).toMatchObject({
+    done: false,
+    groups: [{ lastEntryTimeMs: expect.any(Number) }],
+  })
   await failOver(cluster, { to: 'west', acceptDataLoss: true })
   expect(await group.leader()).toBe(west)
   east.start()
-  await eventually(async () => expect((await group.states()).get(east)?.role).toBe('refused'), Group.waitMsMax)
+  await eventually(
+    async () => expect((await group.states()).get(east)?.role).toBe('refused'),
+    Group.waitMsMax,
+  )
 
   const [result] = await returnSite(cluster, { output: join(group.folder, 'lost') })
   expect(result).toMatchObject({ returned: ['east'], files: [{ messages: 1 }], absent: [] })

@@ -3,6 +3,8 @@ import { InvariantError } from '../../src/base/assert.ts'
 import { term } from '../../src/base/brand.ts'
 import {
   append,
+  configurationEntry,
+  members,
   ELECTION_TICKS_MAX,
   ELECTION_TICKS_MIN,
   preVote,
@@ -46,6 +48,16 @@ describe('timeouts', () => {
     }
     expect(node.status.role).toBe('follower')
   })
+})
+
+test('a node that catches up after a failover does not campaign in a superseded configuration', () => {
+  const node = solo({ voters: 0, foundedAt: 1 })
+  node.hear(4, { ...append({ term: 2 }), entries: [configurationEntry(1, 1, members([1, 2, 3]))] })
+  node.persist()
+  expect(() => ticksToAsk(node)).toThrow('never asks')
+  node.hear(4, { ...append({ term: 2, prev: [1, 1] }), entries: [configurationEntry(2, 2, members([1, 4]))] })
+  node.persist()
+  expect(ticksToAsk(node)).toBeLessThan(ELECTION_TICKS_MAX)
 })
 
 describe('a pre-vote', () => {

@@ -38,6 +38,7 @@ export interface SoloOptions extends Partial<Omit<RaftOptions, 'id' | 'voters' |
   readonly applied?: number
   /** What was acknowledged in terms up to this one may be lost. */
   readonly doubt?: number
+  readonly foundedAt?: number
 }
 
 /** Node 1 of three, unless asked otherwise. Its disk writes only when told. */
@@ -154,6 +155,7 @@ export function raftOptions(options: SoloOptions): RaftOptions {
     votedFor = 0,
     applied = 0,
     doubt,
+    foundedAt,
     base = [0, 0],
     configurations = [],
     ...rest
@@ -178,6 +180,7 @@ export function raftOptions(options: SoloOptions): RaftOptions {
       termRuns: termRuns(log, base[0]),
       appliedIndex: logIndex(applied),
       configurations,
+      foundedAt,
       sizeOf: () => SIZE,
     },
   }

@@ -261,7 +261,7 @@ function supersededFinding(member: MemberFacts): Finding {
   const state = member.status?.role === 'refused' ? 'is fenced' : 'is NOT fenced and may still serve clients'
   return {
     reason: `${memberName(member)} belongs to cluster "${member.status?.clusterId}", which a recovery has superseded, and ${state}`,
-    advice: `stop the process at ${member.endpoint} and disable its service (${runbook('fenced-member')})`,
+    advice: `stop the process at ${member.endpoint} and disable its service, or run "site return" after a site failover (${runbook('fenced-member')})`,
   }
 }
 

@@ -1,13 +1,14 @@
 /** Fails all broker groups over to a site. A repeat finishes an interrupted failover. */
 import { randomBytes } from 'node:crypto'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { type FailoverPlan, planFailover } from '../../dledger/membership/failover-plan.ts'
+import { divergenceOf, type FailoverPlan, planFailover } from '../../dledger/membership/failover-plan.ts'
 import { majorityOf } from '../../raft/quorum.ts'
 import {
   type AbsentMember,
   follow,
   groupsOf,
   onPresent,
+  readHistories,
   type SiteMember,
   type SiteMembers,
   stopAndSurvey,
@@ -61,6 +62,8 @@ export async function failOver(
     if (mayLose) report(AT_STAKE)
     const done = !mayLose || request.acceptDataLoss === true
     if (done) await all(jobs.map(execute))
+    if (done)
+      for (const [group, own] of groupsOf(members)) if (leaders.has(group)) await addLateMembers(own, report)
     return { groups: jobs.map(({ result }) => result), done }
   } finally {
     const { absent } = await onPresent(members, (member) => member.start())
@@ -112,6 +115,16 @@ async function execute({ plan, surveys, result }: Job): Promise<void> {
   } catch (cause) {
     const message = `${messageOf(cause)}\nThe failover of ${result.group} is unfinished. Fix the cause, and repeat the command.`
     throw new BrokerError('INCOMPLETE', message, { cause })
+  }
+}
+
+/** Completes a group that has elected a leader although some of the site's members missed its failover. */
+async function addLateMembers(members: readonly SiteMember[], report: SiteMembers['report']): Promise<void> {
+  const { old, failovers } = await readHistories(members)
+  for (const member of old) {
+    const survey = await stopAndSurvey(member)
+    if (divergenceOf(survey, failovers)?.hasOwnEntries === false) await follow(member, failovers)
+    else report(`  Member ${survey.id} is left out until "site return", because its log differs.`)
   }
 }
 

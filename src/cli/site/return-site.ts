@@ -1,8 +1,6 @@
 /** Brings back every member that a failover has superseded. A repeat finishes the work, and includes members that were absent. */
-import { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
+import type { Failover } from '../../dledger/membership/failover-history.ts'
 import { divergenceOf, mostComplete } from '../../dledger/membership/failover-plan.ts'
 import { LostFiles, type LostFile } from './lost-files.ts'
 import {
@@ -11,12 +9,11 @@ import {
   groupsOf,
   historyText,
   onPresent,
+  readHistories,
   type SiteMembers,
   stopAndSurvey,
   type Surveyed,
 } from './site-members.ts'
-
-const HISTORY = FAILOVER_HISTORY.extend({ clusterId: z.string() })
 
 export interface ReturnRequest {
   /** The directory for the files of lost messages. */
@@ -60,13 +57,8 @@ async function returnGroup(
   { members, report }: SiteMembers,
   request: ReturnRequest,
 ): Promise<GroupReturn> {
-  const histories = await onPresent(members, async (member) => ({
-    ...HISTORY.parse(JSON.parse(await member.run(['site', 'step', 'history']))),
-    member,
-  }))
-  const all = histories.results
-  const old = all.filter((one) => all.some(({ clusterId }) => supersedes(clusterId, one.clusterId)))
-  const current = all.filter((one) => !old.includes(one))
+  const histories = await readHistories(members)
+  const { current, old, failovers } = histories
   // Without a working successor, the old members may have the only usable copy.
   if (!current.some(({ member }) => member.site === leaderSite))
     refuse(
@@ -80,13 +72,9 @@ async function returnGroup(
     refuse(
       `${group} has members of the unrelated clusters ${[...clusterIds].join(' and ')}: replace those of one with new members`,
     )
-  const failovers = current.map((one) => one.failovers).toSorted((a, b) => b.length - a.length)[0] ?? []
   if (old.length > 0 && failovers.length === 0)
     refuse(`no reachable member of ${group} took part in its failover: replace the old members with new ones`)
-  const surveys = await onPresent(
-    old.map(({ member }) => member),
-    stopAndSurvey,
-  )
+  const surveys = await onPresent(old, stopAndSurvey)
   const files: LostFile[] = []
   for (const clusterId of new Set(surveys.results.map((one) => one.clusterId))) {
     const holders = surveys.results.filter(

@@ -2,7 +2,8 @@
 import type { Writable } from 'node:stream'
 import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
-import type { Failover } from '../../dledger/membership/failover-history.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
 import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
 
 export interface SiteMember {
@@ -34,6 +35,29 @@ export interface AbsentMember {
 
 const SURVEY = MEMBER_SURVEY.extend({ lastEntryTimeMs: z.number().optional() })
 export type Surveyed = z.output<typeof SURVEY> & { readonly member: SiteMember }
+
+const HISTORY = FAILOVER_HISTORY.extend({ clusterId: z.string() })
+
+interface Histories {
+  readonly current: readonly { readonly member: SiteMember; readonly clusterId: string }[]
+  /** The members whose cluster is superseded. */
+  readonly old: readonly SiteMember[]
+  /** Those that led to the current cluster. */
+  readonly failovers: readonly Failover[]
+  readonly absent: readonly AbsentMember[]
+}
+
+/** Sorts the members of one group by their clusters, and stops none. */
+export async function readHistories(members: readonly SiteMember[]): Promise<Histories> {
+  const { results, absent } = await onPresent(members, async (member) => ({
+    ...HISTORY.parse(JSON.parse(await member.run(['site', 'step', 'history']))),
+    member,
+  }))
+  const old = results.filter((one) => results.some(({ clusterId }) => supersedes(clusterId, one.clusterId)))
+  const current = results.filter((one) => !old.includes(one))
+  const failovers = current.map((one) => one.failovers).toSorted((a, b) => b.length - a.length)[0] ?? []
+  return { current, old: old.map(({ member }) => member), failovers, absent }
+}
 
 export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
   await member.stop()

@@ -1,4 +1,4 @@
-/** Decides a site failover, and what a superseded member keeps, from surveys of stopped members. Pure. */
+/** Decides a site failover, and what a superseded member keeps, from surveys of stopped members. */
 import { z } from 'zod'
 import { type LogIndex, logIndex, type NodeId, nodeId, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -132,6 +132,7 @@ function sourceOf(surveys: readonly MemberSurvey[]): MemberSurvey {
   return source ?? refuse(`no member of the site can continue the group, so restore a backup: ${defects}`)
 }
 
+/** Whether the member can move to the newest cluster without losing an entry that it has applied. */
 function canFollow(survey: MemberSurvey, failovers: readonly Failover[]): boolean {
   const isMember = failovers.at(-1)?.details.members.some(({ id }) => id === survey.id) === true
   return isMember && (divergenceOf(survey, failovers)?.commonIndex ?? -1) >= survey.appliedIndex

@@ -9,16 +9,29 @@ import { serveLog } from '../repair/repair-server.ts'
 
 /** Calls `use` with a source that prefers the local records up to `foundedAt`, which every leader of the cluster has. */
 export async function withOwnPrefix(
-  own: { readonly disk: Disk; readonly clock: Clock; readonly source: LogSource; readonly foundedAt?: number | undefined },
+  own: {
+    readonly disk: Disk
+    readonly clock: Clock
+    readonly source: LogSource
+    readonly foundedAt?: number | undefined
+  },
   shape: LogShape,
   use: (source: LogSource) => Promise<void>,
 ): Promise<void> {
   const { disk, clock, source, foundedAt = 0 } = own
-  const log = foundedAt === 0 ? undefined : await openOfflineLog(disk, clock, shape, { trustsIndexFiles: true }).catch(ignoreDamage)
+  const log =
+    foundedAt === 0
+      ? undefined
+      : await openOfflineLog(disk, clock, shape, { trustsIndexFiles: true }).catch(ignoreDamage)
   if (log === undefined) return use(source)
   const { files, index } = log
   const last = (): number => Math.min(foundedAt, index.lastIndex)
-  const served = { index, reader: new LogReader(files, index, shape.segmentBytes), durableIndex: last, committedIndex: last }
+  const served = {
+    index,
+    reader: new LogReader(files, index, shape.segmentBytes),
+    durableIndex: last,
+    committedIndex: last,
+  }
   try {
     await use({
       get peers() {

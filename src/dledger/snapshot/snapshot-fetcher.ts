@@ -45,7 +45,9 @@ export async function openOrFetchSnapshot<Opened>(
     } catch (error) {
       if (!(error instanceof RecordsGone)) throw error
       const given = options()
-      await withOwnPrefix(given, shapeOf(given.log), (source) => takeSnapshot({ ...given, source }, error.index))
+      await withOwnPrefix(given, shapeOf(given.log), (source) =>
+        takeSnapshot({ ...given, source }, error.index),
+      )
     }
   }
 }

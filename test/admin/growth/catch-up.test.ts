@@ -288,3 +288,11 @@ test('a consumer group that starts at the latest message misses nothing in a top
   await world.at('b').sim.send('f', ['before the first receive'])
   expect(await poll('b')).toEqual(['before the first receive'])
 })
+
+test('a group rejoins although the members at its lost site are unreachable', async () => {
+  const world = await World.start('a', 'b')
+  await world.join(['a', 'b'])
+  world.lostPeers = ['lost:1']
+  await world.restore(await world.backUp('b'))
+  expect((await world.join(['a', 'b'])).rejoined).toEqual(['b'])
+})

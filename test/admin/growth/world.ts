@@ -48,6 +48,8 @@ interface Incarnation {
 
 export class World {
   readonly down = new Set<string>()
+  /** Groups that start from now on also list members at these unreachable addresses. */
+  lostPeers: readonly string[] = []
   /** Every call fails once this many more have been made. */
   callsLeft = Infinity
   #segmentBytes: number | undefined
@@ -116,7 +118,7 @@ export class World {
       if (this.down.has(host)) throw new BrokerError('NO_LEADER', 'down')
       const { admin } = this.at(host)
       if (name === 'Inventory') return admin.inventory(SALT)
-      if (name === 'Probe') return { faults: [] }
+      if (name === 'Probe') return { faults: await admin.probe(request.groups) }
       if (name === 'Record')
         return request.dissolve ? admin.dissolve() : admin.record(request.groups, request.replace)
       if (name === 'Sync') return admin.sync({ importFrom: request.importFrom ?? [], dryRun: false }, NEVER)
@@ -150,7 +152,8 @@ export class World {
     })
     const { broker, clock } = sim
     const ledgers: string[] = []
-    const own = { name, clusterId, members: [{ id: 1, peer: `${host}:1`, client: `${host}:2` }] }
+    const lost = this.lostPeers.map((peer, at) => ({ id: at + 2, peer, client: peer }))
+    const own = { name, clusterId, members: [{ id: 1, peer: `${host}:1`, client: `${host}:2` }, ...lost] }
     const steps = new LeaderSteps({
       view: broker.machine,
       log: broker.log,
@@ -183,7 +186,8 @@ export class World {
     const leader = testCalls({ group: name, clock })
     serveSteps(leader, steps)
     this.#calls.set(host, leader)
-    const probePeer = (): Promise<undefined> => Promise.resolve(undefined)
+    const probePeer = async (_group: string, peer: string): Promise<string | undefined> =>
+      this.lostPeers.includes(peer) ? 'timed out' : undefined
     this.#groups.set(host, {
       clusterId,
       sim,

@@ -4,8 +4,17 @@ import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { shapeOf } from '../../../src/dledger/log/log-options.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
-import { followFailovers, type OfflineMember, surveyMember } from '../../../src/dledger/membership/failover-member.ts'
-import { divergenceOf, MEMBER_SURVEY, type MemberSurvey, planFailover } from '../../../src/dledger/membership/failover-plan.ts'
+import {
+  followFailovers,
+  type OfflineMember,
+  surveyMember,
+} from '../../../src/dledger/membership/failover-member.ts'
+import {
+  divergenceOf,
+  MEMBER_SURVEY,
+  type MemberSurvey,
+  planFailover,
+} from '../../../src/dledger/membership/failover-plan.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { encodeDetails, type GroupDetails } from '../../../src/dledger/membership/member-details.ts'
 import { withOwnPrefix } from '../../../src/dledger/snapshot/own-prefix.ts'
@@ -32,8 +41,13 @@ async function twoSites(): Promise<{ group: SimGroup; east: Three; west: Three }
   const group = await SimGroup.start(3, 1, TINY)
   const east = [...group.members] as Three
   const west: Three = [await group.join(), await group.join(), await group.join()]
-  for (const member of group.members) await IdentityStore.create(member.disk, expected(member), `f${member.id}`)
-  const target = { voters: east.map(({ id }) => id), learners: west.map(({ id }) => id), details: encodeDetails(DETAILS) }
+  for (const member of group.members)
+    await IdentityStore.create(member.disk, expected(member), `f${member.id}`)
+  const target = {
+    voters: east.map(({ id }) => id),
+    learners: west.map(({ id }) => id),
+    details: encodeDetails(DETAILS),
+  }
   void (await group.leader()).server?.requests.changeMembers(target)
   await write(group, 'both')
   await group.converge()
@@ -43,7 +57,8 @@ async function twoSites(): Promise<{ group: SimGroup; east: Three; west: Three }
 /** Fills more than two segments. */
 async function write(group: SimGroup, text: string): Promise<void> {
   const leader = await group.leader()
-  for (let count = 0; count < 6; count++) await Promise.all([group.propose(leader, text.padEnd(1_500)), group.run(75)])
+  for (let count = 0; count < 6; count++)
+    await Promise.all([group.propose(leader, text.padEnd(1_500)), group.run(75)])
 }
 
 async function stop(members: readonly SimMember[]): Promise<void> {
@@ -80,12 +95,20 @@ async function follow(members: readonly SimMember[], failovers: readonly Failove
 
 async function failOver(members: readonly SimMember[]): Promise<readonly Failover[]> {
   const { followers, failovers } = planFailover(await Promise.all(members.map(surveyOf)), '00000000')
-  await follow(followers.flatMap((id) => members.filter((one) => one.id === id)), failovers)
+  await follow(
+    followers.flatMap((id) => members.filter((one) => one.id === id)),
+    failovers,
+  )
   return failovers
 }
 
 /** Cuts the power of `member` at each disk operation of `action` in turn, and then calls `check`. */
-async function atEachCrash(all: readonly SimMember[], member: SimMember, action: () => Promise<unknown>, check: () => Promise<void>): Promise<void> {
+async function atEachCrash(
+  all: readonly SimMember[],
+  member: SimMember,
+  action: () => Promise<unknown>,
+  check: () => Promise<void>,
+): Promise<void> {
   const saved = all.map((one) => ({ one, disk: one.disk, kv: one.kv }))
   for (let crashAt = 0, isDone = false; !isDone; crashAt++) {
     for (const { one, disk, kv } of saved) Object.assign(one, { disk: disk.copy(), kv: kv.durable() })
@@ -124,7 +147,10 @@ test('a site that ran on to higher terms returns without an election, and a memb
   await write(group, 'west alone')
   await stop(west)
   const second = await failOver(east)
-  expect(divergenceOf(await surveyOf(late), second)).toMatchObject({ commonIndex: first[0]?.log.lastIndex, hasOwnEntries: true })
+  expect(divergenceOf(await surveyOf(late), second)).toMatchObject({
+    commonIndex: first[0]?.log.lastIndex,
+    hasOwnEntries: true,
+  })
   await follow([late, ...west], second)
   await start(group, group.members)
   expect(early).toContain(await group.leader())
@@ -137,48 +163,85 @@ test('a failover finishes after a power failure at any operation', async () => {
   await stop(group.members)
   const [source, other] = west
   const { lastIndex } = (await surveyOf(source)).log
-  await atEachCrash(west, source, () => failOver([source, other]), async () => {
-    const last = (await failOver([source, other])).at(-1)
-    expect(await surveyOf(source)).toMatchObject({ clusterId: last?.clusterId, quorums: [[4, 5]], log: { lastIndex: lastIndex + 1 } })
-    expect(await surveyOf(other)).toMatchObject({ clusterId: last?.clusterId, quorums: [], fenced: undefined })
-  })
+  await atEachCrash(
+    west,
+    source,
+    () => failOver([source, other]),
+    async () => {
+      const last = (await failOver([source, other])).at(-1)
+      expect(await surveyOf(source)).toMatchObject({
+        clusterId: last?.clusterId,
+        quorums: [[4, 5]],
+        log: { lastIndex: lastIndex + 1 },
+      })
+      expect(await surveyOf(other)).toMatchObject({
+        clusterId: last?.clusterId,
+        quorums: [],
+        fenced: undefined,
+      })
+    },
+  )
 })
 
-test.each([false, true])('a return finishes after a power failure at any operation (fork deleted: %s)', async (isDeleted) => {
-  const { group, east, west } = await twoSites()
-  const [old] = east
-  await stop(west)
-  await write(group, 'east alone')
-  if (isDeleted) {
-    await write(group, `floor ${old.log?.end}`)
-    await group.until('segments are deleted', () => old.log?.base.index !== 0)
-  }
-  await stop(east)
-  const failovers = await failOver(west)
-  const lastIndex = isDeleted ? 0 : failovers[0]?.log.lastIndex
-  await atEachCrash([old], old, () => follow([old], failovers), async () => {
-    await follow([old], failovers)
-    expect(await surveyOf(old)).toMatchObject({ appliedIndex: 0, log: { lastIndex }, quorums: [] })
-  })
-  await start(group, [old, ...west])
-  await write(group, 'west')
-  await group.converge()
-})
+test.each([false, true])(
+  'a return finishes after a power failure at any operation (fork deleted: %s)',
+  async (isDeleted) => {
+    const { group, east, west } = await twoSites()
+    const [old] = east
+    await stop(west)
+    await write(group, 'east alone')
+    if (isDeleted) {
+      await write(group, `floor ${old.log?.end}`)
+      await group.until('segments are deleted', () => old.log?.base.index !== 0)
+    }
+    await stop(east)
+    const failovers = await failOver(west)
+    const lastIndex = isDeleted ? 0 : failovers[0]?.log.lastIndex
+    await atEachCrash(
+      [old],
+      old,
+      () => follow([old], failovers),
+      async () => {
+        await follow([old], failovers)
+        expect(await surveyOf(old)).toMatchObject({ appliedIndex: 0, log: { lastIndex }, quorums: [] })
+      },
+    )
+    await start(group, [old, ...west])
+    await write(group, 'west')
+    await group.converge()
+  },
+)
 
 test('a snapshot takes the records up to the fork from the local log', async () => {
   const { group, east } = await twoSites()
   await stop(group.members)
   const source = { peers: [], fetch: () => Promise.reject(new Error('asked the peer')) }
-  await withOwnPrefix({ disk: east[0].disk, clock: group.clock, source, foundedAt: 4 }, SHAPE, async (own) => {
-    expect(await own.fetch(nodeId(4), logIndex(1), 1 << 20)).toMatchObject({ commitIndex: 4 })
-    await expect(own.fetch(nodeId(4), logIndex(5), 1 << 20)).rejects.toThrow('asked the peer')
-  })
+  await withOwnPrefix(
+    { disk: east[0].disk, clock: group.clock, source, foundedAt: 4 },
+    SHAPE,
+    async (own) => {
+      expect(await own.fetch(nodeId(4), logIndex(1), 1 << 20)).toMatchObject({ commitIndex: 4 })
+      await expect(own.fetch(nodeId(4), logIndex(5), 1 << 20)).rejects.toThrow('asked the peer')
+    },
+  )
 })
 
 /** `terms` has one digit for each entry. */
-function surveyed(id: number, terms: string, appliedIndex: number, more: Partial<MemberSurvey> = {}): MemberSurvey {
+function surveyed(
+  id: number,
+  terms: string,
+  appliedIndex: number,
+  more: Partial<MemberSurvey> = {},
+): MemberSurvey {
   const runs = Array.from(`0${terms}`, (digit, first) => ({ first, term: Number(digit) }))
-  const plain = { clusterId: 'prod', term: 5, startPosition: 0, quorums: [[1, 2, 3]], details: DETAILS, failovers: [] }
+  const plain = {
+    clusterId: 'prod',
+    term: 5,
+    startPosition: 0,
+    quorums: [[1, 2, 3]],
+    details: DETAILS,
+    failovers: [],
+  }
   return MEMBER_SURVEY.parse({ ...plain, id, appliedIndex, log: { runs, lastIndex: terms.length }, ...more })
 }
 
@@ -191,14 +254,20 @@ test('a log with a higher last term is not chosen if it lacks an applied entry',
 })
 
 test('during a switch, a failover is needed only until a member has the final configuration', () => {
-  const [east, west] = [[1, 2, 3], [4, 5, 6]]
+  const [east, west] = [
+    [1, 2, 3],
+    [4, 5, 6],
+  ]
   const joint = [4, 5].map((id) => surveyed(id, '11', 1, { quorums: [west, east] }))
   expect(planFailover(joint, '00000000').followers).toEqual([4, 5])
-  expect(planFailover([...joint, surveyed(6, '111', 1, { quorums: [west] })], '00000000').failover).toBeUndefined()
+  expect(
+    planFailover([...joint, surveyed(6, '111', 1, { quorums: [west] })], '00000000').failover,
+  ).toBeUndefined()
 })
 
 test('a member that deleted segments after the fork cannot keep its state', () => {
   const { failovers } = planFailover([surveyed(4, '111', 3, { startPosition: 4_096 })], '00000000')
-  const lacks = (startPosition: number): unknown => divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
+  const lacks = (startPosition: number): unknown =>
+    divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
   expect([4_096, 8_192].map(lacks)).toEqual([false, true])
 })

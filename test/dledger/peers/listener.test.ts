@@ -114,6 +114,18 @@ describe('who comes in', () => {
     },
   )
 
+  test.each([true, false])('a successor fences this member only if it is admitted (%s)', async (accepted) => {
+    await using net = await Net.of(A, B)
+    const b = await net.start(B)
+    b.judge = () => (accepted ? { accepted } : { accepted, reason: 'another folder', folderRefused: true })
+    const pendingSocket = new PendingSocket(b).say(helloFrame({ clusterId: 'test.r1-0123abcd' }))
+    await until(() => pendingSocket.closed, 'it is cut off')
+    expect(pendingSocket.replies).toMatchObject([{ accepted: false, folderRefused: false }])
+    expect(
+      b.events.some((event) => event.type === 'refused' && event.refused === 'own' && event.folderRefused),
+    ).toBe(accepted)
+  })
+
   test('frames that come while the greeting is judged end the connection', async () => {
     await using net = await Net.of(A, B)
     const b = await net.start(B)

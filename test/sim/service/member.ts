@@ -435,6 +435,7 @@ export class ServiceMember {
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,
         configurations: log.configurations.filter(({ index }) => index > (identity?.foundedAt ?? 0)),
+        foundedAt: identity?.foundedAt,
         appliedIndex: machine.appliedIndex,
         sizeOf: (index) => log.sizeAtMost(index),
       },
