@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { assert, expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { shapeOf } from '../../../src/dledger/log/log-options.ts'
@@ -17,7 +17,10 @@ import {
 } from '../../../src/dledger/membership/failover-plan.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { encodeDetails, type GroupDetails } from '../../../src/dledger/membership/member-details.ts'
-import { withOwnPrefix } from '../../../src/dledger/snapshot/own-prefix.ts'
+import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
+import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
+import { isSnapshotReceived } from '../../../src/dledger/snapshot/snapshot-install.ts'
+import { removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -212,18 +215,45 @@ test.each([false, true])(
   },
 )
 
-test('a snapshot takes the records up to the fork from the local log', async () => {
-  const { group, east } = await twoSites()
-  await stop(group.members)
-  const source = { peers: [], fetch: () => Promise.reject(new Error('asked the peer')) }
-  await withOwnPrefix(
-    { disk: east[0].disk, clock: group.clock, source, foundedAt: 4 },
-    SHAPE,
-    async (own) => {
-      expect(await own.fetch(nodeId(4), logIndex(1), 1 << 20)).toMatchObject({ commitIndex: 4 })
-      await expect(own.fetch(nodeId(4), logIndex(5), 1 << 20)).rejects.toThrow('asked the peer')
+test('a member without a state before the fork fetches a snapshot, but only the log after the fork', async () => {
+  const { group, east, west } = await twoSites()
+  const [old] = east
+  await write(group, `floor ${old.log?.end}`)
+  await group.until('segments are deleted', () => group.members.every(({ log }) => log?.base.index !== 0))
+  await stop(west)
+  await write(group, 'east alone')
+  await stop(east)
+  await removeCheckpoint(old.disk)
+  await follow([old], await failOver(west))
+  await start(group, west)
+  const { id, server, log } = await group.leader()
+  assert(server !== null && log !== null)
+  const { disk, logger, identity } = await offline(old)
+  const { clock } = group
+  const { foundedAt = 0 } = identity
+  const fetched: number[] = []
+  let isReceived = false
+  const open = async (): Promise<void> => {
+    isReceived = await isSnapshotReceived(disk)
+    if (!isReceived) throw new RecordsGone(logIndex(1))
+  }
+  const fetching = openOrFetchSnapshot(open, () => ({
+    ...{ disk, clock, logger, foundedAt, bytesPerSecond: 1 << 30, signal: new AbortController().signal },
+    log: { ...TINY, clock, create: false, term: log.termOf(logIndex(foundedAt + 1)) },
+    examine: (rows) => ListMachine.examine(rows),
+    link: { call: (_, request) => server.snapshots.answer(old.id, request) },
+    source: {
+      peers: [id],
+      fetch(_, first, bytesMax) {
+        fetched.push(first)
+        return log.integrity.serve(first, bytesMax)
+      },
     },
-  )
+  }))
+  await Promise.all([fetching, group.until('the snapshot is received', () => isReceived)])
+  expect(fetched).toEqual([foundedAt + 1])
+  await start(group, [old])
+  await group.converge()
 })
 
 /** `terms` has one digit for each entry. */
