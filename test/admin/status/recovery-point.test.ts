@@ -47,7 +47,7 @@ function world() {
     restart,
     send: () => state.entries.push(Buffer.concat(encodeEntry(now(), [], 0, state.setBackMs).chunks)),
     elect: (leader: number) => Object.assign(state, { leader, matchIndex: 0 }).entries.push(EMPTY),
-    async after(ms: number) {
+    after: async (ms: number) => {
       for (let passed = 0; passed < ms; passed += 500) {
         clock.advance(500)
         await setImmediate()
