@@ -13,7 +13,6 @@ import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../cluster/rolling-restart.ts'
-import { hostOf } from '../drill/drill-hosts.ts'
 import { brokerUnitOf, type Deployment, siteOf } from '../init/deployment.ts'
 import { obstacleTo, pollUntil } from '../status/status-wait.ts'
 import type { Plan } from './plan.ts'
@@ -70,12 +69,7 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
     { ...execution, waitMs },
     names,
     'the hosts match the file, but the cluster is not healthy',
-    (group) =>
-      unhealthy(group) ??
-      silentMember(
-        group,
-        sets.flatMap(({ hosts }) => hosts),
-      ),
+    (group) => unhealthy(group) ?? silentMember(group, sets),
   )
 }
 
@@ -160,7 +154,7 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
     execution,
     healthy,
     `a group did not recover from the restart of ${step.host}`,
-    (group) => unhealthy(group) ?? silentMember(group, [step.host]),
+    (group) => unhealthy(group) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group)),
   )
 }
 
@@ -185,7 +179,7 @@ function obstacleToSpread(
   verdict: GroupVerdict,
   id: number | undefined,
   outdated: readonly Member[],
-  { hosts, groups }: Deployment,
+  set: Deployment,
 ): Obstacle {
   const { group, members, reasons } = verdict
   const problemsOf = (member: MemberFacts): string[] =>
@@ -194,9 +188,7 @@ function obstacleToSpread(
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
   const isUpdated = (member: MemberFacts): boolean =>
     !outdated.some((one) => one.group === group && one.id === member.id)
-  const kept = groups.find(({ name }) => name === group)?.memberIds ?? []
-  const updated = members.filter((member) => kept.includes(member.id) && isUpdated(member))
-  const [problem = silentMember({ ...verdict, members: updated }, hosts)] = quorumOf(members)
+  const [problem = silentMember(verdict, [set], isUpdated)] = quorumOf(members)
     .voters.filter(isUpdated)
     .flatMap(problemsOf)
   return problem && `the change may have degraded ${group} (--allow-degraded continues): ${problem}`
@@ -268,11 +260,14 @@ function switched(): BrokerError {
   return new BrokerError('ILLEGAL_OPERATION', 'the active site has changed since the plan was made')
 }
 
-/** The health of a group leaves out its standbys, so those on `hosts` are checked separately. */
-function silentMember({ group, members }: GroupVerdict, hosts: readonly string[]): Obstacle {
-  const silent = members.find(
-    ({ endpoint, status }) => status === undefined && hosts.includes(hostOf(endpoint)),
-  )
+/** The health of a group leaves out its standbys, so the members that `sets` keep are checked separately. */
+function silentMember(
+  { group, members }: GroupVerdict,
+  sets: readonly Deployment[],
+  matters: (member: MemberFacts) => boolean = () => true,
+): Obstacle {
+  const kept = sets.flatMap(({ groups }) => groups).find(({ name }) => name === group)?.memberIds ?? []
+  const silent = members.filter(matters).find(({ id, status }) => status === undefined && kept.includes(id))
   return silent && `${memberName(silent)} of ${group} does not answer: ${silent.error}`
 }
 
