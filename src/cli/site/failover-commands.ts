@@ -39,7 +39,7 @@ export function addFailoverCommands(site: Command): void {
 }
 
 function addSteps(step: Command): void {
-  const steps = (): Promise<typeof import('./member-steps.ts')> => import('./member-steps.ts')
+  const steps = () => import('./member-steps.ts')
   const local = (name: string, description: string): Command =>
     step
       .command(name)

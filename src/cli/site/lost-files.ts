@@ -97,7 +97,11 @@ class LineCounts {
 async function makeDirectory(path: string): Promise<void> {
   if ((await mkdir(path, { recursive: true, mode: 0o700 })) === undefined) return
   const parent = await open(dirname(path))
-  await parent.sync().finally(() => parent.close())
+  try {
+    await parent.sync()
+  } finally {
+    await parent.close()
+  }
 }
 
 async function* linesOf(input: Readable): AsyncGenerator<string> {

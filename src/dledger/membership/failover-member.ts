@@ -21,7 +21,7 @@ import { removeCheckpoint } from '../tables/checkpoint-file.ts'
 import { usableCheckpoint } from '../tables/table-recovery.ts'
 import { supersededReason } from './cluster-lineage.ts'
 import { encodeConfiguration } from './configuration-codec.ts'
-import { type Failover, readFailovers, writeFailovers } from './failover-history.ts'
+import { type Failover, GROUP_DETAILS, readFailovers, writeFailovers } from './failover-history.ts'
 import { type Divergence, divergenceOf, type MemberSurvey } from './failover-plan.ts'
 import { membersOf } from './forced-recovery.ts'
 import { type Identity, IdentityStore } from './identity-store.ts'
@@ -86,7 +86,7 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
   const failovers = await readFailovers(disk, clusterId)
   const { members, highestId, advertised } = membersOf(identity, index.configurations, [])
   const { voters, votersOutgoing } = advertised.configuration
-  const logged = { highestId, members: members.map(({ role: _, ...details }) => details) }
+  const logged = GROUP_DETAILS.parse({ highestId, members })
   const details = members.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
   const stateIndex =
     tablesIndex >= base.index ? tablesIndex : ((await usableCheckpoint(member, base.index)) ?? 0)

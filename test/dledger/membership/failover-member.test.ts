@@ -31,7 +31,11 @@ const SHAPE = shapeOf({ ...TINY, clock: new ManualClock(), create: false })
 const DETAILS: GroupDetails = {
   highestId: nodeId(6),
   members: [1, 2, 3, 4, 5, 6].map((id) => ({
-    ...{ id: nodeId(id), peer: `h${id}:1`, client: `h${id}:2`, folderId: '', replaces: 0 },
+    id: nodeId(id),
+    peer: `h${id}:1`,
+    client: `h${id}:2`,
+    folderId: '',
+    replaces: 0,
     ...(id <= 3 ? { goal: 'none', site: 'east' } : { goal: 'standby', site: 'west' }),
   })),
 }
@@ -73,7 +77,10 @@ async function stop(members: readonly SimMember[]): Promise<void> {
 
 async function offline(member: SimMember): Promise<OfflineMember> {
   return {
-    ...{ disk: member.disk, clock: new ManualClock(), logger: new QuietLogger(), limits: SHAPE },
+    disk: member.disk,
+    clock: new ManualClock(),
+    logger: new QuietLogger(),
+    limits: SHAPE,
     identity: (await IdentityStore.read(member.disk, expected(member))) as Identity,
     tablesIndex: ListMachine.load(await member.kv.get(Uint8Array.of(1))).appliedIndex,
     dropTables: async () => void Object.assign(member, { kv: new SimKv() }),
@@ -105,7 +112,7 @@ async function failOver(members: readonly SimMember[]): Promise<readonly Failove
   return failovers
 }
 
-/** Cuts the power of `member` at each disk operation of `action` in turn, and then calls `check`. */
+/** Cuts the power of `member` at each modifying disk operation of `action` in turn, and then calls `check`. */
 async function atEachCrash(
   all: readonly SimMember[],
   member: SimMember,
@@ -116,7 +123,8 @@ async function atEachCrash(
   for (let crashAt = 0, isDone = false; !isDone; crashAt++) {
     for (const { one, disk, kv } of saved) Object.assign(one, { disk: disk.copy(), kv: kv.durable() })
     let operations = 0
-    member.disk.hook = () => {
+    member.disk.hook = ({ kind }) => {
+      if (kind === 'read' || kind === 'list' || kind === 'open') return
       if (operations++ === crashAt) member.disk.cutPower()
     }
     await action().catch(() => undefined)
@@ -238,7 +246,12 @@ test('a member without a state before the fork fetches a snapshot, but only the 
     if (!isReceived) throw new RecordsGone(logIndex(1))
   }
   const fetching = openOrFetchSnapshot(open, () => ({
-    ...{ disk, clock, logger, foundedAt, bytesPerSecond: 1 << 30, signal: new AbortController().signal },
+    disk,
+    clock,
+    logger,
+    foundedAt,
+    bytesPerSecond: 1 << 30,
+    signal: new AbortController().signal,
     log: { ...TINY, clock, create: false, term: log.termOf(logIndex(foundedAt + 1)) },
     examine: (rows) => ListMachine.examine(rows),
     link: { call: (_, request) => server.snapshots.answer(old.id, request) },

@@ -259,7 +259,8 @@ export class ServiceMember {
         process.serve = serve
       },
     }
-    const snapshots: SnapshotOptions = {
+    const snapshots: SnapshotOptions & { readonly foundedAt: number | undefined } = {
+      foundedAt: process.membership?.identity.foundedAt,
       disk: this.directory.disk,
       link: { call: (to, request) => calls.state(this.id, to, request) },
       source: repair.source,
