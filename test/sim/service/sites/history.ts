@@ -2,7 +2,7 @@
 import { assert } from '../../../../src/base/assert.ts'
 import type { QueueNumber } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
-import { keyOf } from '../messages.ts'
+import { keyOf, keysIn } from '../messages.ts'
 
 export const TOPIC = 'sites'
 
@@ -42,6 +42,13 @@ export class History {
       this.#newest = machine
       return replies
     }
+  }
+
+  /** The keys in the entries up to `last` that `other` never committed. */
+  keysUnknownTo(other: History, last: number): string[] {
+    return [...this.#entries].flatMap(([index, { data }]) =>
+      index <= last && other.#entries.get(index)?.data.equals(data) !== true ? keysIn(data) : [],
+    )
   }
 
   /** Every copy that has entered a queue. */

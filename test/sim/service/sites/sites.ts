@@ -258,9 +258,13 @@ export class Sites {
     const { owed, recalled, transactions } = this.#senders
     const stored = new Set(this.#storedKeys)
     const exported = new Set<string>()
+    // The standbys can hold a send of a deposed leader, whose retry the old site stored in another entry.
+    const retried = this.#failovers.flatMap(({ formerClusterId, log }) =>
+      this.#historyOf(this.#clusterId).keysUnknownTo(this.#historyOf(formerClusterId), log.lastIndex),
+    )
     for (const { key, undecided, isExact } of lines) {
       // The successor can commit a transaction that was open at the fork too.
-      const mayBeStored = !isExact || (transactions.has(key) && !undecided)
+      const mayBeStored = !isExact || retried.includes(key) || (transactions.has(key) && !undecided)
       assert(mayBeStored || !stored.has(key), 'an exported message is missing', { key })
       this.#cluster.tally.add(
         `reached: exported ${undecided ? 'undecided' : (owed.get(key) ?? 'unacknowledged')}`,
