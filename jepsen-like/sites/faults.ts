@@ -83,7 +83,7 @@ function failover(name: string, loss?: Loss): Fault {
     const lost = await loss?.(context, old, prng)
     await failOver(localMembers(context, survivors), { to, acceptDataLoss: true })
     const undo = async (): Promise<void> => {
-      if (lost !== undefined) await fork?.reuseOffsets()
+      await (lost === undefined ? eventually(() => expectLeader(context, survivors), HANG_MS) : fork?.reuseOffsets())
       await split.undo()
       await lost?.undo()
       for (const member of old) await eventually(() => expectFenced(context, member), HANG_MS)
@@ -99,6 +99,10 @@ function failover(name: string, loss?: Loss): Fault {
     return { about: `to site ${to}`, undo }
   }
   return { ...OF_A_SITE, name, needs: 'failover workload', begin }
+}
+
+async function expectLeader(context: FaultContext, members: readonly Member[]): Promise<void> {
+  if ((await localMembers(context, members).leaderSites()).size === 0) throw new Error('the new site has no leader')
 }
 
 async function expectFenced(context: FaultContext, member: Member): Promise<void> {
