@@ -59,7 +59,8 @@ test('a standby takes over, and the old site fences itself and returns with its 
   await expect(failOver(cluster, { to: 'west', acceptDataLoss: true })).rejects.toThrow('site switch')
   await west.signal('SIGTERM')
   await cli(east, 'produce orders lost')
-  await east.signal('SIGKILL')
+  // A clean stop writes the lost message into the tables, which the return must then delete.
+  await east.signal('SIGTERM')
 
   expect(await failOver(cluster, { to: 'west' })).toMatchObject({
     done: false,
@@ -77,6 +78,7 @@ test('a standby takes over, and the old site fences itself and returns with its 
   expect(result).toMatchObject({ returned: ['east'], files: [{ messages: 1 }], absent: [] })
   await cli(west, `produce --resend ${result?.files[0]?.path}`)
   await caughtUp()
+  expect(east.log()).not.toContain('record damaged')
   await cli(west, 'site switch --to east')
   const consumed = await cli(east, 'consume orders --group readers --number 2')
   expect(consumed.match(/shared|lost/g)?.toSorted()).toEqual(['lost', 'shared'])

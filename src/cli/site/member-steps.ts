@@ -106,8 +106,8 @@ function withMember(
   return withStoppedMember(loadBrokerConfig(flags.config), async (member) => {
     const { config, disk } = member
     const dropTables = async (): Promise<void> => {
-      const present = await disk.list('.')
-      for (const name of [INDEX_FOLDER, 'tables'].filter((one) => present.includes(one))) {
+      for (const name of [INDEX_FOLDER, 'tables']) {
+        if ((await disk.list(name)).length === 0) continue
         await LevelKv.destroy(join(config.dataFolder, name))
         await disk.syncFolder(name)
       }
