@@ -114,6 +114,6 @@ test('members of a group that subscribe to different things are named', async ()
 test('a file of site return is sent once, however often the command runs', async () => {
   const file = fileURLToPath(new URL('../formats/exported-messages-1.jsonl', import.meta.url))
   expect((await run('produce', '--resend', file)).text).toContain('repeat the command with --create')
-  expect(await json('produce', '--resend', file, '--create')).toMatchObject({ sent: 5, undecided: 1 })
-  expect(await json('produce', 'rescued', '--resend', file)).toMatchObject({ sent: 0, present: 5 })
+  expect((await run('produce', '--resend', file, '--create')).text).toMatch(/Sent 5 .*1 open transaction/s)
+  expect((await run('produce', 'rescued', '--resend', file, '--json')).text).toContain('"sent":0,"present":5')
 })
