@@ -55,7 +55,13 @@ test('repeated, refused, recalled and rolled-back messages are left out', async 
   await sim.finish(sim.broker.close())
 
   const lines: string[] = []
-  const folder = { ...sim, identity: { group: 'broker-a' }, limits: SMALL_LOG }
+  const folder = {
+    disk: sim.disk,
+    kv: sim.kv,
+    clock: sim.clock,
+    identity: { group: 'broker-a' },
+    limits: SMALL_LOG,
+  }
   const result = await exportMessagesAfter(folder, fork, async (chunks) => void lines.push(chunks.join('')))
   expect(lines.map((line) => JSON.parse(line).preview)).toEqual([
     'plain',

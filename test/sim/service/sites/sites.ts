@@ -112,7 +112,9 @@ export class Sites {
     await cluster.until('exactly the active site votes', LIMIT_MS, () =>
       cluster.leaders.some(({ id, server }) => {
         const { voters, votersOutgoing } = server.status.configuration.configuration
-        return ids.includes(id) && [...voters, ...votersOutgoing].toSorted().join() === ids.join()
+        return (
+          ids.includes(id) && [...voters, ...votersOutgoing].toSorted((a, b) => a - b).join() === ids.join()
+        )
       }),
     )
   }
