@@ -17,7 +17,7 @@ async function twoSites(sizes?: typeof TINY) {
       highestId: nodeId(4),
       members: learners.map((id) => ({ id, ...common })),
     })
-    await leader.server!.requests.changeMembers({ voters: [leader.id], learners, details })
+    await leader.server?.requests.changeMembers({ voters: [leader.id], learners, details })
     await group.converge()
   }
   const write = async (count: number, bytes: number): Promise<void> => {
@@ -66,7 +66,7 @@ test('a standby that cannot reach the relay is served directly', async () => {
 test('a relay whose disk hangs does not hold back its neighbours', async () => {
   const { group, leader, standbys, add, write } = await twoSites()
   await add()
-  standbys[0].log!.write = () => new Promise(() => undefined)
+  present(standbys[0].log).write = () => new Promise(() => undefined)
   await write(3, 10)
   await group.until('the neighbours have the log', () =>
     standbys.slice(1).every(({ machine }) => machine.sum === leader.machine.sum),
@@ -78,10 +78,10 @@ test('the log of a snapshot crosses the link once', async () => {
   const { group, leader, standbys, add, write } = await twoSites(TINY)
   await write(60, 1_900)
   void group.propose(leader, 'floor 8192')
-  await group.until('the log is compacted', () => leader.log!.base.index > 0)
+  await group.until('the log is compacted', () => present(leader.log).base.index > 0)
   await add()
   expect(standbys.map(({ statesTaken }) => statesTaken)).toEqual([1, 1, 1])
-  expect(leader.sentBytes / leader.log!.end).toBeCloseTo(1, 0)
+  expect(leader.sentBytes / present(leader.log).end).toBeCloseTo(1, 0)
 })
 
 test('a reference is dropped if it is malformed or the relay has entries of another term', async () => {
@@ -89,13 +89,13 @@ test('a reference is dropped if it is malformed or the relay has entries of anot
   await add()
   const [relay, , standby] = standbys
   group.cut.add('1>4')
-  const prevIndex = standby.log!.lastIndex
+  const prevIndex = present(standby.log).lastIndex
   await write(1, 10)
   await group.run(200)
   const last = logIndex(prevIndex + 1)
   const head = { term: term(1), prevIndex, prevTerm: term(1), commitIndex: prevIndex, round: 0 }
   const append = { type: 'append', ...head, first: last, last, mayOvertake: false } as const
-  const reference = encodeReference(append, relay.id, leader.log!)!
+  const reference = present(encodeReference(append, relay.id, present(leader.log)))
   expect(Buffer.from(reference).toString('hex', 0, 26)).toBe(
     ['09', '00000002', '0000000000000003', '0000000000000001', '0000004b', '05'].join(''),
   )
@@ -106,9 +106,9 @@ test('a reference is dropped if it is malformed or the relay has entries of anot
     reference.with(20, 2),
     reference,
   ]) {
-    standby.server!.received(leader.id, body)
+    standby.server?.received(leader.id, body)
     await group.run(25)
-    expect(standby.log!.lastIndex).toBe(body === reference ? last : prevIndex)
+    expect(present(standby.log).lastIndex).toBe(body === reference ? last : prevIndex)
   }
 })
 
@@ -118,3 +118,8 @@ test('an entry that needs many seconds to cross the link is not mistaken for a s
   group.linkBytesPerMs = 300
   expect(await copies(1, 2_000_000)).toBeLessThan(1.1)
 })
+
+function present<T>(value: T | null | undefined): T {
+  if (value == null) throw new Error('the value is missing')
+  return value
+}
