@@ -17,7 +17,7 @@ import { type OfflineLog, openOfflineLog } from '../../dledger/log/offline-log.t
 import { readFully } from '../../store/read-fully.ts'
 import { type SavedFolder, verifiedTables } from './backup-save.ts'
 import { exportedLine, type Origin } from './exported-message.ts'
-import { splitRawRecords } from './record-chain.ts'
+import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedPointers } from './saved-topic.ts'
 
 const BATCH_BYTES = 1024 * 1024
@@ -45,7 +45,8 @@ interface Found {
 
 /**
  * Passes the lines for the entries after `afterIndex` to `write`, and changes nothing. The whole log counts, because a
- * member cannot know which of its last entries were acknowledged. Throws DATA_DAMAGED if no state is usable.
+ * member cannot know which of its last entries were acknowledged. Throws DATA_DAMAGED if no state is usable or a
+ * needed record is damaged.
  */
 export async function exportMessagesAfter(
   folder: ExportedFolder,
@@ -53,7 +54,8 @@ export async function exportMessagesAfter(
   write: Write,
 ): Promise<Exported> {
   const { disk, kv, clock, limits, identity } = folder
-  const log = await openOfflineLog(disk, clock, limits)
+  // A scan of the whole log would end at a damaged record, even in a segment that the export does not need.
+  const log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
   try {
     const { base, lastIndex } = log.index
     const warnings =
@@ -72,6 +74,11 @@ export async function exportMessagesAfter(
           'DATA_DAMAGED',
           `The tables are damaged and the checkpoint is after entry ${afterIndex}. Use another member.`,
         )
+      for (
+        let next = Math.max(afterIndex, base.index) + 1;
+        next <= Math.min(machine.appliedIndex, lastIndex);
+      )
+        next += (await checkedRecords(reader, next, lastIndex)).length
       await collectHeld(machine, tables.kv, start, found)
       warnings.push(
         `retention has replaced the state at entry ${afterIndex}, so the file has the later messages that the topics still held, including forwarded copies and older messages that retention had moved`,
@@ -105,10 +112,7 @@ async function replay(
 ): Promise<void> {
   machine.setObserver(found)
   while (machine.appliedIndex < lastIndex) {
-    const located = await reader.locate(machine.appliedIndex + 1, lastIndex, BATCH_BYTES)
-    const records = new Uint8Array(located.bytes)
-    await reader.readAsIs(located.locations, records)
-    for (const { header, bytes } of splitRawRecords(records, 'the log').records) {
+    for (const { header, bytes } of await checkedRecords(reader, machine.appliedIndex + 1, lastIndex)) {
       const body = bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
       machine.apply(
         { index: logIndex(header.index), position: logPosition(header.position + RECORD_HEADER_BYTES) },
@@ -121,6 +125,14 @@ async function replay(
     machine.takeEffects()
     await found.flush()
   }
+}
+
+/** One batch of the records from `first` on. Throws DATA_DAMAGED. */
+async function checkedRecords(reader: LogReader, first: number, last: number): Promise<readonly RawRecord[]> {
+  const located = await reader.locate(first, last, BATCH_BYTES)
+  const records = new Uint8Array(located.bytes)
+  await reader.readAsIs(located.locations, records)
+  return splitRawRecords(records, 'the log').records
 }
 
 class Collector implements MachineObserver {

@@ -7,7 +7,8 @@ import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { encodeSendToQueue, parseTransactionId } from '../../../src/broker/machine/index.ts'
 import { headerOf } from '../../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
-import { requestKey, SMALL_LOG } from '../../support/sim-broker.ts'
+import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
+import { requestKey, SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
 import { SimMqtt } from '../../support/sim-mqtt.ts'
 import { storedFor } from '../../support/stored.ts'
 
@@ -72,6 +73,21 @@ test('repeated, refused, recalled and rolled-back messages are left out', async 
     'open',
   ])
   expect(result).toEqual({ messages: 6, undecided: 1, warnings: [] })
+})
+
+test('a damaged record before the fork fails the export instead of emptying it', async () => {
+  const sim = await SimBroker.start({ segmentBytes: 1 << 17 })
+  await sim.finish(sim.admin.createTopic(topic, 0, 1))
+  for (let n = 0; n < 20; n++) await sim.send(topic, [`${n}`.padEnd(16_000, 'x')])
+  const fork = sim.broker.machine.appliedIndex
+  await sim.send(topic, ['lost'])
+  await sim.run(12_000, 500)
+  await sim.finish(sim.broker.close())
+  sim.disk.edit(segmentPath(0), (bytes) => bytes.with(9_000, 0))
+  const folder = { ...sim, identity: { group: 'broker-a' }, limits: SMALL_LOG }
+  await expect(exportMessagesAfter(folder, fork, async () => {})).rejects.toMatchObject({
+    code: 'DATA_DAMAGED',
+  })
 })
 
 test('a resent publish of a version 1 file reaches MQTT subscribers', async () => {
