@@ -21,6 +21,8 @@ import { storeAt } from './storage/directory-store.ts'
 import { ENCRYPTED_MAGIC } from './storage/encrypted-store.ts'
 
 const CONCURRENT_READS = 16
+/** How many kept backups `readEnds` reads at each end, at least. */
+const END_BACKUPS = 4
 const MANIFEST_BYTES_MAX = 64 * 1024
 
 /** A manifest in the directory. `fault` says why the backup cannot be restored. */
@@ -30,6 +32,12 @@ export type Listed =
 
 /** Consecutive entries of one chain. */
 type Run = Pick<LogFile, 'chain' | 'first' | 'last'>
+
+/** The manifests between these two ids were not read. */
+interface Gap {
+  readonly afterId: string
+  readonly beforeId: string
+}
 
 /** What pruning deleted. */
 export interface Pruned {
@@ -48,11 +56,18 @@ export class BackupDirectory {
   readonly #logFiles: readonly LogFile[]
   /** The ranges of entries in `#logFiles`, by chain. */
   readonly #runs: ReadonlyMap<string, readonly Run[]>
+  readonly #gap: Gap | undefined
 
-  private constructor(store: BackupStore, sizes: ReadonlyMap<string, number>, manifests: readonly Listed[]) {
+  private constructor(
+    store: BackupStore,
+    sizes: ReadonlyMap<string, number>,
+    manifests: readonly Listed[],
+    gap?: Gap,
+  ) {
+    this.#gap = gap
     this.store = store
     this.path = store.path
-    this.#sizes = sizes
+    this.#sizes = new Map([...sizes].filter(([name]) => isDataName(name)))
     this.#logFiles = [...sizes]
       .flatMap(([name, size]) => {
         const file = logFileOf(name)
@@ -70,15 +85,26 @@ export class BackupDirectory {
   static async read(place: BackupStore | string): Promise<BackupDirectory> {
     const store = storeAt(place)
     const sizes = await store.sizes(isBackupEntry)
-    const ids = [...sizes.keys()].flatMap((name) => manifestIdOf(name) ?? []).sort()
-    const manifests: Listed[] = []
-    while (ids.length > 0) {
-      const reads = ids
-        .splice(0, CONCURRENT_READS)
-        .map((id) => readManifest(store, id, sizes.get(manifestName(id)) ?? 0))
-      manifests.push(...(await Promise.all(reads)).filter((listed) => listed !== undefined))
-    }
-    return new BackupDirectory(store, new Map([...sizes].filter(([name]) => isDataName(name))), manifests)
+    return new BackupDirectory(store, sizes, await readManifests(store, manifestIds(sizes), sizes))
+  }
+
+  /**
+   * Reads only the manifests that a new backup and `prune(keepMs)` need: the expired ones, the oldest kept ones and the
+   * newest. A year of backups has tens of thousands, and each is a request to an object store. The caller holds the lock.
+   */
+  static async readEnds(store: BackupStore, keepMs: number): Promise<BackupDirectory> {
+    const sizes = await store.sizes(isBackupEntry)
+    const ids = manifestIds(sizes)
+    const newest = await readManifests(store, ids.splice(-END_BACKUPS), sizes)
+    const startMs = Math.min(newest.at(-1)?.backup?.savedAtMs ?? 0, Date.now()) - keepMs
+    const isExpired = ({ backup }: Listed): boolean => backup !== undefined && backup.savedAtMs <= startMs
+    const oldest: Listed[] = []
+    do oldest.push(...(await readManifests(store, ids.splice(0, END_BACKUPS), sizes)))
+    while (ids.length > 0 && oldest.slice(-END_BACKUPS).some(isExpired))
+    const [afterId, beforeId] = [oldest.at(-1)?.id, newest[0]?.id]
+    if (ids.length === 0) return new BackupDirectory(store, sizes, [...oldest, ...newest])
+    if (afterId === undefined || beforeId === undefined) return BackupDirectory.read(store)
+    return new BackupDirectory(store, sizes, [...oldest, ...newest], { afterId, beforeId })
   }
 
   /** The total size of the `.state` and log files. */
@@ -123,11 +149,14 @@ export class BackupDirectory {
     const oldestId = complete.findLast(({ savedAtMs }) => savedAtMs <= startMs)?.id ?? ''
     const kept = backups.filter(({ id }) => id >= oldestId)
     const expired = backups.filter(({ id }) => id < oldestId)
+    if (!this.#canInferGap(kept, expired))
+      return (await BackupDirectory.read(this.store)).prune(keepMs, nowMs)
     await this.store.remove(expired.map(({ id }) => manifestName(id)))
     const states = new Set(kept.map(({ state }) => stateName(state.id)))
-    const needed = merged(
-      kept.map(({ chain, base, last }) => ({ chain, first: base.index + 1, last: last.index })),
-    )
+    const needed = merged([
+      ...kept.map(({ chain, base, last }) => ({ chain, first: base.index + 1, last: last.index })),
+      ...this.#runsOfGap(kept),
+    ])
     const unneeded: string[] = []
     let bytes = 0
     for (const [name, size] of this.#sizes) {
@@ -135,7 +164,7 @@ export class BackupDirectory {
       if (
         file
           ? needed.get(file.chain)?.some(({ first, last }) => file.last >= first && file.first <= last)
-          : states.has(name)
+          : states.has(name) || this.#isInGap(name)
       )
         continue
       unneeded.push(name)
@@ -143,6 +172,38 @@ export class BackupDirectory {
     }
     await this.store.remove(unneeded)
     return { backups: expired.length, bytes }
+  }
+
+  /** `name` is an id, or a file name that starts with one. */
+  #isInGap(name: string): boolean {
+    return this.#gap !== undefined && name > this.#gap.afterId && name < this.#gap.beforeId
+  }
+
+  /** The entries that the unread backups may need. Along a chain, neither end of a backup's log moves backward. */
+  #runsOfGap(kept: readonly Backup[]): Run[] {
+    const { afterId = '' } = this.#gap ?? {}
+    const newest = kept.at(-1)
+    return [
+      ...kept.filter(({ id }) => id <= afterId).map(({ chain, base }) => ({ chain, first: base.index + 1 })),
+      ...[...this.#runs.keys()].filter((chain) => this.#isInGap(chain)).map((chain) => ({ chain, first: 0 })),
+    ].map((run) => ({ ...run, last: run.chain === newest?.chain ? newest.last.index : Infinity }))
+  }
+
+  /**
+   * Whether all unread backups are kept, and none continues a chain that seems to end before them. Merged directories
+   * and wrong clocks can break that order.
+   */
+  #canInferGap(kept: readonly Backup[], expired: readonly Backup[]): boolean {
+    if (this.#gap === undefined) return true
+    const { afterId } = this.#gap
+    const open = new Set(kept.filter(({ id }) => id <= afterId).map(({ chain }) => chain))
+    const ends = new Map(expired.map(({ chain, last }) => [chain, last.index]))
+    return (
+      open.size > 0 &&
+      this.#logFiles.every(
+        ({ chain, last }) => chain > afterId || open.has(chain) || last <= (ends.get(chain) ?? 0),
+      )
+    )
   }
 
   #missingFrom({ chain, base, state, last }: Backup): string | undefined {
@@ -177,6 +238,25 @@ export async function groupStores(root: BackupStore): Promise<BackupStore[]> {
 /** Whether a file of this name in a group's directory belongs to the backups. */
 export function isBackupEntry(name: string): boolean {
   return name === LOCK_NAME || isDataName(name) || manifestIdOf(name) !== undefined
+}
+
+function manifestIds(sizes: ReadonlyMap<string, number>): string[] {
+  return [...sizes.keys()].flatMap((name) => manifestIdOf(name) ?? []).sort()
+}
+
+async function readManifests(
+  store: BackupStore,
+  ids: readonly string[],
+  sizes: ReadonlyMap<string, number>,
+): Promise<Listed[]> {
+  const manifests: Listed[] = []
+  for (let at = 0; at < ids.length; at += CONCURRENT_READS) {
+    const reads = ids
+      .slice(at, at + CONCURRENT_READS)
+      .map((id) => readManifest(store, id, sizes.get(manifestName(id)) ?? 0))
+    manifests.push(...(await Promise.all(reads)).filter((listed) => listed !== undefined))
+  }
+  return manifests
 }
 
 /** Resolves to `undefined` if a concurrent backup has pruned the manifest. */

@@ -60,7 +60,7 @@ export async function addBackup(
   { isFull = false, keepMs = Infinity }: AddOptions = {},
 ): Promise<AddedBackup> {
   const store = storeAt(place)
-  const directory = await BackupDirectory.read(store)
+  const directory = await BackupDirectory.readEnds(store, keepMs)
   const pruned = await makeRoom(directory, keepMs)
   const newest = directory.listed.at(-1)
   const add = async (previous: Backup | undefined, fullReason?: string): Promise<AddedBackup> => {
@@ -79,7 +79,7 @@ export async function addBackup(
     })
   } catch (error) {
     // Removes the partial files. A failure to do so must not hide the original error, and the next backup tries again.
-    await BackupDirectory.read(store)
+    await BackupDirectory.readEnds(store, Infinity)
       .then((left) => makeRoom(left, Infinity))
       .catch(() => undefined)
     throw error
@@ -88,8 +88,10 @@ export async function addBackup(
 
 /** Deletes expired backups and the files of interrupted ones, unless an unreadable manifest may need them. */
 function makeRoom(directory: BackupDirectory, keepMs: number): Promise<Pruned> {
-  const isReadable = directory.listed.every(({ backup }) => backup !== undefined)
-  return isReadable ? directory.prune(keepMs) : Promise.resolve({ backups: 0, bytes: 0 })
+  return directory.prune(keepMs).catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'DATA_DAMAGED') throw error
+    return { backups: 0, bytes: 0 }
+  })
 }
 
 function continuationOf({ clusterId, last, state, savedAtMs }: Backup): Continuation {

@@ -87,6 +87,16 @@ export async function readDirectories(
   group: string | undefined,
   options: StoreOptions,
 ): Promise<BackupDirectory[]> {
+  const stores = await openGroupStores(root, group, options)
+  return Promise.all(stores.map((one) => BackupDirectory.read(one).catch(failed(one.path, 'read'))))
+}
+
+/** As `readDirectories`, but reads no manifest. */
+export async function openGroupStores(
+  root: string,
+  group: string | undefined,
+  options: StoreOptions,
+): Promise<BackupStore[]> {
   const store = await openStore(root, options)
   const all = await groupStores(store).catch(failed(root, 'read'))
   if (all.length === 0) {
@@ -99,7 +109,7 @@ export async function readDirectories(
       `${root} has no backup of broker group ${group}, only of ${names}: see --broker-group`,
     )
   }
-  return Promise.all(stores.map((one) => BackupDirectory.read(one).catch(failed(one.path, 'read'))))
+  return stores
 }
 
 /**

@@ -19,7 +19,14 @@ import { sentenceOf } from '../output/error-text.ts'
 import { bytesText, countText } from '../output/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
-import { changeBackups, failed, type OutputOptions, readDirectories, withProgress } from './backup-io.ts'
+import {
+  changeBackups,
+  failed,
+  openGroupStores,
+  type OutputOptions,
+  readDirectories,
+  withProgress,
+} from './backup-io.ts'
 import { explainOlderMember, listBackupGroups, receiveBackup, recordBackup } from './snapshot-client.ts'
 import { openStore, type StoreOptions } from './store-options.ts'
 import { withStoreOptions } from './backup-flags.ts'
@@ -77,7 +84,9 @@ async function backUp(root: string, options: BackupOptions): Promise<void> {
         Object.assign(result, { id, savedAtMs, lastIndex: last.index, copiedBytes, fullReason, recorded })
         if (options.json !== true) say(addedText(added))
         if (options.keep === undefined) return
-        const { backups, bytes } = await (await BackupDirectory.read(store)).prune(options.keep)
+        const { backups, bytes } = await (await BackupDirectory.readEnds(store, options.keep)).prune(
+          options.keep,
+        )
         const pruned = { backups: added.pruned.backups + backups, bytes: added.pruned.bytes + bytes }
         Object.assign(result, { pruned })
         if (options.json !== true && pruned.backups > 0) say(prunedText(group.name, pruned))
@@ -180,7 +189,7 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
 
 async function prune(root: string, options: DirectoryOptions & { readonly keep: number }): Promise<void> {
   const groups: object[] = []
-  for (const { store } of await readDirectories(root, options.brokerGroup, options)) {
+  for (const store of await openGroupStores(root, options.brokerGroup, options)) {
     const pruning = changeBackups(store, async () => (await BackupDirectory.read(store)).prune(options.keep))
     const pruned = await pruning.catch(failed(store.path, 'written'))
     groups.push({ group: basename(store.path), pruned })

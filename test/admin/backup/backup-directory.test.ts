@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { BackupDirectory, groupStore } from '../../../src/admin/backup/backup-directory.ts'
 import {
   choosePoint,
@@ -196,6 +196,40 @@ test('a backup prunes before it copies, so a shorter period frees a full disk', 
   const added = await addBackup(path, onFullDisk, { keepMs: 20_000 })
   expect(added).toMatchObject({ fullReason: undefined, pruned: { backups: 7 } })
   expect(await replayed()).toBe(sim.broker.machine.digests().applied.digest)
+})
+
+test('a backup reads few manifests, and prunes exactly what a reader of all would', async () => {
+  const store = storeAt(path)
+  const reads = vi.spyOn(store, 'read')
+  const keepMs = 24 * 3_000
+  for (let round = 0; round < 40; round++) {
+    if (round % 2 === 0) await fill()
+    await sim.run(3_000, 500)
+    reads.mockClear()
+    await addBackup(store, sourceOf(sim), { keepMs, isFull: [9, 22, 24].includes(round) })
+    expect(reads.mock.calls.length).toBeLessThan(14)
+    await (await BackupDirectory.readEnds(store, keepMs)).prune(keepMs)
+    const whole = await BackupDirectory.read(path)
+    expect(whole.complete).toHaveLength(whole.listed.length)
+    expect(await whole.prune(keepMs)).toEqual({ backups: 0, bytes: 0 })
+  }
+  expect((await BackupDirectory.read(path)).listed.length).toBeLessThan(27)
+})
+
+test('pruning keeps the files of an old chain that an unread backup from another directory continues', async () => {
+  const other = storeAt(join(path, 'other'))
+  for (let round = 0; round < 18; round++) {
+    await sim.send('t', [`round ${round}`])
+    await sim.run(1_000, 500)
+    const store = round % 12 === 0 ? other : storeAt(path)
+    await store.withLock(() => addBackup(store, sourceOf(sim)))
+  }
+  cpSync(other.path, path, { recursive: true })
+  const times = (await BackupDirectory.read(path)).complete.map(({ savedAtMs }) => savedAtMs)
+  await addBackup(path, sourceOf(sim), { keepMs: times[17] - times[1] })
+  expect((await BackupDirectory.read(path)).listed.map(({ fault }) => fault)).toEqual(
+    Array(18).fill(undefined),
+  )
 })
 
 test('a backup from a member whose clock is a year ahead does not prune the earlier ones', async () => {
