@@ -50,7 +50,8 @@ export function endChange(core: Core, leading: Leading): void {
   if (core.isVoter) return
   const next = bestTarget(core, leading)
   if (next !== 0) core.out.send(next, { type: 'timeoutNow', term: core.term })
-  core.becomeFollower(core.term, 0, 'this node was removed')
+  const reason = current.learners.includes(core.id) ? 'this node no longer votes' : 'this node was removed'
+  core.becomeFollower(core.term, 0, reason)
 }
 
 function appendConfiguration(core: Core, leading: Leading, configuration: Configuration): void {

@@ -249,12 +249,7 @@ export const RAFT_MUTANTS = [
       'if (!isJoint(current) || latest.index > core.commitIndex) return',
       'if (core.term > 0) return',
     ],
-    [
-      'goes on leading a group that it left',
-      "core.becomeFollower(core.term, 0, 'this node was removed')",
-      '',
-      48,
-    ],
+    ['goes on leading a group that it left', 'core.becomeFollower(core.term, 0, reason)', '', 48],
     [
       'makes two changes at a time',
       'if (isJoint(current) || latest.index > core.commitIndex)',

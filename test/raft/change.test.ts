@@ -177,6 +177,16 @@ describe('a leader that is removed', () => {
     expect(outcomes(node)).toEqual([{ type: 'changed', configuration: members([2, 3]) }])
   })
 
+  test('does not report a removal if it stays as a learner', () => {
+    const node = leading()
+    node.change([2, 3], [1])
+    for (let entry = 0; entry < 2; entry++) {
+      node.persist()
+      node.answer(2, 3)
+    }
+    expect(node.readies.at(-1)?.roleChange?.reason).toBe('this node no longer votes')
+  })
+
   test('does not count itself (thesis 4.2.2)', () => {
     const node = leaving()
     node.persist()
