@@ -119,7 +119,12 @@ function leaderContextOf(core: Core): LeaderContext {
 function checkRelayOf({ members, calls, links, access }: Core, { commands }: Proxy): CheckRelay {
   return new ClusterCheckRelay({
     links,
-    local: new ProducerRelay({ members: () => members.members.map(({ id }) => id), commands, calls }),
+    local: new ProducerRelay({
+      members: () => members.members.map(({ id }) => id),
+      isStandby: (id) => members.hasStandby(id),
+      commands,
+      calls,
+    }),
     isEnforcing: () => access.mode === 'enforce',
   })
 }

@@ -37,6 +37,8 @@ export const CHECK_CALL: Call<TransactionCheck, boolean> = {
 
 export interface ProducerRelayOptions {
   readonly members: () => readonly NodeId[]
+  /** A standby may have producers, but is asked last, because its link may be slow. */
+  readonly isStandby: (member: NodeId) => boolean
   /** Reaches the clients on this member. */
   readonly commands: { check(topic: string, transactionId: string, stored: Uint8Array): boolean }
   readonly calls: Calls
@@ -55,11 +57,14 @@ export class ProducerRelay implements CheckRelay {
 
   /** Each check starts at a different member, so that checks are spread over all producers. */
   async check(topic: string, transactionId: string, stored: Uint8Array): Promise<boolean> {
-    const members = this.#options.members()
-    const first = this.#turn++ % members.length
-    for (let i = 0; i < members.length; i++) {
-      const member = members[(first + i) % members.length]
-      if (member !== undefined && (await this.#checkAt(member, { topic, transactionId, stored }))) return true
+    const { members, isStandby } = this.#options
+    const turn = this.#turn++
+    for (const part of [members().filter((id) => !isStandby(id)), members().filter(isStandby)]) {
+      for (let i = 0; i < part.length; i++) {
+        const member = part[(turn + i) % part.length]
+        if (member !== undefined && (await this.#checkAt(member, { topic, transactionId, stored })))
+          return true
+      }
     }
     return false
   }

@@ -116,7 +116,16 @@ export function assembleCore(
   const { links, routes, forwarded } = groups
   const adminParts = { admin: { broker: admin }, queries: {}, process: {} }
   const { grpc } = proxyFrontEnd(
-    stub({ ...parts, ...adminParts, links, routes, forwarded, overload, quotas, members: { members } }),
+    stub({
+      ...parts,
+      ...adminParts,
+      links,
+      routes,
+      forwarded,
+      overload,
+      quotas,
+      members: { members, hasStandby: () => false },
+    }),
   )
   return {
     broker,
