@@ -21,8 +21,16 @@ export function offerSnapshot(core: Core, progress: Progress): void {
 /**
  * The lowest snapshot index that helps the peer, or 0 if it needs none. A peer that needs compacted entries needs the
  * base. If the log is long, any snapshot helps an empty peer, which would otherwise apply every entry.
+ * A learner that joins a restored group must skip the saved group's configurations in one step. If it stopped at one, it
+ * could vote under a reused id, and would refuse the present members.
  */
-function neededSnapshot({ log, commitIndex, options }: Core, { nextIndex }: Progress): LogIndex {
+function neededSnapshot(
+  { log, commitIndex, options, membership }: Core,
+  { peer, nextIndex }: Progress,
+): LogIndex {
+  const lacksRestoredLog = options.voters.length > 0 && nextIndex <= (options.recovered.foundedAt ?? 0)
+  if (lacksRestoredLog && membership.current.learners.includes(peer))
+    return logIndex(Math.max(log.base.index, membership.latest.index))
   if (nextIndex <= log.base.index) return log.base.index
   const isLong = commitIndex > (options.emptyPeerEntriesMax ?? Number.POSITIVE_INFINITY)
   return logIndex(nextIndex === 1 && isLong ? 1 : 0)

@@ -48,8 +48,9 @@ export class RelayPlan {
 
   /** Returns the last entry that each standby may be sent until the next tick. */
   tick(isLeader: boolean): ReadonlyMap<NodeId, LogIndex> | undefined {
-    const { raft, log } = this.#options
-    const configuration = isLeader ? log.configurations.at(-1)?.configuration : undefined
+    const { raft } = this.#options
+    // The log of a restored group also has the saved group's configurations, which Raft ignores.
+    const configuration = isLeader ? raft.head().configuration.configuration : undefined
     if (configuration !== this.#configuration) {
       this.#configuration = configuration
       this.#sites = configuration === undefined ? [] : standbySites(configuration)

@@ -111,6 +111,8 @@ export class SnapshotOffers {
     const { link, stateAt, logger, signal } = this.#options
     try {
       const head = await stateAt(needed, peer)
+      // The needed entry may not have been applied yet.
+      if (head.index < needed) return undefined
       const call = link.call(peer, encodeSnapshotCall({ type: 'offer', term, needed, head }))
       return decodeOfferAnswer(await unlessAborted(call, signal))
     } catch (error) {
