@@ -1,5 +1,6 @@
-/** A real Prometheus scrapes a loaded cluster: a group of three members joined with a group of one. */
+/** A real Prometheus scrapes a loaded cluster: a group of three members joined with a group of one, whose standby is not scraped. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { runCli } from '../../../harness/clients/cli.ts'
 import type { Member } from '../../../harness/member.ts'
 import { sleep } from '../../../harness/wait.ts'
 import { TestCluster, WAIT } from '../../browser/support/cluster.ts'
@@ -23,6 +24,19 @@ beforeAll(async () => {
   cluster = await TestCluster.start({ groups: 2, members: [3, 1] })
   members = cluster.joined.groups.flatMap((group) => group.members)
   prometheus = await Prometheus.start(members.map(instanceOf))
+  const standby = await cluster.joined.group(1).joining(2)
+  cluster.joined.group(1).members.push(standby)
+  const place = ['--id', '2', '--peer', standby.peerAddress, '--client', standby.endpoint]
+  await runCli([
+    'member',
+    'add',
+    '--standby',
+    '--site',
+    'west',
+    ...place,
+    '-e',
+    cluster.joined.member(1).endpoint,
+  ])
   await seedDemo(cluster)
   await cluster.cli('quota', 'set', 'namespace', 'staging', '--connections', '50')
   const stop = await startTraffic(cluster)
