@@ -83,7 +83,9 @@ function failover(name: string, loss?: Loss): Fault {
     const lost = await loss?.(context, old, prng)
     await failOver(localMembers(context, survivors), { to, acceptDataLoss: true })
     const undo = async (): Promise<void> => {
-      await (lost === undefined ? eventually(() => expectLeader(context, survivors), HANG_MS) : fork?.reuseOffsets())
+      await (lost === undefined
+        ? eventually(() => expectLeader(context, survivors), HANG_MS)
+        : fork?.reuseOffsets())
       await split.undo()
       await lost?.undo()
       for (const member of old) await eventually(() => expectFenced(context, member), HANG_MS)
@@ -102,7 +104,8 @@ function failover(name: string, loss?: Loss): Fault {
 }
 
 async function expectLeader(context: FaultContext, members: readonly Member[]): Promise<void> {
-  if ((await localMembers(context, members).leaderSites()).size === 0) throw new Error('the new site has no leader')
+  if ((await localMembers(context, members).leaderSites()).size === 0)
+    throw new Error('the new site has no leader')
 }
 
 async function expectFenced(context: FaultContext, member: Member): Promise<void> {

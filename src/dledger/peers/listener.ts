@@ -27,6 +27,7 @@ import { CERTIFICATE_REFUSED, clientFault, detectTls, TlsAcceptor } from './peer
 export const GREETING_MS = 3000
 /** The maximum number of sockets that have not been accepted yet. */
 export const PENDING_SOCKETS_MAX = 64
+const REFUSAL_LOGS_MAX = 64
 
 export interface ListenerOwner {
   isMember(id: NodeId): boolean
@@ -55,6 +56,7 @@ export class Listener {
   /** Oldest first. */
   readonly #pendingSockets = new Set<PendingSocket>()
   readonly #tlsRefusals: RefusalLog
+  readonly #refusals = new Map<string, RefusalLog>()
   #acceptor: TlsAcceptor | undefined
   #serial = 0
 
@@ -262,7 +264,7 @@ export class Listener {
 
   #refuse(connection: Connection, hello: Hello, verdict: Verdict & { readonly accepted: false }): void {
     const { reason, folderRefused } = verdict
-    this.#options.logger.warn({ peer: hello.fromId, reason, folderRefused }, 'peer refused')
+    this.#refusalLogOf(`${hello.fromId} ${reason}`).add({ peer: hello.fromId, reason, folderRefused })
     this.#answer(connection, verdict)
     connection.endAfterSending()
     if (!this.#owner.isMember(hello.fromId)) return
@@ -270,6 +272,15 @@ export class Listener {
     const about = { peer: hello.fromId, channel, direction: 'in', refused: 'peer' } as const
     const event: ConnectionEvent = { type: 'refused', ...about, reason, folderRefused }
     this.#handlers.onConnection(event)
+  }
+
+  /** A refused peer redials every channel each second, so each peer and reason is logged at a bounded rate. */
+  #refusalLogOf(key: string): RefusalLog {
+    const { clock, logger } = this.#options
+    const log = this.#refusals.get(key) ?? new RefusalLog(clock, logger, 'peer refused')
+    if (this.#refusals.size >= REFUSAL_LOGS_MAX) this.#refusals.clear()
+    this.#refusals.set(key, log)
+    return log
   }
 
   #answer(connection: Connection, verdict: Verdict): void {

@@ -71,6 +71,22 @@ describe('dialling', () => {
     expect(a.transport.connected(B, 'raft')).toBe(false)
   })
 
+  test('the redials of a refused member do not flood the log of its peer', async () => {
+    await using net = await Net.of(A, B)
+    const { clock, logger } = net.options(B)
+    const lines: string[] = []
+    const warn = (_: object, message: string) => void lines.push(message)
+    await net.start(B, {
+      group: 'other',
+      members: [],
+      clock: { ...clock, mono: () => 0 },
+      logger: { ...logger, warn },
+    })
+    const a = await net.start(A)
+    await until(() => a.events.filter(({ type }) => type === 'refused').length >= 10, 'a is refused often')
+    expect(lines).toEqual(['peer refused'])
+  })
+
   test('a peer that accepts and says nothing is given up in time and dialled again', async () => {
     await using net = await Net.of(A, B)
     const sockets: Socket[] = []
