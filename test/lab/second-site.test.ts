@@ -78,7 +78,7 @@ test('two groups are founded with a standby site', async () => {
   await edit((file) => {
     file.set('backupHost', EXAMPLE.backupHost)
     // The disks are small.
-    file.set('settings', { log: { segmentBytes: '16MiB', diskReserveBytes: '64MiB' } })
+    file.set('settings', { log: { segmentBytes: '64MiB', diskReserveBytes: '64MiB' } })
   })
   await operate(`${DEPLOY}\n${manual(/config set/)}\ndledger-cli topic create orders`)
   await expectSettled(EAST, WEST)
@@ -108,6 +108,8 @@ test('a failover needs consent, and keeps the position of a consumer group', asy
   const cut = WEST.map((host) => `ip route add blackhole ${lab.addressOf(host)}`).join('\n')
   for (const host of EAST) await lab.asRoot(host, cut)
   await send('lost')
+  // A clean stop writes the tables, so the return must undo state as well as the log.
+  await lab.asRoot('vm1', 'systemctl stop dledger.target dledger-broker@broker-0 dledger-broker@broker-1')
   for (const host of EAST) await lab.powerOff(host)
 
   await expect(operate(manual(/site failover conf --to west$/))).rejects.toThrow('--accept-data-loss')
