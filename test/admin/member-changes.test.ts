@@ -384,6 +384,15 @@ describe('two sites', () => {
     expect(votersAt(1)).toBe('1,2,3')
   })
 
+  test('do not switch while a command that the standbys have is uncommitted', async () => {
+    const leader = await group.leader()
+    for (const id of [1, 2, 3]) if (id !== leader.id) group.isolate(at(id), true)
+    group.propose(leader, 'in flight').catch(() => undefined)
+    await group.run(25)
+    await expect(switchTo('west')).rejects.toMatchObject({ outcome: 'none' })
+    expect(votersAt(4)).toBe('1,2,3')
+  })
+
   test('switch without an absent member, which votes when it returns', async () => {
     group.isolate(at(4), true)
     await group.run(1_000)

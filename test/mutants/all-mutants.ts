@@ -22,6 +22,7 @@ import { RETENTION_MUTANTS } from './retention-mutants.ts'
 import { REQUEST_MUTANTS } from './request-mutants.ts'
 import { SERVICE_MUTANTS } from './service-mutants.ts'
 import { SETTINGS_MUTANTS } from './settings-mutants.ts'
+import { SITE_MUTANTS } from './site-mutants.ts'
 import { SKIP_MUTANTS } from './skip-mutants.ts'
 import { STATE_MUTANTS } from './state-mutants.ts'
 
@@ -44,6 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVICE_MUTANTS,
   ...SETTINGS_MUTANTS,
   ...ACCOUNT_MUTANTS,
+  ...SITE_MUTANTS,
   ...SKIP_MUTANTS,
   ...STATE_MUTANTS,
   ...MEMBER_MUTANTS,
