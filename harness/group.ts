@@ -108,7 +108,8 @@ export class Group {
   /** Starts an empty member with default settings, which waits to be added to the group. It is not in `members` yet. */
   async joining(id: number, clusterId = this.#clusterId): Promise<Member> {
     const member = await this.#newMember(id, await loopbackPlace())
-    this.#configure(member, joiningKeys(member, clusterId))
+    const group = this.#options.config?.['group'] ?? GROUP_NAME
+    this.#configure(member, { group, ...joiningKeys(member, clusterId) })
     member.start()
     return member
   }

@@ -141,7 +141,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'remoting/features.ts',
     'remoting/front-end.ts',
     'admin/status/member-metrics.ts',
-    'admin/status/registration.ts',
     'dledger/membership/init-directory.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
 ]

@@ -84,7 +84,8 @@ test('a damaged record before the fork fails the export instead of emptying it',
   await sim.run(12_000, 500)
   await sim.finish(sim.broker.close())
   sim.disk.edit(segmentPath(0), (bytes) => bytes.with(9_000, 0))
-  const folder = { ...sim, identity: { group: 'broker-a' }, limits: SMALL_LOG }
+  const { disk, kv, clock } = sim
+  const folder = { disk, kv, clock, identity: { group: 'broker-a' }, limits: SMALL_LOG }
   await expect(exportMessagesAfter(folder, fork, async () => {})).rejects.toMatchObject({
     code: 'DATA_DAMAGED',
   })

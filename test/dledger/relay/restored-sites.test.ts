@@ -11,10 +11,10 @@ async function restored() {
   const learners = group.members.map(({ id }) => id).filter((id) => id !== saved.id)
   const common = { peer: '', client: '', folderId: '', goal: 'standby', site: 'b', replaces: 0 } as const
   const details = encodeDetails({ highestId: nodeId(3), members: learners.map((id) => ({ id, ...common })) })
-  void saved.server!.requests.changeMembers({ voters: [saved.id], learners, details })
+  void saved.server?.requests.changeMembers({ voters: [saved.id], learners, details })
   await group.run(1_000)
   for (const member of group.members) {
-    member.foundedAt = member.log!.lastIndex
+    member.foundedAt = member.log?.lastIndex ?? 0
     group.crash(member)
   }
   for (const member of group.members) await group.startMember(member)
@@ -25,10 +25,10 @@ async function restored() {
 
 test('a voter under the id of a saved standby gets its entries without waiting for a tick', async () => {
   const { group, leader } = await restored()
-  const { lastIndex } = leader.log!
+  const lastIndex = leader.log?.lastIndex ?? 0
   void group.propose(leader, 'one')
   await group.run(1)
-  expect(group.members.map(({ log }) => log!.lastIndex - lastIndex)).toEqual([1, 1, 1])
+  expect(group.members.map(({ log }) => (log?.lastIndex ?? 0) - lastIndex)).toEqual([1, 1, 1])
 })
 
 test('a new member never has a saved configuration as its latest', async () => {
@@ -41,8 +41,8 @@ test('a new member never has a saved configuration as its latest', async () => {
   const joiner = await group.join()
   group.linkDelayMs = 50
   group.linkBytesPerMs = 2_000
-  void leader.server!.requests.changeMembers({ voters, learners: [joiner.id] })
+  void leader.server?.requests.changeMembers({ voters, learners: [joiner.id] })
   await group.until('the member has a configuration', () => (joiner.log?.configurations.length ?? 0) > 0)
-  expect(joiner.log!.configurations.at(-1)?.configuration.learners).toEqual([joiner.id])
+  expect(joiner.log?.configurations.at(-1)?.configuration.learners).toEqual([joiner.id])
   await group.converge()
 })

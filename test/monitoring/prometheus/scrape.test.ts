@@ -26,6 +26,7 @@ beforeAll(async () => {
   prometheus = await Prometheus.start(members.map(instanceOf))
   const standby = await cluster.joined.group(1).joining(2)
   cluster.joined.group(1).members.push(standby)
+  await vi.waitFor(async () => expect((await cluster.joined.group(1).states()).has(standby)).toBe(true), WAIT)
   const place = ['--id', '2', '--peer', standby.peerAddress, '--client', standby.endpoint]
   await runCli([
     'member',
