@@ -112,7 +112,7 @@ function planRejoin(
     )
   if (isOutdated(reference))
     warnings.push(
-      `no group has survived, so the users, placements and forwards of ${nameOf(reference)} prevail: its state is the newest`,
+      `where the groups differ, the users, placements and forwards of ${nameOf(reference)} prevail`,
     )
   return { reference, joining: [], rejoining, isRejoin: true, records, refusals, warnings }
 }

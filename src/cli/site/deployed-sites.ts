@@ -69,7 +69,7 @@ async function rejoin({ members, leaderSites, targets }: Deployed, flags: Failov
       if (waiting !== undefined) throw new Error(`${waiting.group} has no leader at ${flags.to}`)
       if (targets(leaders).length > 1)
         for (const warning of (await joinGroups({ targets: targets(leaders) })).warnings)
-          note(`warning: ${warning}`)
+          note(`note: ${warning}`)
       return undefined
     } catch (error) {
       progress.update(`Waiting: ${messageOf(error)}`)

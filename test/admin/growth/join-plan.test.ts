@@ -104,3 +104,12 @@ test('a removed group cannot bring itself back by being named first', () => {
     expect.stringContaining('b is not in the cluster of a'),
   ])
 })
+
+test('a failover of all groups is not reported as their loss', () => {
+  const failedOver = (name: string): GroupInventory =>
+    group(name, { own: record(name, `${name}-1.r1-0123abcd`), groups: [record('a'), record('b')] })
+  const groups = [failedOver('a'), failedOver('b')] as const
+  expect(planJoin(referenceOf(groups), groups).warnings).toEqual([
+    'where the groups differ, the users, placements and forwards of a prevail',
+  ])
+})
