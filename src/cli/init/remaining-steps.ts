@@ -1,5 +1,6 @@
 /** The steps that remain after `dledger init`. Every indented line is a shell command, and no other line is. */
 import { join } from 'node:path'
+import { stringify } from 'yaml'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { BACKUP_DIRECTORY } from './backup-units.ts'
 import { classicFailoverSteps } from './classic-failover-steps.ts'
@@ -27,8 +28,12 @@ import { DEPLOYMENT_FILE } from './deployment-file.ts'
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
 export function remainingSteps(deployment: Deployment, out: string, cli: string, server: string): string {
   const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = deployment
-  const { hosts } = first ?? deployment
-  const endpoints = shellWord(endpointsOf(deployment, groups[0]).join(','))
+  const { hosts } = deployment
+  const founders = first?.hosts ?? hosts
+  let stepCount = 0
+  const step = (title: string, commands: readonly string[]): string =>
+    [`${++stepCount}. ${title}`, ...commands.map((command) => `    ${command}`)].join('\n')
+  const endpoints = shellWord(founders.map((host) => endpointOf(host, groups[0].ports.client)).join(','))
   const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
   const oneOfEach = groups.flatMap((group) => endpointsOf(deployment, group).slice(0, 1))
   const staging = `dledger-${groups[0].clusterId}`
@@ -36,11 +41,13 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
     ...groups.flatMap(({ ports }) => [ports.client, ports.peer]),
     ...(nameServers === undefined ? [namesrvPort] : []),
   ]
-  const onEach = (command: string): string[] => hosts.map((host) => sudoOn(host, command))
+  const onEach = (some: readonly string[], command: string): string[] =>
+    some.map((host) => sudoOn(host, command))
   const copy = (host: string): string =>
     `scp -r ${localPath(join(out, directoryOf(host)))} ${shellWord(`${bracketed(host)}:${staging}`)}`
   const found = ({ name, clusterId }: Group): string[] =>
     onEach(
+      founders,
       `-u ${SERVICE_USER} dledger-cli member init -c ${memberConfigPathOf(deployment, name)} --cluster-id ${clusterId}`,
     )
   const noun = isShared(deployment) ? 'groups' : 'group'
@@ -50,11 +57,6 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
   return [
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
-    ...(standby === undefined
-      ? []
-      : [
-          `The numbered steps set up ${hosts.join(', ')}. Then deploy adds the standby site ${standby.name}; for your own tooling, see docs/operating/second-site.md.`,
-        ]),
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...streamNotes(deployment, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
@@ -72,30 +74,38 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
           `TCP port ${port} takes AMQP passwords and messages unencrypted. Open it only to a trusted network.`,
       ),
     ...classicFailoverSteps(deployment),
-    step('1. Copy and install the files:', [
+    step('Copy and install the files:', [
       ...hosts.map(copy),
-      ...onEach(`sh ${staging}/${INSTALL_SCRIPT}`),
+      ...onEach(hosts, `sh ${staging}/${INSTALL_SCRIPT}`),
     ]),
     step(
-      `2. Found the ${noun}. Do this only once: never from a start script, and never on a replaced disk.`,
+      `Found the ${noun}. Do this only once: never from a start script, and never on a replaced disk.`,
       groups.flatMap(found),
     ),
     step(
-      '3. Start the servers, now and at every boot:',
-      hosts.map((host, at) => sudoOn(host, `systemctl enable --now ${unitsOf(deployment, at)}`)),
+      'Start the servers, now and at every boot:',
+      founders.map((host) => startOn(deployment, host)),
     ),
-    step(`4. Wait for the ${noun}:`, [`${cli} status --wait ${awaited}`]),
+    step(`Wait for the ${noun}:`, [`${cli} status --wait ${awaited}`]),
     ...(joins === undefined
       ? []
       : [
           step(
-            `5. Join the cluster, whose members must reach the peer port too, and spread its topics over the new ${noun}:`,
+            `Join the cluster, whose members must reach the peer port too, and spread its topics over the new ${noun}:`,
             [
               `${cli} cluster join -e ${shellWord([...joins.slice(0, 1), ...oneOfEach].join(','))}${access}`,
               `${cli} topic extend --all --broker-groups ${groups.map(({ name }) => name).join(',')} -e ${endpoints}${access}`,
             ],
           ),
         ]),
+    ...(first && standby
+      ? [
+          step(
+            `Add the standby site ${standby.name}:`,
+            standbyCommands(deployment, first, standby, cli, access),
+          ),
+        ]
+      : []),
     ...(joins === undefined ? [connectionSnippets(deployment)] : []),
     ...(isShared(deployment) ? addressNotes(deployment) : []),
     consoleNote(deployment),
@@ -109,12 +119,50 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
       ? [`There is no TLS and no access control: anyone who reaches the ports controls the ${noun}.`]
       : [
           step(
-            `${joins === undefined ? 5 : 6}. Delete the copies, which hold secrets:`,
+            'Delete the copies, which hold secrets:',
             hosts.map((host) => `ssh ${host} rm -r ${staging}`),
           ),
           `Keep ${out} private and backed up. It holds the key of the CA, and the super user's secret key in ${SECRET_FILES.profile}.`,
         ]),
   ].join('\n\n')
+}
+
+type HostSite = NonNullable<Deployment['sites']>[number]
+
+/** The generated files name no cluster id, because `deploy` may found the groups under other ones. */
+function standbyCommands(
+  deployment: Deployment,
+  active: HostSite,
+  standby: HostSite,
+  cli: string,
+  access: string,
+): string[] {
+  const { groups, hosts } = deployment
+  const idOf = (host: string): number => hosts.indexOf(host) + 1
+  const addressOf = (host: string, port: number): string => shellWord(endpointOf(host, port))
+  const setJoin = ({ name, clusterId }: Group): string =>
+    `"sed -i -e '1i ${stringify({ join: clusterId }).trim().replaceAll('"', '\\"')}' -e '/^join:/d' ${memberConfigPathOf(deployment, name)}"`
+  const admissions = ({ ports }: Group): string[] => {
+    const voters = shellWord(active.hosts.map((host) => endpointOf(host, ports.client)).join(','))
+    return [
+      ...active.hosts.map((host) => `update ${idOf(host)} --site ${active.name}`),
+      ...standby.hosts.map(
+        (host) =>
+          `add --id ${idOf(host)} --peer ${addressOf(host, ports.peer)} --client ${addressOf(host, ports.client)} --standby --site ${standby.name}`,
+      ),
+    ].map((words) => `${cli} member ${words} -e ${voters}${access}`)
+  }
+  return [
+    ...standby.hosts.flatMap((host) => [
+      ...groups.map((group) => sudoOn(host, setJoin(group))),
+      startOn(deployment, host),
+    ]),
+    ...groups.flatMap(admissions),
+  ]
+}
+
+function startOn(deployment: Deployment, host: string): string {
+  return sudoOn(host, `systemctl enable --now ${unitsOf(deployment, deployment.hosts.indexOf(host))}`)
 }
 
 /** The units to enable on the host at `index`. Only the first one joins the groups. */
@@ -157,10 +205,6 @@ function consoleNote({ hosts: [host = ''], groups: [{ ports }], security, listen
   const local = `127.0.0.1:${ports.metrics}`
   const rebind = listen === '0.0.0.0' || listen === '::' ? '' : `set listen.metrics to ":${ports.metrics}", `
   return `Without access control, the web console is served on loopback only. To use it, ${rebind}run "ssh -L ${ports.metrics}:${local} ${host}" and open http://${local}.`
-}
-
-function step(title: string, commands: readonly string[]): string {
-  return [title, ...commands.map((command) => `    ${command}`)].join('\n')
 }
 
 /** scp takes a leading dash for an option, and a colon before the first slash for the end of a host name. */

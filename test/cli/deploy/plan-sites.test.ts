@@ -120,3 +120,11 @@ test.each([
 ])('the sites %s %s are refused', (hosts, keys, reason) => {
   expect(() => siteOf(hosts, '', keys)).toThrow(reason)
 })
+
+test("the manual's five voters on three sites are founded", async () => {
+  const page = readFileSync(new URL('../../../docs/operating/second-site.md', import.meta.url), 'utf8')
+  const example = /```yaml\n([^`]*priorities[^`]*)/.exec(page)?.[1]
+  const model = new SiteModel()
+  await model.deploy(parseSite(`version: 1\ncluster: c\nsecurity: open\n${example}`, 'page'))
+  expect(rolesOf(model, 'broker-0')).toBe('EAST1EAST2NORTH1WEST1WEST2')
+})

@@ -80,6 +80,16 @@ test('only the first of two sites founds the group, and the profile and name ser
   await expect(init('--hosts', 'x', '--group', 'other', '--join', out)).rejects.toThrow('x:8081 belongs to')
 })
 
+test('the numbered steps install, start and add the standbys of every group', async () => {
+  const steps = await init('--hosts', 'a,b,c', '--standby-hosts', 'x', '--groups', '2', '--cluster-id', 'p')
+  for (const command of ['install.sh', 'enable --now', 'rm -r'])
+    expect(steps).toMatch(new RegExp(`ssh (-t )?x .*${command}`))
+  expect(steps).toMatch(/ x .*join: p-broker-1.*member-broker-1.yaml/)
+  expect(steps.match(/member update [123] --site site-a/g)).toHaveLength(6)
+  expect(steps).toContain('add --id 4 --peer x:40921 --client x:8091 --standby --site site-b -e a:8091')
+  expect(steps.match(/^\d(?=\. )/gm)?.join('')).toBe('123456')
+})
+
 test('the saved steps begin with deploy, and put settings where deploy keeps them', async () => {
   await init('--hosts', 'a,b,c', '--insecure', '--classic-address', '10.0.0.9/24')
   expect(textOf('README').split('\n')[0]).toContain(`deploy ${out}`)
