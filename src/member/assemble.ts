@@ -210,14 +210,15 @@ export async function assemble(
     clock,
     logger: logger.child({ part: 'members' }),
   })
+  const standbys = (): NodeId[] =>
+    members.members
+      .filter(isStandby)
+      .map(({ id }) => id)
+      .filter((id) => id !== ownId && link.transport.connected(id, 'call'))
   const admin = new Administration({
     ownId,
     members: activeIds,
-    standbys: () =>
-      members.members
-        .filter(isStandby)
-        .map(({ id }) => id)
-        .filter((id) => id !== ownId && link.transport.connected(id, 'call')),
+    standbys,
     broker,
     catalog: new CatalogAdmin(machine, broker.log, broker.settings.retention, broker.creationTimes),
     changes,
@@ -276,7 +277,15 @@ export async function assemble(
     logger: logger.child({ part: 'quotas' }),
   })
   const leaderId = (): number => cluster.leaderId()
-  const quotaExchange = new QuotaExchange({ quotas, ownId, members: activeIds, leaderId, calls, clock })
+  const quotaExchange = new QuotaExchange({
+    quotas,
+    ownId,
+    members: activeIds,
+    standbys,
+    leaderId,
+    calls,
+    clock,
+  })
 
   const queries = await MemberQueries.open({
     dataFolder: config.dataFolder,

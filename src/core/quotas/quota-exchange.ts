@@ -30,7 +30,8 @@ const ASSIGNMENT = z.object({
 
 type Report = z.infer<typeof REPORT>
 type Assignment = z.infer<typeof ASSIGNMENT>
-type Reports = ReadonlyMap<number, ReadonlyMap<string, Report[number]>>
+type Rows = ReadonlyMap<string, Report[number]>
+type Reports = ReadonlyMap<number, Rows>
 
 const BETWEEN_MEMBERS = {
   target: 'member',
@@ -68,6 +69,8 @@ export interface QuotaExchangeOptions {
   readonly quotas: Quotas
   readonly ownId: number
   readonly members: () => readonly number[]
+  /** The connected standbys that are not in `members`. */
+  readonly standbys?: () => readonly number[]
   /** The id of the leader; 0 if none is known. */
   readonly leaderId: () => number
   readonly calls: Pick<Calls, 'serve' | 'toMember'>
@@ -78,6 +81,8 @@ export class QuotaExchange {
   readonly #options: QuotaExchangeOptions
   #assignedMono = Number.NEGATIVE_INFINITY
   #lastRound: readonly GroupUse[] = []
+  /** The reports that standbys have sent since the last division. No round waits for a standby. */
+  readonly #standbyReports = new Map<number, Rows>()
   readonly #rounds: Repeater
 
   constructor(options: QuotaExchangeOptions) {
@@ -108,36 +113,43 @@ export class QuotaExchange {
   /** The current use of every quota. It needs no leader. */
   async survey(): Promise<{ readonly uses: readonly GroupUse[]; readonly unreachable: readonly number[] }> {
     if (!this.#options.quotas.isAnySet) return { uses: [], unreachable: [] }
-    const reports = await this.#collect()
+    const { members, standbys } = this.#options
+    const reports = await this.#collect([...members(), ...(standbys?.() ?? [])])
     return {
       uses: this.#usesOf(reports),
-      unreachable: this.#options.members().filter((id) => !reports.has(id)),
+      unreachable: members().filter((id) => !reports.has(id)),
     }
   }
 
   async #tick(): Promise<void> {
-    const { quotas, ownId, members, leaderId, calls, clock } = this.#options
+    const { quotas, ownId, members, standbys, leaderId, calls, clock } = this.#options
     if (clock.mono() - this.#assignedMono > ASSIGNMENT_MS) {
       this.#assign({ members: Math.max(1, members().length), allowances: [] })
     }
     if (leaderId() !== ownId || !quotas.isAnySet) {
       this.#lastRound = []
+      this.#standbyReports.clear()
       return
     }
-    const reports = await this.#collect()
+    const awaited = await this.#collect(members())
+    const reports = new Map([...awaited, ...this.#standbyReports])
+    this.#standbyReports.clear()
+    for (const id of standbys?.() ?? []) void this.#askStandby(id)
     this.#lastRound = this.#usesOf(reports)
-    await Promise.all(
-      Array.from(this.#assignmentsOf(reports), ([id, assignment]) =>
-        calls.toMember(ASSIGN_CALL, id, assignment).catch(asBrokerError),
-      ),
-    )
+    for (const [id, assignment] of this.#assignmentsOf(reports)) {
+      void calls.toMember(ASSIGN_CALL, id, assignment).catch(asBrokerError)
+    }
+  }
+
+  async #askStandby(id: number): Promise<void> {
+    for (const [, rows] of await this.#collect([id])) this.#standbyReports.set(id, rows)
   }
 
   /** The reports of the members that answer, in the order of `members`. */
-  async #collect(): Promise<Reports> {
-    const { members, calls } = this.#options
+  async #collect(members: readonly number[]): Promise<Reports> {
+    const { calls } = this.#options
     const answers = await Promise.all(
-      members().map(async (id) => ({
+      members.map(async (id) => ({
         id,
         report: await calls.toMember(REPORT_CALL, id, undefined).catch(asBrokerError),
       })),

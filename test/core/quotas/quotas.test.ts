@@ -35,6 +35,7 @@ class Group {
   readonly clock = new ManualClock()
   readonly isolated = new Set<number>()
   leader = 1
+  standbys: readonly number[] = []
   storedBytes = 0
   frames = 0
   #settings: readonly Setting[] = []
@@ -63,7 +64,15 @@ class Group {
         clock,
         logger: new QuietLogger(),
       })
-      const exchange = new QuotaExchange({ quotas, ownId: id, members: () => IDS, leaderId, calls, clock })
+      const exchange = new QuotaExchange({
+        quotas,
+        ownId: id,
+        members: () => IDS.filter((one) => one === id || !this.standbys.includes(one)),
+        standbys: () => this.standbys.filter((one) => one !== id),
+        leaderId,
+        calls,
+        clock,
+      })
       exchange.start()
       this.#members.set(id, { quotas, exchange, calls })
     }
@@ -189,6 +198,21 @@ test('the members that reach the leader share the whole quota, and an isolated o
   const rates = await group.run(10, () => [900, 900, 900])
   expect(rates.map(Math.round)).toEqual([30, 45, 45])
   expect((await group.member(3).exchange.survey()).unreachable).toEqual([1])
+})
+
+test('a standby shares a rate while it answers, and takes nothing from the voters while it is absent', async () => {
+  const group = new Group('user ann messagesPerSecond 90')
+  group.standbys = [3]
+  const steady = async (...offered: number[]): Promise<number[]> => {
+    await group.run(4, () => offered)
+    return (await group.run(5, () => offered)).map(Math.round)
+  }
+  expect(await steady(900, 900, 900)).toEqual([30, 30, 30])
+  expect(await steady(900, 0, 0)).toEqual([90, 0, 0])
+  expect(await steady(0, 0, 900)).toEqual([0, 0, 90])
+  group.isolated.add(3)
+  expect(await steady(900, 900, 0)).toEqual([45, 45, 0])
+  expect((await group.member(1).exchange.survey()).unreachable).toEqual([])
 })
 
 test('a write larger than the burst passes, and its excess is paid off before the next', async () => {
