@@ -25,6 +25,7 @@ import { amqpMaintenanceJob } from './amqp/amqp-maintenance.ts'
 import { amqpReads } from './amqp/amqp-reads.ts'
 import type { AmqpStore } from './amqp/amqp-store.ts'
 import type { May } from './amqp/destinations.ts'
+import { DeliveryMask } from './consume/delivery-mask.ts'
 import { RecentResets } from './classic/recent-resets.ts'
 import { Arrivals } from './consume/arrivals.ts'
 import { BulkDriver } from './bulk-driver.ts'
@@ -182,6 +183,7 @@ export class Broker {
   readonly users: UserWatch
   /** The broker groups in the applied state. A change of a placement is reported by `catalogChanged`. */
   readonly brokerGroups: DirectoryWatch
+  readonly deliveryMask: DeliveryMask
   readonly clusterChanges: ClusterChanges
   readonly writePermission: WritePermission
   readonly placementProgress: PlacementProgress
@@ -221,6 +223,7 @@ export class Broker {
     const settings = new GroupSettings(options.configured, machine)
     this.settings = settings
     this.users = new UserWatch(machine.users)
+    this.deliveryMask = new DeliveryMask(machine, options.clusterId)
     this.brokerGroups = new DirectoryWatch(machine.brokerGroups, options.clusterId)
     this.#clock = clock
     this.memory = options.memory

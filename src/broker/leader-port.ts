@@ -37,6 +37,8 @@ export interface EndTransactionRequest {
   readonly topic: string
   readonly id: TransactionId
   readonly resolution: Resolution
+  /** The half message's id, if the client names it. A failover or a restore reuses transaction numbers. */
+  readonly messageId?: string | undefined
 }
 
 export interface ReceiveRequest {
@@ -86,6 +88,8 @@ export interface RecallRequest {
   readonly topic: string
   readonly topicId: TopicId
   readonly timer: TimerName
+  /** The id in the recall handle. A failover or a restore reuses timer ids. */
+  readonly messageId?: string
 }
 
 export interface ChangeInvisibleRequest {

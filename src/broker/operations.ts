@@ -37,10 +37,11 @@ import type { TopicView } from './machine/view.ts'
 import type { Receivers } from './consume/receivers.ts'
 import { isGroupClosed } from './machine/cluster/route-grace.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
+import { isOtherMessage } from './queue/other-message.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
 import type { GroupProtocols } from './classic/group-protocols.ts'
 
-export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock'> {
+export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'reader'> {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly names: NameResolver
   /** Moves a half message up when it is too far back for its commit. */
@@ -119,11 +120,20 @@ export class Operations implements LeaderOperations {
     })
   }
 
-  async endTransaction({ topic: name, id, resolution }: EndTransactionRequest): Promise<void> {
+  async endTransaction({ topic: name, id, resolution, messageId }: EndTransactionRequest): Promise<void> {
     this.#requireLeading()
     const topic = await this.#names.topic(name)
     if (topic.id !== id.topicId) {
       throw new BrokerError('INVALID_TRANSACTION_ID', `the transaction does not belong to topic "${name}"`)
+    }
+    const { reader, view } = this.#options
+    // The log may hold a half message with this number that is not applied yet.
+    if (view.transaction(id.transaction) === undefined) await this.#names.confirm()
+    if (await isOtherMessage(reader, view.transaction(id.transaction), messageId)) {
+      throw new BrokerError(
+        'INVALID_TRANSACTION_ID',
+        'the transaction id belongs to a message with another id',
+      )
     }
     for (let moves = 0; moves < MOVES_MAX; moves++) {
       const reply = await this.#propose({ type: 'endTransaction', ...id, resolution })

@@ -90,6 +90,7 @@ function leaderContextOf(core: Core): LeaderContext {
     operations: broker.operations,
     offsets: broker.queueReads,
     deadLetters: broker.deadLetters,
+    deliveryMask: broker.deliveryMask,
     lite: broker.lite,
     watchers: broker.receivers.watchers,
     view: broker.machine,

@@ -3,6 +3,7 @@ import type { Millis } from '../base/brand.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { DeadLetters } from '../broker/consume/dead-letter-operations.ts'
+import type { DeliveryMask } from '../broker/consume/delivery-mask.ts'
 import type { LeaderOperations } from '../broker/leader-port.ts'
 import type { LiteOperations } from '../broker/lite/lite-operations.ts'
 import type { OffsetOperations } from '../broker/consume/offset-operations.ts'
@@ -17,6 +18,7 @@ export interface LeaderContext {
   readonly operations: LeaderOperations
   readonly offsets: OffsetOperations
   readonly deadLetters: Pick<DeadLetters, 'forward'>
+  readonly deliveryMask: Pick<DeliveryMask, 'issue' | 'read'>
   readonly lite: Pick<LiteOperations, 'sync'>
   /** Needed only in a cluster. */
   readonly watchers?: Pick<Watchers, 'watch'>

@@ -76,6 +76,7 @@ export function leaderContextOf({ broker, clock }: { broker: Broker; clock: Cloc
     operations: broker.operations,
     offsets: broker.queueReads,
     deadLetters: broker.deadLetters,
+    deliveryMask: broker.deliveryMask,
     lite: broker.lite,
     view: broker.machine,
     clock,

@@ -122,7 +122,7 @@ export class ClassicBroker extends LeaderJob {
   }
 
   /** Ends the transaction of a half message's token. Throws INVALID_TRANSACTION_ID unless it is open. */
-  async endTransaction(token: bigint, resolution: Resolution): Promise<void> {
+  async endTransaction(token: bigint, resolution: Resolution, messageId?: string): Promise<void> {
     this.#requireReady()
     const { view, names, operations } = this.#context
     if (transactionOfToken(view, token) === undefined) await names.confirm()
@@ -135,7 +135,7 @@ export class ClassicBroker extends LeaderJob {
       )
     }
     const id = { topicId: open.topicId, transaction: open.transaction }
-    await operations.endTransaction({ topic, id, resolution })
+    await operations.endTransaction({ topic, id, resolution, messageId })
   }
 
   /** The topic that a token leads to, for the permission check; `undefined` if none. Reads this member's state, on any member. */

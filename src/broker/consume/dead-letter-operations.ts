@@ -61,7 +61,10 @@ export class DeadLetters {
     this.#options = options
   }
 
-  /** False if the receipt is not that of the current delivery. Also true if the group has finished the message. */
+  /**
+   * False if the receipt is not that of the current delivery. Also true if the group has finished the message, or if a reset
+   * or a failover has cancelled the delivery, because clients retry a refusal forever.
+   */
   async forward(request: ForwardRequest): Promise<boolean> {
     const { view, log, reader } = this.#options
     const group = view.group(request.group)
@@ -69,12 +72,12 @@ export class DeadLetters {
     const receipt = request.receipt ?? (await this.#heldBy(request, group))
     if (receipt === undefined) return this.#isRecentlyDead(group, request.messageId)
     const { nextOffset = 0 } = view.queue(receipt.queue) ?? {}
-    if (receipt.offset >= nextOffset) return false
+    if (receipt.offset >= nextOffset) return !view.isSinceLastReset(receipt)
     const pointer = (await reader.readablePointer(receipt.queue, receipt.offset)) ?? NO_POINTER
     const { reply } = await log.propose(
       encodeCommand({ type: 'forwardDead', request: request.requestKey, receipt, pointer }),
     )
-    return expectReply(reply, 'acked').valid[0] === true
+    return expectReply(reply, 'acked').valid[0] === true || !view.isSinceLastReset(receipt)
   }
 
   /** The end offsets of a group's oldest `max` dead letters. Throws GROUP_NOT_FOUND, or BAD_REQUEST if it has none. */

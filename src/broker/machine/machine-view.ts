@@ -46,7 +46,7 @@ import type { LeaseView } from './lease/leases.ts'
 import type { Grace } from './retention/grace.ts'
 import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
-import { heldDelivery, heldUnder } from './consume/pop.ts'
+import { heldDelivery, isOfNow, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
 import { estimateUse, estimateUseBy } from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
@@ -660,6 +660,12 @@ export class MachineView {
   /** Whether the delivery still holds its message and is renewed automatically. */
   isRenewed(delivery: Delivery): boolean {
     return heldDelivery(this.state, delivery)?.autoRenew === true
+  }
+
+  /** Whether the delivery number has the current reset count of its group and queue. */
+  isSinceLastReset(delivery: Delivery): boolean {
+    const consumer = this.state.groups.consumer(delivery.groupId, delivery.queue)
+    return consumer !== undefined && isOfNow(consumer, delivery)
   }
 
   /** Claims that have exhausted their attempts and are visible at `now`, at most `max`. */

@@ -9,6 +9,8 @@ import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKe
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
+import type { MessageReader } from '../queue/message-reader.ts'
+import { isOtherMessage } from '../queue/other-message.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
@@ -20,6 +22,7 @@ const STAMP_DELAY_MS_MAX = 60_000
 export interface MessageRecallOptions {
   readonly view: MachineView
   readonly log: ReplicatedLog
+  readonly reader: MessageReader
   readonly metrics: TimerMetrics
   readonly time: Pick<LeaderClock, 'now' | 'dueTime' | 'verify'>
 }
@@ -58,14 +61,18 @@ export class MessageRecall {
   /** As `recall`, for classic producers, which can send delayed messages to a topic of any type. */
   async recallInAnyTopic(
     topic: TopicView,
-    { requestKey, topicId, timer: name }: RecallRequest,
+    { requestKey, topicId, timer: name, messageId }: RecallRequest,
   ): Promise<void> {
     requireTopic(topic, topicId)
     const unknown: Timer = { ...name, topicId, position: 0 as LogPosition, size: 0, tagHash: 0 }
     for (let reads = 0; reads < READS_MAX; reads++) {
-      const timer = (await this.pendingTimer(name)) ?? unknown
+      const pending = await this.pendingTimer(name)
+      const timer = pending ?? unknown
       // A handle carries no signature, so its timer id may be that of another topic.
       requireTopic(topic, timer.topicId)
+      if (await isOtherMessage(this.#options.reader, pending, messageId)) {
+        throw new BrokerError('BAD_REQUEST', 'no message has this recall handle')
+      }
       const { reply } = await this.#options.log.propose(
         encodeCommand({ type: 'recall', request: requestKey, timer }),
       )

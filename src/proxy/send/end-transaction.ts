@@ -24,10 +24,10 @@ export const endTransaction: LeaderPart = async ({ operations, brokerName }, _he
   }
   switch (decoded.resolution) {
     case TransactionResolution.COMMIT:
-      await operations.endTransaction({ topic, id, resolution: 'commit' })
+      await operations.endTransaction({ topic, id, resolution: 'commit', messageId: decoded.messageId })
       return [OK_REPLY]
     case TransactionResolution.ROLLBACK:
-      await operations.endTransaction({ topic, id, resolution: 'rollback' })
+      await operations.endTransaction({ topic, id, resolution: 'rollback', messageId: decoded.messageId })
       return [OK_REPLY]
     default:
       return [OK_REPLY]

@@ -18,7 +18,8 @@ export const recallMessage: LeaderPart = async ({ operations, brokerName }, head
   }
   const name = parseRecallHandle(brokerName, withoutGroup(decoded.recallHandle))
   if (name === undefined) return refuse(Code.INTERNAL_SERVER_ERROR, 'the recall handle is not readable')
-  const { topicId, timer, messageId } = name
-  await operations.recall({ requestKey: head.requestKey, topic, topicId, timer })
-  return [recallResponses.encode({ status: OK, messageId: utf8Text(messageId) })]
+  const { topicId, timer } = name
+  const messageId = utf8Text(name.messageId)
+  await operations.recall({ requestKey: head.requestKey, topic, topicId, timer, messageId })
+  return [recallResponses.encode({ status: OK, messageId })]
 }

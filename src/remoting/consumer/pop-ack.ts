@@ -66,12 +66,16 @@ async function changeInvisible(broker: Broker, { requestKey }: Call, command: Co
     suspend: booleanField(command, 'suspend'),
   }
   if (!(await broker.operations.changeInvisible(request)).valid) return EXPIRED
-  const fields = { popTime: broker.now(), invisibleTime: invisibleMs, reviveQid: receipt.attempt | 0 }
+  const fields = {
+    popTime: broker.now(),
+    invisibleTime: invisibleMs,
+    reviveQid: broker.deliveryMask.issue(receipt) | 0,
+  }
   return { code: ResponseCode.SUCCESS, fields }
 }
 
 /** A receipt names its topic and group, so one from before either was created again must not match a new delivery. */
-function receiptOf({ machine, time }: Broker, popped: Popped): Receipt | undefined {
+function receiptOf({ machine, time, deliveryMask }: Broker, popped: Popped): Receipt | undefined {
   const [group, topic] = [machine.group(popped.group), machine.topic(popped.topic)]
   if (group === undefined || topic === undefined) return undefined
   const [now, createdAt] = [time.now(), Math.max(group.createdAt, topic.createdAt)]
@@ -80,7 +84,8 @@ function receiptOf({ machine, time }: Broker, popped: Popped): Receipt | undefin
   const queue = (popped.isRetry ? machine.retryTopic(group.id, topic.id) : topic)?.queues[popped.queueId]
   if (queue === undefined) return undefined
   const deadline = millis(Math.max(0, time.timeWithLeader() + popped.popTime + popped.invisibleMs - now))
-  return { groupId: group.id, queue, offset: queueOffset(popped.offset), attempt: popped.delivery, deadline }
+  const offset = queueOffset(popped.offset)
+  return deliveryMask.read({ groupId: group.id, queue, offset, attempt: popped.delivery, deadline })
 }
 
 /** For a message of the retry topic, Java names that topic in the header. */

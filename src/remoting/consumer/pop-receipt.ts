@@ -22,7 +22,7 @@ export interface PopReceipt {
   /** In log time, which follows the leader's wall clock. */
   readonly popTime: number
   readonly invisibleMs: number
-  /** `Delivery.attempt`. */
+  /** `Delivery.attempt`, masked by `DeliveryMask`. */
   readonly delivery: number
   /** The message is in the group's retry topic for the topic that was popped. */
   readonly isRetry: boolean

@@ -92,7 +92,14 @@ function found(
   for (const { stored, queueId, offset, attempt, receipt, arrivedAtMs } of messages) {
     if (isRebuilt && receipt.attempt !== firstDelivery) break
     const isRetry = queues[queueId] !== receipt.queue
-    const popped = { popTime, invisibleMs, delivery: receipt.attempt, isRetry, queueId, offset }
+    const popped = {
+      popTime,
+      invisibleMs,
+      delivery: broker.deliveryMask.issue(receipt),
+      isRetry,
+      queueId,
+      offset,
+    }
     // Java takes the retry mark from this prefix, and then replaces the topic with the one that it popped.
     const recordTopic = isRebuilt && isRetry ? RETRY_PREFIX : topic
     const place = {
@@ -122,7 +129,7 @@ function found(
   const fields = {
     popTime,
     invisibleTime: invisibleMs,
-    reviveQid: firstDelivery | 0,
+    reviveQid: (receipts[0]?.delivery ?? 0) | 0,
     restNum,
     ...offsetInfoOf(receipts, isRebuilt),
   }

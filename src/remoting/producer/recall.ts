@@ -27,9 +27,16 @@ export function recallHandler({ broker, brokerName }: ProducerOptions): Handler 
       if (name === undefined) {
         throw new BrokerError('BAD_REQUEST', `the recall handle was not issued by broker group ${brokerName}`)
       }
-      const { topicId, timer, messageId } = name
-      await broker.classic.recall({ requestKey, topic: textField(command, 'topic'), topicId, timer })
-      return { code: ResponseCode.SUCCESS, fields: { msgId: utf8Text(messageId) } }
+      const { topicId, timer } = name
+      const messageId = utf8Text(name.messageId)
+      await broker.classic.recall({
+        requestKey,
+        topic: textField(command, 'topic'),
+        topicId,
+        timer,
+        messageId,
+      })
+      return { code: ResponseCode.SUCCESS, fields: { msgId: messageId } }
     },
   }
 }

@@ -35,7 +35,9 @@ export function endTransactionHandler({ broker }: ProducerOptions): Handler {
       if (half === undefined || producerGroupOf(half.stored) !== textField(command, 'producerGroup')) {
         throw new BrokerError('INVALID_TRANSACTION_ID', 'the producer group has no such open transaction')
       }
-      await broker.classic.endTransaction(token, outcome === COMMIT ? 'commit' : 'rollback')
+      // Clients echo the `transactionId` of the send's answer or of the check, which is the message id.
+      const messageId = command.fields['transactionId']
+      await broker.classic.endTransaction(token, outcome === COMMIT ? 'commit' : 'rollback', messageId)
       return { code: ResponseCode.SUCCESS }
     },
   }

@@ -41,9 +41,9 @@ describe('an end of a transaction', () => {
     expect(await end(at, { resolution: 2, source: 2 })).toBe(Code.OK)
     expect(await end(at, { resolution: 2, source: 0 })).toBe(Code.OK)
     expect(at.operations.ends).toEqual([
-      { topic: 'orders', id: ID, resolution: 'commit' },
-      { topic: 'orders', id: ID, resolution: 'rollback' },
-      { topic: 'orders', id: ID, resolution: 'rollback' },
+      { topic: 'orders', id: ID, messageId: 'm1', resolution: 'commit' },
+      { topic: 'orders', id: ID, messageId: 'm1', resolution: 'rollback' },
+      { topic: 'orders', id: ID, messageId: 'm1', resolution: 'rollback' },
     ])
   })
 

@@ -27,7 +27,9 @@ describe('a recall', () => {
     const [reply] = await recallMessage(context, head, request(), SIGNAL)
     const ok = { code: Code.OK, message: 'OK' }
     expect(responses.decode(reply ?? Buffer.alloc(0))).toEqual({ status: ok, messageId: 'id' })
-    expect(operations.recalls).toEqual([{ requestKey: head.requestKey, topic: 'orders', topicId: 3, timer }])
+    expect(operations.recalls).toEqual([
+      { requestKey: head.requestKey, topic: 'orders', topicId: 3, timer, messageId: 'id' },
+    ])
   })
 
   test('with what is no handle is refused as by RocketMQ', async () => {

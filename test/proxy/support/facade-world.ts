@@ -281,6 +281,7 @@ export function world(changes: Partial<LeaderContext> = {}): World {
   const deadLetters = new FakeDeadLetters()
   const lite = new FakeLite()
   const context: LeaderContext = {
+    deliveryMask: { issue: ({ attempt }) => attempt, read: (receipt) => receipt },
     operations,
     offsets,
     deadLetters,

@@ -18,7 +18,7 @@ import type { ConsumerContext } from '../../../src/remoting/consumer/context.ts'
 import { addressBytes } from '../../../src/remoting/message/address.ts'
 import { ClassicClients } from '../../../src/remoting/session/classic-clients.ts'
 import type { TopicRoute } from '../../../src/routing/groups/api.ts'
-import { requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 
 export class FakeConnection implements Connection {
   readonly id = 0
@@ -76,8 +76,11 @@ export class ConsumerHarness {
     for (const id of [1, 2]) this.#frontEnds.set(nodeId(id), this.#frontEnd(nodeId(id)))
   }
 
-  static async start(stableAddressKind?: ConsumerContext['stableAddressKind']): Promise<ConsumerHarness> {
-    const sim = await SimBroker.start()
+  static async start(
+    stableAddressKind?: ConsumerContext['stableAddressKind'],
+    options?: SimBrokerOptions,
+  ): Promise<ConsumerHarness> {
+    const sim = await SimBroker.start(options)
     await sim.finish(sim.admin.createTopic('t', 0, 1))
     return new ConsumerHarness(sim, stableAddressKind)
   }

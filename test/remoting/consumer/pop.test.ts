@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { queueOffset } from '../../../src/base/brand.ts'
+import { millis, queueOffset } from '../../../src/base/brand.ts'
 import { MODE_IDLE_MS } from '../../../src/broker/classic/consume-modes.ts'
 import { queueLag } from '../../../src/broker/consume/group-lags.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { issueHandle, readHandle } from '../../../src/proxy/receive/issued-handle.ts'
 import type { Command, Request } from '../../../src/remoting/api.ts'
 import { decodeFastjson, encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
 import { RequestCode } from '../../../src/remoting/codes.ts'
@@ -95,8 +96,8 @@ function lagOf({ sim }: ConsumerHarness): number | undefined {
 }
 
 /** Group `g` has one member. Offsets 0 and 2 have the tag A, and 1 and 3 have B. */
-async function start(mode = 'POP', policy?: object): Promise<ConsumerHarness> {
-  const group = await ConsumerHarness.start()
+async function start(mode = 'POP', policy?: object, clusterId?: string): Promise<ConsumerHarness> {
+  const group = await ConsumerHarness.start(undefined, clusterId === undefined ? {} : { clusterId })
   const { sim } = group
   if (policy !== undefined)
     await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'default', 0, 17), ...policy }))
@@ -183,6 +184,41 @@ test('a popped message returns until it is acknowledged, and only its latest rec
   const [again] = await pop(group, { pollTime: 2_000 })
   expect(again).toMatchObject({ offset: 2, reconsumeTimes: 1 })
   expect([await ack(group, second), await ack(group, again), lagOf(group)]).toEqual([208, 0, 0])
+})
+
+test('a receipt of another cluster acknowledges nothing, and a plain one of level 14 stays valid', async () => {
+  const [lost, plain, group] = [
+    await start('POP', undefined, 'east'),
+    await start(),
+    await start('POP', undefined, 'west'),
+  ]
+  const [[stale], [, released], [fresh]] = [await pop(lost), await pop(plain), await pop(group)]
+  const lag = lagOf(group)
+  expect([await ack(group, stale), lagOf(group)]).toEqual([208, lag])
+  const fields = { ...NAMES, extraInfo: fresh?.receipt, invisibleTime: 1_000 }
+  const changed = await group.ask({ code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, fields })
+  expect(changed.fields['reviveQid']).toBe(fresh?.receipt.split(' ')[3])
+  expect([await ack(group, fresh), await ack(group, released), lagOf(group)]).toEqual([0, 0, lag - 2])
+})
+
+test('a gRPC handle of another cluster neither acknowledges nor dead-letters a message', async () => {
+  const [lost, group] = [await start('POP', undefined, 'east'), await start('POP', undefined, 'west')]
+  await pop(group)
+  const { machine, operations, deadLetters } = group.sim.broker
+  const issuer = ({ sim: { broker } }: ConsumerHarness) => ({
+    view: broker.machine,
+    deliveryMask: broker.deliveryMask,
+    brokerName: 'a',
+  })
+  const [groupId = 0, queue = 0] = [machine.group('g')?.id, machine.topic('t')?.queues[0]]
+  const first = { groupId, queue, offset: queueOffset(0), attempt: 1, deadline: millis(0) }
+  const receipts = [lost, group].map((one) => readHandle(issuer(group), issueHandle(issuer(one), first)))
+  const forward = { clientId: '', group: 'g', topic: 't', messageId: '', receipt: receipts[0] }
+  expect(await group.sim.finish(deadLetters.forward({ requestKey: requestKey(), ...forward }))).toBe(true)
+  expect(machine.topic('%DLQ%g')?.name).toBeUndefined()
+  expect(
+    await group.sim.finish(operations.ack({ requestKey: requestKey(), clientId: '', receipts })),
+  ).toEqual([false, true])
 })
 
 test('a waiting pop gets a new message, and ends empty when the group begins to pull', async () => {

@@ -281,6 +281,34 @@ test('a transaction is checked with, and ended by, its own producer group only',
   expect(await group.ids()).toEqual(['A'])
 })
 
+test('a recall handle from a lost part of the log does not recall the message that reuses its timer id', async () => {
+  const [lost, group] = [await Group.start(), await Group.start()]
+  const { recallHandle } = (await lost.ask(send({ UNIQ_KEY: 'A', TIMER_DELAY_SEC: '5' }))).fields
+  await group.ask(send({ UNIQ_KEY: 'B', TIMER_DELAY_SEC: '5' }))
+  await expect(group.ask({ code: 370, fields: { topic: 'orders', recallHandle } })).rejects.toThrow(
+    'no message has',
+  )
+  await group.sim.run(6000, 100)
+  expect(await group.ids()).toEqual(['B'])
+})
+
+test.each([8, 12])(
+  'outcome %i of a lost transaction does not end the one that reuses its position',
+  async (outcome) => {
+    const [lost, group] = [await Group.start(), await Group.start()]
+    const half = (UNIQ_KEY: string): Request => send({ UNIQ_KEY, TRAN_MSG: 'true', PGROUP: 'shop' }, { f: 4 })
+    const [stale, fresh] = [await lost.ask(half('A')), await group.ask(half('B'))]
+    const end = (sent: Command, commitOrRollback: number): Promise<Command> =>
+      group.ask({
+        code: 37,
+        fields: { ...sent.fields, producerGroup: 'shop', commitLogOffset: tokenOf(sent), commitOrRollback },
+      })
+    await expect(end(stale, outcome)).rejects.toThrow('a message with another id')
+    await end(fresh, 8)
+    expect(await group.ids()).toEqual(['B'])
+  },
+)
+
 test('a send to a retry topic is retried, or is a dead letter above its maximum', async () => {
   const group = await Group.start()
   const retry = (UNIQ_KEY: string, j: number): Request =>

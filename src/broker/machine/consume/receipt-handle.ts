@@ -9,7 +9,7 @@
  *   4  u32  group id
  *   8  u32  queue number
  *  12  u64  queue offset
- *  20  u32  attempt
+ *  20  u32  delivery number, masked by `DeliveryMask`
  *  24  u64  deadline, log time
  *  32  u32  CRC-32 of the bytes before
  *
