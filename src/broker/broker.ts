@@ -418,6 +418,7 @@ export class Broker {
       ...context,
       directory: this.brokerGroups,
       names,
+      hasPredecessor: options.foundedAt !== undefined,
       mover: new TransactionMover(machine, log, reader),
       lite: this.lite,
       receivers: this.receivers,

@@ -44,6 +44,8 @@ import type { GroupProtocols } from './classic/group-protocols.ts'
 export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'reader'> {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly names: NameResolver
+  /** The cluster was founded by a restore or a failover, so it reuses transaction numbers. */
+  readonly hasPredecessor: boolean
   /** Moves a half message up when it is too far back for its commit. */
   readonly mover: TransactionMover
   readonly lite: LiteOperations
@@ -126,6 +128,17 @@ export class Operations implements LeaderOperations {
     if (topic.id !== id.topicId) {
       throw new BrokerError('INVALID_TRANSACTION_ID', `the transaction does not belong to topic "${name}"`)
     }
+    if (this.#options.hasPredecessor) await this.#requireHalfMessage(id, messageId)
+    for (let moves = 0; moves < MOVES_MAX; moves++) {
+      const reply = await this.#propose({ type: 'endTransaction', ...id, resolution })
+      if (reply.type !== 'tooFar') return void expectReply(reply, 'ended')
+      await this.#options.mover.move(id.transaction)
+    }
+    throw new BrokerError('BUSY', 'the log advances faster than the half message can be relocated')
+  }
+
+  /** Refuses an id that the predecessor issued for another message. */
+  async #requireHalfMessage(id: EndTransactionRequest['id'], messageId: string | undefined): Promise<void> {
     const { reader, view } = this.#options
     // The log may hold a half message with this number that is not applied yet.
     if (view.transaction(id.transaction) === undefined) await this.#names.confirm()
@@ -135,12 +148,6 @@ export class Operations implements LeaderOperations {
         'the transaction id belongs to a message with another id',
       )
     }
-    for (let moves = 0; moves < MOVES_MAX; moves++) {
-      const reply = await this.#propose({ type: 'endTransaction', ...id, resolution })
-      if (reply.type !== 'tooFar') return void expectReply(reply, 'ended')
-      await this.#options.mover.move(id.transaction)
-    }
-    throw new BrokerError('BUSY', 'the log advances faster than the half message can be relocated')
   }
 
   async recall(request: RecallRequest): Promise<void> {

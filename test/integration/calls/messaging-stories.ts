@@ -212,7 +212,7 @@ const transactions: Story = {
       ['good', COMMIT],
       ['bad', ROLLBACK],
     ] as const) {
-      const end = { topic: { name: topic }, transactionId: await half(body), resolution }
+      const end = { topic: { name: topic }, messageId: 'any', transactionId: await half(body), resolution }
       await calls.ask(`${MESSAGING}/EndTransaction`, { ...end, source: 1 })
     }
     const open = await half('open')

@@ -295,7 +295,10 @@ test('a recall handle from a lost part of the log does not recall the message th
 test.each([8, 12])(
   'outcome %i of a lost transaction does not end the one that reuses its position',
   async (outcome) => {
-    const [lost, group] = [await Group.start(), await Group.start()]
+    const [lost, group] = [
+      await Group.start(),
+      new Group(await SimBroker.start({ foundedAt: 1 }), 'a', new Map(), true),
+    ]
     const half = (UNIQ_KEY: string): Request => send({ UNIQ_KEY, TRAN_MSG: 'true', PGROUP: 'shop' }, { f: 4 })
     const [stale, fresh] = [await lost.ask(half('A')), await group.ask(half('B'))]
     const end = (sent: Command, commitOrRollback: number): Promise<Command> =>
