@@ -5,11 +5,13 @@
  */
 import { connect, type Socket } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
+import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Prng } from '../../base/prng.ts'
 import {
   type CallOptions,
   CLUSTER_CHANNEL,
   type Ending,
+  PEER_CHANNELS,
   type PeerAddress,
   type PeerChannel,
   type PeerHandlers,
@@ -36,10 +38,14 @@ const lookup = sharedLookup()
 /** A handshake costs both sides CPU time. On a busy host, giving it up early would only add to the load. */
 const TLS_HANDSHAKE_TIMEOUTS = 5
 /**
- * Node accepts one connection per turn of its event loop, and an abandoned one keeps its place in the accept queue. With a
- * fixed timeout, a busy peer would only ever reach abandoned connections. So the wait for its answer doubles, up to this.
+ * Node accepts one connection per turn of its event loop, and an abandoned one keeps its place in the accept queue, so
+ * every redial delays a busy peer further. After one unanswered dial, the next therefore outlasts the whole queue: two
+ * connections for each dialer of the group, at one timeout per turn. A slower peer counts as silent anyway.
  */
-const ANSWER_TIMEOUTS_MAX = 16
+const BUSY_PEER_TIMEOUTS = 2 * (MEMBERS_MAX - 1) * PEER_CHANNELS.length
+/** TCP keepalive ends the wait for a busy peer if its host fails or restarts. */
+const KEEPALIVE_MS = 1_000
+const UNANSWERED = 'the peer did not answer in time'
 
 const HANDSHAKE_CLOSED =
   'the peer closed the connection during the TLS handshake; its peerTls.mode may be "off", or its version too old'
@@ -68,13 +74,15 @@ export class Dialer {
   #up: Connection | null = null
   #calls: CallClient | null = null
   #failures = 0
-  /** How many attempts in a row had a TCP connection and timed out. */
-  #unanswered = 0
+  /** Whether the last finished attempt had a TCP connection and timed out. */
+  #isPeerBusy = false
   #failure = ''
   #refusedBefore = ''
   #stopped = false
   /** Whether the handshake of the current attempt has failed. */
   #isHandshakeFailed = false
+  /** Whether the current attempt has had a TCP connection. */
+  #hasConnected = false
 
   constructor(
     options: PeerTransportOptions,
@@ -150,6 +158,8 @@ export class Dialer {
   /** See `Connection.tick`. */
   tick(judge: boolean): void {
     this.#up?.tick(judge)
+    if (this.#isPeerBusy && this.#address === this.#trusted)
+      this.#reachability?.failed(addressText(this.#address), UNANSWERED)
   }
 
   /** See `PeerTransport.call`. */
@@ -168,6 +178,7 @@ export class Dialer {
   #dial(isFallback = false): void {
     this.#cancelRedial = null
     this.#isHandshakeFailed = false
+    this.#hasConnected = false
     const { ownId, clusterId, group, identity, version, origin } = this.#options
     const target = { host: this.#address.host, port: this.#address.port, noDelay: true, lookup }
     const tls = this.#options.tls?.()
@@ -180,11 +191,13 @@ export class Dialer {
       ended: (ending, reason) => this.#ended(ending, reason),
     })
     this.#attempt = connection
-    const unanswered = this.#unanswered
-    const timeouts = Math.min(ANSWER_TIMEOUTS_MAX, (isTls ? TLS_HANDSHAKE_TIMEOUTS : 1) * 2 ** unanswered)
-    this.#unanswered = 0
-    this.#setDeadline(connection, 1, 0)
-    socket.once('connect', () => this.#setDeadline(connection, timeouts, unanswered + 1))
+    this.#setDeadline(connection, 1)
+    socket.once('connect', () => {
+      this.#hasConnected = true
+      if (this.#isPeerBusy) socket.setKeepAlive(true, KEEPALIVE_MS)
+      const timeouts = isTls ? TLS_HANDSHAKE_TIMEOUTS : 1
+      this.#setDeadline(connection, this.#isPeerBusy ? BUSY_PEER_TIMEOUTS : timeouts)
+    })
     connection.bindOut(linkHash(clusterId, group, ownId, this.#peer.id))
     connection.bindIn(linkHash(clusterId, group, this.#peer.id, ownId), GREETING_BYTES_MAX)
     const hello = encodeHello({
@@ -205,14 +218,13 @@ export class Dialer {
     else connection.send(FrameKind.hello, [hello], 1)
   }
 
-  /** Gives up the attempt after this many times `connectTimeoutMs`, and then sets `#unanswered`. */
-  #setDeadline(connection: Connection, timeouts: number, unanswered: number): void {
+  /** Gives up the attempt after this many times `connectTimeoutMs`. */
+  #setDeadline(connection: Connection, timeouts: number): void {
     const { clock, connectTimeoutMs } = this.#options
     this.#cancelDeadline()
-    this.#cancelDeadline = clock.timer(timeouts * connectTimeoutMs, () => {
-      this.#unanswered = unanswered
-      connection.end('silent', 'the peer did not answer in time')
-    })
+    this.#cancelDeadline = clock.timer(timeouts * connectTimeoutMs, () =>
+      connection.end('silent', UNANSWERED),
+    )
   }
 
   /** Must listen before the `Connection` does, which would report a failed handshake as a dead peer. */
@@ -275,6 +287,7 @@ export class Dialer {
   #onEstablished(connection: Connection): void {
     this.#cancelDeadline()
     this.#failures = 0
+    this.#isPeerBusy = false
     this.#refusedBefore = ''
     this.#up = connection
     this.#trusted = this.#address
@@ -315,6 +328,7 @@ export class Dialer {
     const wasUp = this.#up !== null
     const calls = this.#calls
     this.#failure = reason
+    this.#isPeerBusy = !wasUp && this.#hasConnected && ending === 'silent'
     this.#cancelDeadline()
     if (this.#socket !== null && !this.#isHandshakeFailed) this.tlsFailure = ''
     this.#attempt = null

@@ -2,7 +2,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { admit, type RememberedPeer } from '../../../src/dledger/peers/admission.ts'
 import { PEER_CHANNELS, type PeerGreeting, type Verdict } from '../../../src/dledger/peers/api.ts'
-import { A, B, identityOf, Member, Net, until } from './harness.ts'
+import { A, B, identityOf, Member, Net, quiet, until } from './harness.ts'
 import type { ConnectionEvent } from '../../../src/dledger/peers/index.ts'
 
 /** Judges as a shell does, with a memory. */
@@ -106,7 +106,7 @@ describe('dialling', () => {
     await new Promise((resolve) => mute.close(resolve))
   })
 
-  test('a peer whose accept queue takes longer than the timeout gets more time with each dial, up to a limit', async () => {
+  test('the second dial to a busy peer outlasts the accept queue of the largest group', async () => {
     await using net = await Net.of(A, B)
     const sockets: Socket[] = []
     let greetings = 0
@@ -132,7 +132,7 @@ describe('dialling', () => {
     )
     await a.transport.start()
     const deadlines: number[] = []
-    for (let round = 1; round <= 6; round++) {
+    for (let round = 1; round <= 3; round++) {
       await until(() => greetings === round * PEER_CHANNELS.length, 'every channel has greeted')
       deadlines.push(...new Set(fire()))
       fire()
@@ -140,7 +140,27 @@ describe('dialling', () => {
     await a.transport.close()
     for (const socket of sockets) socket.destroy()
     busy.close()
-    expect(deadlines).toEqual([1_000, 2_000, 4_000, 8_000, 16_000, 16_000])
+    expect(deadlines).toEqual([1_000, 80_000, 80_000])
+  })
+
+  test('a busy peer is logged as unreachable while the dial still waits', async () => {
+    await using net = await Net.of(A, B)
+    const mute = createServer((socket) => void socket.on('error', () => undefined).resume())
+    await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve))
+    const members = [{ id: B, host: '127.0.0.1', port: (mute.address() as AddressInfo).port }]
+    const real = net.options(A).clock
+    const clock: typeof real = {
+      ...real,
+      mono: () => 100 * real.mono(),
+      timer: (ms, run) => (ms === 80 * 50 ? () => undefined : real.timer(ms, run)),
+    }
+    const warnings: unknown[] = []
+    const logger = { ...quiet, warn: (...line: unknown[]) => void warnings.push(line[1]) }
+    const a = new Member(net.options(A, { members, clock, logger, connectTimeoutMs: 50, silenceMs: 40 }))
+    await a.transport.start()
+    await until(() => warnings.includes('peer unreachable'), 'the outage is logged')
+    await a.transport.close()
+    mute.close()
   })
 
   test('a peer that answers with garbage is dropped and dialled again', async () => {
