@@ -5,7 +5,7 @@
  * has the expected index and term (Log Matching, thesis 3.5) and they form one chain. This module checks the term; the
  * count, indexes and chain are checked as in every append. An unresolved reference is dropped, as any message may be.
  */
-import { logIndex, type NodeId } from '../../base/brand.ts'
+import { type LogIndex, logIndex, type NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
@@ -32,6 +32,8 @@ export class ReferenceResolver {
   readonly #options: ReferenceResolverOptions
   /** The reference that is being resolved, and the appends that follow it. */
   #waiting: { readonly from: NodeId; readonly body: Uint8Array }[] = []
+  /** Records that were read for the references that wait. */
+  #readAhead: { readonly relay: NodeId; readonly records: Uint8Array } | undefined
   #isFailing = false
 
   constructor(options: ReferenceResolverOptions) {
@@ -73,6 +75,8 @@ export class ReferenceResolver {
         this.#options.logger.warn({ error: messageOf(error) }, 'cannot read from the relay of this site')
       this.#isFailing = true
       waiting.length = 0
+    } finally {
+      this.#readAhead = undefined
     }
   }
 
@@ -81,7 +85,7 @@ export class ReferenceResolver {
     let last: RecordHeader | undefined
     for (let left = bytes; left > 0; ) {
       const next = last === undefined ? first : logIndex(last.index + 1)
-      const { records } = await this.#options.source.fetch(relay, next, Math.min(left, REPAIR_BYTES_MAX))
+      const records = await this.#read(relay, next, left)
       last = lastHeader(records)
       if (last === undefined)
         throw new BrokerError('CANCELLED', `member ${relay} did not supply entry ${next}`)
@@ -92,14 +96,34 @@ export class ReferenceResolver {
       throw new BrokerError('CANCELLED', `member ${relay} has entries of another term`)
     return Buffer.concat(chunks)
   }
+
+  /**
+   * Returns at most `bytes`. One fetch also covers the references that wait, because one arrives per tick: with a round
+   * trip for each, a relay that answers more slowly would leave this member a whole window of appends behind.
+   */
+  async #read(relay: NodeId, first: LogIndex, bytes: number): Promise<Uint8Array> {
+    let records = this.#readAhead?.relay === relay ? this.#readAhead.records : undefined
+    if (records === undefined || !startsAt(records, first)) {
+      const later = this.#waiting.slice(1).filter(({ body }) => isReference(body))
+      const wanted = later.reduce((sum, { body }) => sum + decodeReference(body).bytes, bytes)
+      records = (await this.#options.source.fetch(relay, first, Math.min(wanted, REPAIR_BYTES_MAX))).records
+    }
+    this.#readAhead = records.byteLength > bytes ? { relay, records: records.subarray(bytes) } : undefined
+    return records.subarray(0, bytes)
+  }
 }
 
-/** `undefined` if there are no records, or a header is malformed. */
+function startsAt(records: Uint8Array, index: LogIndex): boolean {
+  const parsed = parseHeader(records, 0)
+  return parsed.type === 'ok' && parsed.header.index === index
+}
+
+/** `undefined` if there are no records, or one is malformed or incomplete. */
 function lastHeader(records: Uint8Array): RecordHeader | undefined {
   for (let at = 0; ; ) {
     const parsed = parseHeader(records, at)
     if (parsed.type !== 'ok') return undefined
     at += parsed.header.length
-    if (at >= records.byteLength) return parsed.header
+    if (at >= records.byteLength) return at === records.byteLength ? parsed.header : undefined
   }
 }

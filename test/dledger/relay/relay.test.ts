@@ -45,6 +45,19 @@ test('the log crosses the link once, also if the link is slow and a reference ne
   expect(await copies(40, 50_000)).toBeLessThan(1.1)
 })
 
+test('the neighbours keep up with a relay that takes several ticks to answer a read', async () => {
+  const { group, standbys, add, write } = await twoSites()
+  await add()
+  const [relay, neighbour] = standbys
+  const serve = present(relay.serve)
+  relay.serve = async (first, bytesMax) => {
+    await new Promise<void>((resolve) => group.clock.timer(100, resolve))
+    return serve(first, bytesMax)
+  }
+  await write(80, 100)
+  expect(present(relay.log).lastIndex - present(neighbour.log).lastIndex).toBeLessThan(20)
+})
+
 test('a lost relay is replaced, and later catches up from a neighbour', async () => {
   const { group, leader, standbys, add, copies } = await twoSites()
   await add()
