@@ -275,7 +275,10 @@ export class Fleet {
     const ended = device === undefined ? [] : [device.ended()]
     const isOver = (): boolean => !this.#isSending || network.now() >= endMs || device?.isConnected === false
     while (!isOver())
-      await Promise.race([network.sleep(Math.min(1_000, Math.ceil(endMs - network.now()))), ...ended])
+      await Promise.race([
+        network.sleep(Math.min(1_000, Math.max(0, Math.ceil(endMs - network.now())))),
+        ...ended,
+      ])
   }
 
   /** A `lasting` device is connected until `end`. */
