@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connectAsync } from 'mqtt'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { stringify } from 'yaml'
 import { runCli } from '../../harness/clients/cli.ts'
@@ -70,4 +71,11 @@ test('a standby counts for no memory limit, quota, clock, wait or classic route'
   // Transaction checks and classic client queries do ask a standby, so a call to an absent one must not wait for it.
   const check = { topic: 't', transactionId: '', stored: new Uint8Array(0) }
   await expect(calls.toMember(CHECK_CALL, id, check)).rejects.toThrow('is not connected')
+})
+
+test('a member that awaits its admission closes on MQTT.js, which would give up after a refusal', async () => {
+  const { endpoint } = await loopbackPlace()
+  await start(2, { join: 'sites', mqtt: { listen: endpoint } })
+  const connecting = connectAsync(`mqtt://${endpoint}`, { protocolVersion: 5, reconnectPeriod: 0 }, false)
+  await expect(connecting).rejects.toThrow(/Couldn't connect|ECONNRESET|EPIPE/)
 })

@@ -32,11 +32,14 @@ export class StreamListeners<Connection extends StreamReader> {
   ) {
     const connectionsMax = section.connectionsMax ?? planMemory(config.memory?.limitBytes).streamConnections
     const limit = overload.connections.share(name, connectionsMax)
-    // A standby answers nothing, because MQTT.js and rhea try their next address after a lost connection but not after a refusal.
-    const standbyLog = new RefusalLog(clock, logger, 'connection closed by a standby')
+    // The member answers nothing, because MQTT.js and rhea try their next address after a lost connection but not after a refusal.
+    const refusals = new RefusalLog(clock, logger, 'connection closed by an inactive member')
     const turnsAway = (): boolean => {
-      const reason = standbyNotice(members.members, config.id)
-      if (reason !== undefined) standbyLog.add({ reason })
+      const known = members.members
+      const reason = known.some(({ id }) => id === config.id)
+        ? standbyNotice(known, config.id)
+        : 'this member is not in the group'
+      if (reason !== undefined) refusals.add({ reason })
       return reason !== undefined
     }
     const addresses = [

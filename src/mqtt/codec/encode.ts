@@ -24,6 +24,8 @@ const RETURN_CODES: Partial<Record<Reason, number>> = {
 }
 /** MQTT 3.1.1 answers an invalid CONNECT by closing (section 3.1.4). */
 const INVALID_CONNECT: readonly Reason[] = ['malformed', 'protocolError', 'invalidName', 'packetTooLarge']
+/** MQTT.js reconnects after a close, but never after a refusal, and return code 3 would not name the cause anyway. */
+const OUTAGES: readonly Reason[] = ['unavailable', 'shuttingDown']
 /** Each packet of MQTT 5.0 allows only some reason codes (section 2.4), and clients treat the others as malformed. */
 const IN_CONNACK: Partial<Record<Reason, Reason>> = {
   shuttingDown: 'unavailable',
@@ -79,12 +81,13 @@ export function encodeConnack({ version }: Dialect, accepted: Accepted): Uint8Ar
   return framed(PACKET.connack << 4, body.varint(properties.length).raw(properties.done()))
 }
 
-/** Encodes a CONNACK that refuses the client. Returns `undefined` where MQTT 3.1.1 requires a close without a CONNACK. */
+/** Encodes a CONNACK that refuses the client. Returns `undefined` where an MQTT 3.1.1 client gets a close without a CONNACK. */
 export function encodeConnectRefusal(dialect: Dialect, { reason, text }: Fault): Uint8Array | undefined {
   const first = PACKET.connack << 4
   if (dialect.version === 5)
     return withText(dialect, first, [0, REASON[IN_CONNACK[reason] ?? reason]], text, [])
-  return INVALID_CONNECT.includes(reason) ? undefined : Uint8Array.of(first, 2, 0, RETURN_CODES[reason] ?? 3)
+  if (INVALID_CONNECT.includes(reason) || OUTAGES.includes(reason)) return undefined
+  return Uint8Array.of(first, 2, 0, RETURN_CODES[reason] ?? 3)
 }
 
 /** Returns `undefined` for MQTT 3.1.1, in which a server sends no DISCONNECT. */

@@ -224,3 +224,9 @@ test('the start of a packet does not keep the chunk in which it came', () => {
   )
   expect([frames.next(1 << 20)?.first, frames.next(1 << 21), frames.heldBytes]).toEqual([0x30, undefined, 4])
 })
+
+test('an outage closes on an MQTT 3.1.1 client without a refusal, so that the client reconnects', () => {
+  const dialect = { version: 4, packetBytesMax: 100, wantsProblemText: false } as const
+  const codeOf = (reason: Reason) => encodeConnectRefusal(dialect, { reason, text: 'why' })?.[3]
+  expect([codeOf('unavailable'), codeOf('shuttingDown'), codeOf('busy')]).toEqual([undefined, undefined, 3])
+})
