@@ -14,6 +14,7 @@ members: 3
 # Pods that join the running group under a new member id, such as: dledger-2: { id: 4, join: prod-1 }
 joining: {}
 
+# Under a ResourceQuota on limits.cpu, set that limit in all three.
 resources:
   # The member sizes itself from its memory limit, which can be as low as 384Mi: docs/operating/capacity.md.
   member:
@@ -87,6 +88,7 @@ config:
 # Whether each member needs a node of its own. Turn it off only for a trial.
 antiAffinity: true
 # An even spread over zones: preferred, required (only nodes with a zone label qualify) or none.
+# Surviving the loss of a zone takes three zones.
 zoneSpread: preferred
 nodeSelector: {}
 tolerations: []
