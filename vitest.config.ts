@@ -19,7 +19,7 @@ const SLOW = [
   '{admin,amqp,ci,http,ledger-service,mqtt,remoting}/**/*',
   'broker/{*,!(machine)/**/*}',
   'cli/{cert,completion,deploy}/*',
-  'dledger/{membership,peers,repair,snapshot,tables}/*',
+  'dledger/{membership,peers,relay,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',
   // Each of these files takes a second or more.
   'auth/{credentials,mqtt-policy,policy}',

@@ -45,7 +45,7 @@ export function transferTo(address: string, id: number): Promise<void> {
 }
 
 /** One call, without retries. */
-export async function callMembers<Name extends keyof MembersCalls & string>(
+export async function callMembers<Name extends keyof MembersCalls>(
   address: string,
   name: Name,
   request: Draft<MembersCalls[Name]['request']>,

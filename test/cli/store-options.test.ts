@@ -45,7 +45,7 @@ test.for([
   ['b', { addressing: 'virtual', endpoint: 'http://[::1]' }, 'addressing: path'],
   ['B', { addressing: 'virtual' }, 'addressing: path'],
   ['b', { ca: 's3.yaml' }, 'no certificate'],
-])('bucket %s with %j is refused', async ([bucket, settings, text]) => {
+] as const)('bucket %s with %j is refused', async ([bucket, settings, text]) => {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-s3-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const s3Config = join(directory, 's3.yaml')
