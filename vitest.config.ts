@@ -78,6 +78,9 @@ const DIFFERENTIAL = ['test/interop/differential/apache.test.ts']
 /** Home Assistant, Node-RED, Mosquitto, Spring Boot and Camel. Only `.ci/run --full` runs them. */
 const PROGRAMS = ['test/interop/programs/*.test.ts']
 
+/** The commands of docs/tutorials. Only `.ci/run --full` runs them. */
+const TUTORIALS = ['test/tutorials/commands.test.ts']
+
 /** A timeout only guards against a hang, so it is far above what a busy host needs. */
 const TIMEOUT_MS = 600_000
 /** harness/ports.ts has one set of ports for each worker. */
@@ -104,6 +107,7 @@ export default defineConfig({
           ...MIGRATION,
           ...DIFFERENTIAL,
           ...PROGRAMS,
+          ...TUTORIALS,
         ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
@@ -122,6 +126,7 @@ export default defineConfig({
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),
+      project('tutorials', 9, 1, { include: TUTORIALS }),
     ],
   },
 })

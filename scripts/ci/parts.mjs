@@ -113,6 +113,7 @@ function campaigns() {
     part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),
     part('differential', 1800, `${LTS} ${VITEST} differential`),
+    part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
     ...RECOMMENDED_NODES.map((major) =>
       part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
     ...shards.map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),

@@ -10,6 +10,8 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
   '.git',
   '.dledger',
   'coverage',
+  '.venv',
+  'target',
 ])
 
 /** Paths of all files below the given folders and files, relative to the project, sorted. */

@@ -18,8 +18,15 @@ export interface Broker {
 }
 
 /** The ports of the first group. They lie below those of harness/ports.ts. */
-const PORTS = { client: 11_100, peer: 11_200, metrics: 11_300, namesrv: 11_400, mqtt: 11_500, amqp: 11_600 }
-const PORT_FLAGS = Object.entries(PORTS).map(([name, port]) =>
+export const PORTS = {
+  client: 11_100,
+  peer: 11_200,
+  metrics: 11_300,
+  namesrv: 11_400,
+  mqtt: 11_500,
+  amqp: 11_600,
+}
+export const PORT_FLAGS = Object.entries(PORTS).map(([name, port]) =>
   name === 'client' ? `--port=${port}` : `--${name}-port=${port}`,
 )
 

@@ -1,0 +1,25 @@
+/** The tutorials and their code blocks. */
+import { textOf } from '../support/tree.ts'
+
+/** The program of each tutorial, in its directory below examples/tutorial. */
+export const PROGRAMS: Readonly<Record<string, string>> = {
+  java: 'Tutorial.java',
+  go: 'main.go',
+  python: 'tutorial.py',
+  node: 'tutorial.mjs',
+  http: 'tutorial.php',
+}
+
+export interface Block {
+  readonly language: string
+  readonly code: string
+  /** The `text` block that follows, which shows what the commands print. */
+  readonly output: string | undefined
+}
+
+export function blocksOf(tutorial: string): Block[] {
+  const blocks = textOf(`docs/tutorials/${tutorial}.md`).matchAll(
+    /```(\w+)\n(.*?)```(?:\s+```text\n(.*?)```)?/gs,
+  )
+  return [...blocks].map(([, language = '', code = '', output]) => ({ language, code, output }))
+}
