@@ -27,7 +27,7 @@ const BROKER = ['broker', 'broker/machine']
 const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', 'admin', 'core']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
-const FRONT_ENDS = ['proxy', 'remoting', 'mqtt', 'amqp', 'ledger-service', 'admin/grpc', 'http']
+const FRONT_ENDS = ['proxy', 'rest', 'remoting', 'mqtt', 'amqp', 'ledger-service', 'admin/grpc', 'http']
 /** It listens before a member opens and while the member reopens, so it cannot be built on the member's core. */
 const PROCESS_FRONT_END = 'http'
 
@@ -56,6 +56,7 @@ const LAYERS: Layers = {
   core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', 'admin'],
 
   proxy: [...CORE, 'config', 'observe'],
+  rest: [...CORE, 'observe'],
   remoting: [...CORE, ...FOUNDATIONS, 'raft', 'dledger', 'namesrv'],
   mqtt: [...CORE, 'config', 'observe'],
   amqp: [...CORE, 'config', 'observe'],

@@ -5,7 +5,7 @@ import type { AccessRules } from '../auth/rule.ts'
 import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { CheckOptions } from '../rpc/checks/checked-methods.ts'
-import type { Method } from '../rpc/service.ts'
+import type { HttpService, Method } from '../rpc/service.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import type { OtherProtocol } from '../rpc/transport/server.ts'
 import type { Core } from './core.ts'
@@ -21,6 +21,8 @@ export interface FrontEnd {
   readonly grpc?: GrpcServices
   /** Serves the connections to the client port that are not HTTP. At most one front end has it. */
   readonly clientPortProtocol?: OtherProtocol | undefined
+  /** Serves plain HTTP on the client port, given the port's guarded methods. At most one front end has it. */
+  readonly http?: (methods: readonly Method[]) => HttpService
   /** The source for client lists, consumer counts and deletion warnings. `null` if the protocol has no sessions. */
   readonly clients: ClientSource | null
   /** Checks the transactions of its producers, and passes the others to the front ends listed before it. */

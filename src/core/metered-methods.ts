@@ -34,7 +34,12 @@ const STATUS_TAG = 0x0a
 const CODE_TAG = 0x08
 
 /** Wraps the methods with request metrics, except health checks and reflection. */
-export function metered(methods: readonly Method[], meter: RequestMeter, clock: Clock): Method[] {
+export function metered(
+  methods: readonly Method[],
+  meter: RequestMeter,
+  clock: Clock,
+  protocol: 'grpc' | 'http' = 'grpc',
+): Method[] {
   return methods.map((method) => {
     if (method.type === 'flow' || method.type === 'bidi' || method.path.startsWith('/grpc.')) return method
     const [service = '', call = ''] = method.path.slice(method.path.lastIndexOf('.') + 1).split('/')
@@ -43,7 +48,7 @@ export function metered(methods: readonly Method[], meter: RequestMeter, clock: 
       ? (PROCESSORS[call] ?? 'client_manager')
       : (SERVICE_PROCESSORS[service] ?? 'admin')
     const name = (isMessaging ? call : service + call).replaceAll(/(?<=[a-z])(?=[A-Z])/g, '_')
-    const timer = meter.timer({ protocol: 'grpc', name, processor, isLongPolling: processor === 'pull' })
+    const timer = meter.timer({ protocol, name, processor, isLongPolling: processor === 'pull' })
     const responseOf = isMessaging ? statusOf : (): string => 'OK'
     const refusals = method.notTaken && { notTaken: counted(method.notTaken, timer, responseOf) }
     if (method.type === 'unary') {

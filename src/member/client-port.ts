@@ -51,6 +51,7 @@ export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
     proxyProtocol: config.proxyProtocol,
     methods: metered(methods, parts.requests, clock),
     otherProtocol: frontEnds.clientPortProtocol(),
+    http: frontEnds.http?.(methods),
     admit: admission(bare, rules, access),
     isEnforcing: () => access.mode === 'enforce',
     budget: overload.budget,

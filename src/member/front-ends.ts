@@ -49,6 +49,10 @@ export class FrontEnds {
     return protocols[0]
   }
 
+  get http(): FrontEnd['http'] {
+    return this.#all.find(({ http }) => http !== undefined)?.http
+  }
+
   clients(): ClientSource[] {
     return this.#all.flatMap(({ clients }) => clients ?? [])
   }

@@ -11,6 +11,7 @@ import { remotingFrontEnd } from '../remoting/front-end.ts'
 import { drainClients } from '../routing/drain.ts'
 import { keepBallast } from '../dledger/log/start-space.ts'
 import { PeerLink } from '../routing/peer-link.ts'
+import { restFrontEnd } from '../rest/front-end.ts'
 import type { RpcServer } from '../rpc/transport/server.ts'
 import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
@@ -22,6 +23,7 @@ import { standbyDismissal, standbyNotice } from '../routing/standby-clients.ts'
 /** The proxy is first, because it checks every transaction that no later front end claims. */
 export const FRONT_ENDS: readonly OpenFrontEnd[] = [
   proxyFrontEnd,
+  restFrontEnd,
   remotingFrontEnd,
   mqttFrontEnd,
   amqpFrontEnd,

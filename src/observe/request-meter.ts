@@ -25,7 +25,7 @@ export type RequestResult = 'success' | 'oneway' | 'cancelled' | 'process_reques
 
 /** Rule: every name comes from a fixed set, never from a client. */
 export interface RequestType {
-  readonly protocol: 'grpc' | 'remoting'
+  readonly protocol: 'grpc' | 'http' | 'remoting'
   readonly name: string
   readonly processor: Processor
   readonly isLongPolling: boolean

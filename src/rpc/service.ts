@@ -179,3 +179,26 @@ interface MethodTraits {
 
 /** Whether the console's page may call a method. `sending` also allows a request of the size of a message. */
 export type ConsoleExposure = 'hidden' | 'exposed' | 'sending'
+
+/** Serves the requests to a gRPC port that are plain HTTP. */
+export interface HttpService {
+  /** The path of the gRPC method whose admission applies to a request target. */
+  pathOf(target: string): string
+  /** Answers a complete request, or reports why the port has refused it. */
+  handle(request: HttpRequest, body: Buffer | GrpcFailure): Promise<HttpReply>
+}
+
+export interface HttpRequest {
+  readonly method: string
+  /** The path and the query, not decoded. */
+  readonly target: string
+  readonly context: CallContext
+}
+
+export interface HttpReply {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Buffer
+  /** Called if the response was not written completely. */
+  readonly onLost?: (() => void) | undefined
+}

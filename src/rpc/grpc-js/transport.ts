@@ -15,6 +15,7 @@ import { broken } from '../../base/assert.ts'
 import { Aborter } from '../../base/signal.ts'
 import { type CallContext, GrpcFailure } from '../service.ts'
 import { TIMEOUT_MS_MAX, timeoutMs } from '../transport/headers.ts'
+import { HTTP_PATH_PREFIX } from '../transport/http-call.ts'
 import { tooManyConnections } from '../transport/request-refused.ts'
 import {
   type CallGate,
@@ -27,6 +28,7 @@ import {
 } from '../transport/transport.ts'
 import { type Arrival, closeAfterStatus, GrpcJsCall, statusOf } from './call.ts'
 import { GrpcJsConnection } from './connection.ts'
+import { serveHttp } from './http-stream.ts'
 
 /** `addServices` can register services that are written for grpc-js, such as its health and reflection libraries. */
 export function grpcJsTransport(addServices?: (server: Server) => void): TransportFactory {
@@ -69,7 +71,13 @@ class GrpcJsTransport implements Transport {
           stream.destroy()
           return
         }
-        this.#arrive(stream, headers)
+        const connection =
+          this.#connections.get(stream.session ?? this) ?? broken('a new stream has a connection')
+        if (options.http !== undefined && headers[':path']?.startsWith(HTTP_PATH_PREFIX) === true) {
+          serveHttp(stream, headers, connection, options, options.http)
+          return
+        }
+        this.#arrive(stream, headers, connection)
         dispatch(stream, headers)
       })
   }
@@ -94,9 +102,7 @@ class GrpcJsTransport implements Transport {
     this.#server.forceShutdown()
   }
 
-  #arrive(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    const connection =
-      this.#connections.get(stream.session ?? this) ?? broken('a new stream has a connection')
+  #arrive(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: GrpcJsConnection): void {
     const timeout = timeoutMs(headers['grpc-timeout']?.toString())
     // grpc-js truncates a timeout to 32 bits, so one of years, as on a telemetry stream, could expire immediately.
     if (timeout > TIMEOUT_MS_MAX || this.#options.methods.has(headers[':path'] ?? ''))

@@ -204,6 +204,10 @@ export class Connection implements FrameSink, StreamHost {
     this.#outbox.frames.headers(stream.id, block, endsStream)
   }
 
+  sendEnd(stream: Stream): void {
+    this.#outbox.frames.data(stream.id, new Uint8Array(0), true)
+  }
+
   sendReset(stream: Stream, code: Http2Code): void {
     this.#outbox.frames.resetStream(stream.id, code)
   }

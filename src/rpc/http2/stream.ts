@@ -30,6 +30,8 @@ export interface StreamHost {
   /** The stream has pending output. */
   wantsToSend(stream: Stream): void
   sendHeaders(stream: Stream, block: Uint8Array, endsStream: boolean): void
+  /** Ends a response without trailers. */
+  sendEnd(stream: Stream): void
   sendReset(stream: Stream, code: Http2Code): void
   /** The user has consumed `bytes`, which can be returned to the client's window. */
   consumed(stream: Stream, bytes: number): void
@@ -106,6 +108,11 @@ export class Stream {
     return this.#heldBytes
   }
 
+  /** Sends an interim (1xx) response. */
+  inform(block: Uint8Array): void {
+    if (!this.#closed) this.#host.sendHeaders(this, block, false)
+  }
+
   /** Sends the headers of the response. `endsStream`: nothing follows. */
   respond(block: Uint8Array, endsStream = false): void {
     if (this.#closed) return
@@ -140,8 +147,8 @@ export class Stream {
     return !this.#wantsDrain
   }
 
-  /** Queues trailers after the pending output. `closed` follows once everything was passed to the connection. */
-  end(trailers: Uint8Array): void {
+  /** Ends the response after the pending output. `closed` follows once everything was passed to the connection. */
+  end(trailers: Uint8Array | null = null): void {
     if (this.#closed) return
     assert(this.headersSent && !this.#ending, 'a response ends once, after its headers')
     this.#ending = true
@@ -167,6 +174,12 @@ export class Stream {
     // A blocked socket would deliver no status, and keeps views of the buffers that are to be freed.
     if (mustFree) this.#host.closeIfBlocked(this)
     this.close()
+  }
+
+  /** As `abort`, for a response that has no trailers to report a failure in. */
+  cancel(): void {
+    if (!this.#closed) this.#host.closeIfBlocked(this)
+    this.reset(Http2Code.cancel)
   }
 
   /** Buffers request bytes instead of delivering them, until `resume`. */
@@ -243,8 +256,9 @@ export class Stream {
   /** Called by the connection after it has dequeued output. Sends the trailers once no bytes are pending. */
   settle(): void {
     if (this.#closed || this.#outBytes > 0) return
-    if (this.#ending && !this.#outputEnded && this.#trailers !== null) {
-      this.#host.sendHeaders(this, this.#trailers, true)
+    if (this.#ending && !this.#outputEnded) {
+      if (this.#trailers === null) this.#host.sendEnd(this)
+      else this.#host.sendHeaders(this, this.#trailers, true)
       this.#endOutput()
     }
     if (this.#closed || !this.#wantsDrain) return

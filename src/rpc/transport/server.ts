@@ -13,12 +13,19 @@ import { ByteBudget } from '../limits/byte-budget.ts'
 import { ConnectionLimit } from '../limits/connection-limit.ts'
 import { processDescriptors } from '../limits/file-descriptors.ts'
 import type { AcceptedConnection } from './accepted-connection.ts'
-import { Acceptor, type Arrival, OPENING_MS_MAX, OVERFLOW_MS_MAX } from './acceptor.ts'
-import { type KeyAndCertificate, refuseHttp1, type ServerTls } from './port-gate.ts'
+import { Acceptor, type Arrival, destroyAfter, OPENING_MS_MAX, OVERFLOW_MS_MAX } from './acceptor.ts'
+import { Http1Connection } from './http1-connection.ts'
+import { type KeyAndCertificate, listenFirst, refuseHttp1, type ServerTls } from './port-gate.ts'
 import type { TrustedProxies } from './proxy-gate.ts'
 import { builtinTransport } from './builtin-transport.ts'
-import type { Overflow, Transport, TransportConnection, TransportFactory } from './transport.ts'
-import type { Admit, Method } from '../service.ts'
+import type {
+  Overflow,
+  Transport,
+  TransportConnection,
+  TransportFactory,
+  TransportOptions,
+} from './transport.ts'
+import type { Admit, HttpService, Method } from '../service.ts'
 
 /** A connection beyond the limit is drained after this time. */
 const OVERFLOW_DRAIN_MS = OVERFLOW_MS_MAX / 2
@@ -41,7 +48,9 @@ export interface RpcServerOptions {
   /** 0 takes any free port. */
   readonly port: number
   readonly methods: readonly Method[]
-  /** Gets the connections that begin with neither HTTP nor TLS, and TLS connections that do not negotiate HTTP/2. */
+  /** Serves HTTP/1, and the HTTP/2 requests that are not gRPC. Without it, both are refused. */
+  readonly http?: HttpService | undefined
+  /** Gets the connections that are not HTTP, in plaintext or inside TLS. */
   readonly otherProtocol?: OtherProtocol | undefined
   /** Another server starts and stops `connectionLimit`. Default false. */
   readonly sharesLimit?: boolean
@@ -110,6 +119,7 @@ export async function startRpcServer(options: RpcServerOptions): Promise<RpcServ
 
 class PortServer implements RpcServer {
   readonly #options: RpcServerOptions
+  readonly #host: TransportOptions
   readonly #transport: Transport
   readonly #acceptor: Acceptor
   readonly #limit: ConnectionLimit
@@ -126,20 +136,23 @@ class PortServer implements RpcServer {
       new ConnectionLimit({ descriptors: processDescriptors(), clock, logger, connectionsMax, hasOverflow })
     const methods = new Map(options.methods.map((method) => [method.path, method]))
     assert(methods.size === options.methods.length, 'each path has one method')
-    this.#transport = (options.transport ?? builtinTransport)({
+    this.#host = {
+      http: options.http,
       clock,
       logger,
       methods,
       budget: options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger),
       requestBytesMax: options.requestBytesMax ?? REQUEST_BYTES_MAX,
       prefaceMsMax,
-    })
+    }
+    this.#transport = (options.transport ?? builtinTransport)(this.#host)
     this.#acceptor = new Acceptor({
       host,
       port,
       limit: this.#limit,
       proxyProtocol: options.proxyProtocol,
-      alpn: ['h2'],
+      // A proxy that offers both may carry gRPC, so HTTP/2 is preferred.
+      alpn: options.http === undefined ? ['h2'] : ['h2', 'http/1.1'],
       defaultMode: this.#defaultMode,
       admit: options.admit,
       isEnforcing: options.isEnforcing ?? (() => false),
@@ -147,12 +160,14 @@ class PortServer implements RpcServer {
       keepAliveMs: PING_EVERY_MS,
       plaintext: (socket, protocol, arrival) => {
         if (protocol === 'http2') this.#serve(socket, arrival)
-        else if (protocol === 'http1') refuseHttp1(socket)
-        else this.#serveOther(socket, arrival)
+        else if (protocol !== 'http1') this.#serveOther(socket, arrival)
+        else if (options.http === undefined) refuseHttp1(socket)
+        else this.#serve(socket, arrival, options.http)
       },
       secured: (socket, arrival) => {
         if (socket.alpnProtocol === 'h2') this.#serve(socket, arrival)
-        else this.#serveOther(socket, arrival)
+        else if (options.http === undefined) this.#serveOther(socket, arrival)
+        else this.#detectInTls(socket, arrival)
       },
       clock,
       logger,
@@ -217,6 +232,17 @@ class PortServer implements RpcServer {
     await this.close(0)
   }
 
+  /** Many HTTP/1 clients do not use ALPN. */
+  #detectInTls(socket: Socket, arrival: Arrival): void {
+    const { clock, prefaceMsMax, http } = this.#host
+    const disarm = destroyAfter(socket, prefaceMsMax, clock)
+    listenFirst(socket, (protocol) => {
+      disarm()
+      if (protocol === 'http1') this.#serve(socket, arrival, http)
+      else this.#serveOther(socket, arrival)
+    })
+  }
+
   #serveOther(socket: Socket, { gate, isOverflow }: Arrival): void {
     const serve = this.#options.otherProtocol
     if (serve === undefined || this.#acceptor.isClosing || isOverflow) {
@@ -235,7 +261,8 @@ class PortServer implements RpcServer {
     isNew = false
   }
 
-  #serve(socket: Socket, { gate, isOverflow }: Arrival): void {
+  /** The connection speaks HTTP/2 unless `http1` is given. */
+  #serve(socket: Socket, { gate, isOverflow }: Arrival, http1?: HttpService): void {
     const { clock, statusPaths = new Set() } = this.#options
     const overflow: Overflow | undefined = isOverflow
       ? { paths: statusPaths, onOtherCall: () => this.#limit.redirect(gate.host) }
@@ -245,7 +272,10 @@ class PortServer implements RpcServer {
       this.#sessions.delete(session)
       disarm?.()
     }
-    const session: TransportConnection = this.#transport.serve(socket, onClose, overflow, gate)
+    const session: TransportConnection =
+      http1 === undefined
+        ? this.#transport.serve(socket, onClose, overflow, gate)
+        : new Http1Connection(this.#host, http1, socket.once('close', onClose), gate, overflow)
     gate.serve(session)
     this.#sessions.add(session)
     if (this.#acceptor.isClosing) session.drain()

@@ -13,8 +13,10 @@ import { Call, type CallHost, type Ends } from './call.ts'
 import type { DeadlineSweep } from './deadline-sweep.ts'
 import { FlowCall } from './flow-call.ts'
 import { failureTrailers, HEADERS_BYTES_MAX, refusalOf, statusOnly, trailersOnly } from './headers.ts'
+import { HTTP_PATH_PREFIX } from './http-call.ts'
+import { httpCallOn } from './http-stream.ts'
 import { tooManyConnections } from './request-refused.ts'
-import { GrpcCode, GrpcFailure, type Method } from '../service.ts'
+import { GrpcCode, GrpcFailure, type HttpService, type Method } from '../service.ts'
 import { ServerStreamCall } from './server-stream-call.ts'
 import {
   type CallGate,
@@ -38,6 +40,7 @@ const PING = new Uint8Array(8)
 /** The server state that sessions share. */
 export interface SessionHost extends CallHost {
   readonly methods: ReadonlyMap<string, Method>
+  readonly http?: HttpService | undefined
   /** A client that has not sent its settings by then is closed. */
   readonly prefaceMsMax: number
   readonly turns: Turns
@@ -132,6 +135,10 @@ export class Session implements ConnectionUser, TransportConnection {
     const refusal = refusalOf(headers)
     const path = headers.get(':path') ?? ''
     const method = this.#host.methods.get(path)
+    if (method === undefined && this.#host.http !== undefined && path.startsWith(HTTP_PATH_PREFIX)) {
+      this.#serveHttp(stream, headers, this.#host.http)
+      return
+    }
     if (refusal !== undefined) {
       stream.respond(statusOnly(refusal), true)
       return
@@ -177,6 +184,14 @@ export class Session implements ConnectionUser, TransportConnection {
     }
   }
 
+  #serveHttp(stream: Stream, headers: HeaderList, service: HttpService): void {
+    if (headers.tooLarge) return stream.respond(statusOnly(431), true)
+    const call = httpCallOn(stream, headers, this.ends, this.#host, service)
+    call.start(this.#gate, this.#overflow !== undefined)
+    if (stream.inputEnded) call.inputEnded()
+    if (this.#overflow !== undefined) this.#redirect(this.#overflow)
+  }
+
   #sweepLater(): void {
     if (this.#awaitsSweep) return
     this.#awaitsSweep = true
@@ -185,6 +200,10 @@ export class Session implements ConnectionUser, TransportConnection {
 
   #refuseOverflow(stream: Stream, overflow: Overflow): void {
     stream.respond(trailersOnly(failureTrailers(tooManyConnections())), true)
+    this.#redirect(overflow)
+  }
+
+  #redirect(overflow: Overflow): void {
     if (!this.#sawOtherCall) overflow.onOtherCall()
     this.#sawOtherCall = true
     this.drain()

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ByteBudget } from '../limits/byte-budget.ts'
-import type { CallConnection, CallContext, GrpcFailure, Method } from '../service.ts'
+import type { CallConnection, CallContext, GrpcFailure, HttpService, Method } from '../service.ts'
 
 /** Further calls wait in the client. */
 export const CALLS_PER_CONNECTION_MAX = 2048
@@ -16,6 +16,7 @@ export interface TransportOptions {
   readonly logger: Logger
   /** By path. */
   readonly methods: ReadonlyMap<string, Method>
+  readonly http?: HttpService | undefined
   readonly budget: ByteBudget
   /** The limit of one request message, before and after decompression. */
   readonly requestBytesMax: number

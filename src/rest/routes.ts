@@ -1,0 +1,35 @@
+/** The paths of the HTTP API, and the gRPC method behind each. */
+
+export const SERVICE_PATH = '/apache.rocketmq.v2.MessagingService/'
+export const OPENAPI_PATH = '/v1/openapi.json'
+
+const GRPC_PATHS = {
+  messages: `${SERVICE_PATH}SendMessage`,
+  batch: `${SERVICE_PATH}SendMessage`,
+  receive: `${SERVICE_PATH}ReceiveMessage`,
+  ack: `${SERVICE_PATH}AckMessage`,
+  extend: `${SERVICE_PATH}ChangeInvisibleDuration`,
+} as const
+const ROUTE =
+  /^\/v1\/topics\/([^/?]+)\/(?:(messages|batch)|groups\/([^/?]+)\/(receive|ack|extend))(?:\?(.*))?$/
+
+export type Action = keyof typeof GRPC_PATHS
+
+/** The parts of a request target, still percent-encoded. */
+export interface Route {
+  readonly action: Action
+  readonly topic: string
+  readonly group: string
+  readonly query: string
+}
+
+export function routeOf(target: string): Route | undefined {
+  const [, topic, sending, group = '', consuming, query = ''] = ROUTE.exec(target) ?? []
+  return topic === undefined ? undefined : { action: (sending ?? consuming) as Action, topic, group, query }
+}
+
+/** Empty for a target that calls no method. */
+export function grpcPathOf(target: string): string {
+  const route = routeOf(target)
+  return route === undefined ? '' : GRPC_PATHS[route.action]
+}

@@ -1,0 +1,91 @@
+/** One HTTP/1 connection on the gRPC port. Node parses it, and the port's pings bound how long it waits for its client. */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { HttpService } from '../service.ts'
+import { HttpCall, type HttpHost } from './http-call.ts'
+import { type CallGate, type Ends, endsOf, type Overflow, type TransportConnection } from './transport.ts'
+
+/** Over ten minutes, so that a load balancer closes an idle connection first and never sends into a closing one. */
+const IDLE_PINGS_MAX = 22
+const STALLED_PINGS_MAX = 2
+const PIPELINED_REQUESTS_MAX = 32
+
+export class Http1Connection implements TransportConnection {
+  readonly ends: Ends
+  readonly #host: HttpHost
+  readonly #service: HttpService
+  readonly #socket: Socket
+  readonly #gate: CallGate
+  readonly #overflow: Overflow | undefined
+  readonly #calls = new Set<HttpCall>()
+  /** The socket's `bytesRead` at the end of the last response. */
+  #answeredBytes = -1
+  /** The pings since the last progress of a request. */
+  #pings = 0
+  #isDraining = false
+
+  constructor(host: HttpHost, service: HttpService, socket: Socket, gate: CallGate, overflow?: Overflow) {
+    this.ends = endsOf(socket)
+    this.#host = host
+    this.#service = service
+    this.#socket = socket
+    this.#gate = gate
+    this.#overflow = overflow
+    socket.once('close', () => {
+      for (const call of this.#calls) call.closed(false)
+    })
+    const serve = this.#serve.bind(this)
+    createServer({ keepAliveTimeout: 0 }, serve).on('checkContinue', serve).emit('connection', socket)
+  }
+
+  drain(): void {
+    this.#isDraining = true
+    if (this.#isIdle) this.#socket.destroySoon()
+  }
+
+  destroy(): void {
+    this.#socket.destroy()
+  }
+
+  ping(): void {
+    this.#pings = [...this.#calls].some((call) => call.isReplyPending) ? 0 : this.#pings + 1
+    if (this.#pings > (this.#isIdle ? IDLE_PINGS_MAX : STALLED_PINGS_MAX)) this.destroy()
+  }
+
+  get #isIdle(): boolean {
+    return this.#calls.size === 0 && this.#socket.bytesRead === this.#answeredBytes
+  }
+
+  #serve(request: IncomingMessage, response: ServerResponse): void {
+    if (this.#calls.size >= PIPELINED_REQUESTS_MAX) return this.destroy()
+    const call = new HttpCall(this.#host, this.#service, {
+      method: request.method ?? '',
+      target: request.url ?? '',
+      ends: this.ends,
+      header: (name) => request.headers[name]?.toString(),
+      respond: ({ status, headers, body }) => {
+        if (this.#isDraining || this.#overflow !== undefined) response.shouldKeepAlive = false
+        response.writeHead(status, headers).end(body)
+      },
+      proceed: () => response.writeContinue(),
+      abort: () => this.destroy(),
+    })
+    this.#pings = 0
+    this.#calls.add(call)
+    response.on('finish', () => {
+      this.#calls.delete(call)
+      this.#pings = 0
+      this.#answeredBytes = this.#socket.bytesRead
+      call.closed(!this.#socket.destroyed)
+      if (this.#isDraining && request.complete) this.drain()
+    })
+    request.on('data', (chunk: Buffer) => {
+      if (!response.headersSent) this.#pings = 0
+      this.#gate.received()
+      call.data(chunk)
+    })
+    request.on('end', () => call.inputEnded()).on('error', () => this.destroy())
+    this.#overflow?.onOtherCall()
+    call.start(this.#gate, this.#overflow !== undefined)
+  }
+}

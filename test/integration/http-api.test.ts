@@ -1,0 +1,131 @@
+/** The HTTP API of real members, through `fetch` and curl. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { setSecurity } from '../../harness/clients/security.ts'
+import { Group } from '../../harness/group.ts'
+import { freePort } from '../../harness/ports.ts'
+import { createUser, generateAuth, newCredentials } from '../../harness/secure-group.ts'
+import { eventually } from '../../harness/wait.ts'
+import { MESSAGE_BODY_BYTES_MAX, REQUEST_FIELDS_MAX } from '../../src/base/limits.ts'
+import { MessageType } from '../../src/rpc/generated/apache-enums.ts'
+
+describe('an open member', () => {
+  let group: Group
+  let metrics: string
+  beforeAll(async () => {
+    metrics = `127.0.0.1:${await freePort()}`
+    const config = { listen: { metrics }, topics: { autoCreate: true }, namespaces: { isolate: true } }
+    group = await Group.start({ count: 1, config })
+  })
+  afterAll(() => group.close())
+
+  async function post(path: string, content: unknown = '', headers = {}) {
+    const body = typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content)
+    const url = `http://${group.endpoints[0]}/v1/topics/${path}`
+    const response = await fetch(url, { method: 'POST', body, headers })
+    return { status: response.status, ...JSON.parse(await response.text()) }
+  }
+  const receive = async (topic: string, query = '') =>
+    (await post(`${topic}/groups/g/receive?max=32${query}`)).messages
+
+  test('a message is sent, retried, acknowledged and measured', async () => {
+    const headers = { traceparent: '00-a', 'content-type': 'application/json' }
+    await post('a%2541/messages?tag=other', 'filtered')
+    const { messageId } = await post('a%2541/messages?tag=t&key=a&key=é', '{"ü":1}', headers)
+    expect(await group.member(1).admin.hasTopic('a%41')).toBe(true)
+    const [first] = await receive('a%2541', '&tag=t')
+    expect(first).toMatchObject({ messageId, body: '{"ü":1}', keys: ['a', 'é'], attempt: 1 })
+    expect(first.properties).toEqual({ traceparent: '00-a' })
+    await post('a%2541/groups/g/extend', { receipts: [first.receipt], invisible: 0 })
+    const [{ receipt, attempt }] = await receive('a%2541', '&tag=t')
+    expect(attempt).toBe(2)
+    expect((await post('a%2541/groups/g/ack', { receipts: ['x', receipt] })).results).toEqual([
+      { receipt: 'x', error: expect.objectContaining({ code: 'INVALID_RECEIPT_HANDLE' }) },
+      { receipt },
+    ])
+    expect(await (await fetch(`http://${metrics}/metrics`)).text()).toContain('protocol_type="http"')
+  })
+
+  test('a keyed retry is stored once, although its delivery time and trace context differ', async () => {
+    await group.member(1).admin.createTopic('later', 1, MessageType.DELAY)
+    const send = (traceparent: string) =>
+      post('later/messages?delay=0', 'once', { 'idempotency-key': 'k', traceparent })
+    await Promise.all(['a', 'a', 'b'].map(send))
+    expect(await send('c')).toEqual({ status: 200, messageId: 'k' })
+    await post('later/messages?delay=0.05', 'last')
+    const bodies: string[] = []
+    while (!bodies.includes('last')) for (const { body } of await receive('later')) bodies.push(body)
+    expect(bodies).toEqual(['once', 'last'])
+  })
+
+  test('a repeated batch is stored once and in order', async () => {
+    await group.member(1).admin.createTopic('fifo', 4, MessageType.FIFO)
+    const messages = ['1', '1', '2'].map((body) => ({ body, messageGroup: 'm', properties: { Case: body } }))
+    for (const key of ['k', 'k']) await post('fifo/batch', { messages }, { 'idempotency-key': key })
+    await post('fifo/messages?messageGroup=m', 'last')
+    const all = []
+    while (all.at(-1)?.body !== 'last') {
+      all.push(...(await receive('fifo')))
+      await post('fifo/groups/g/ack', { receipts: all.map(({ receipt }) => receipt) })
+    }
+    expect(all.slice(0, -1)).toMatchObject(messages)
+  })
+
+  test('the largest binary body passes as base64, in a namespace', async () => {
+    const bodyBase64 = Buffer.alloc(MESSAGE_BODY_BYTES_MAX, 0xfe).toString('base64')
+    await post('large/batch', { messages: [{ bodyBase64 }] }, { 'x-mq-namespace': 'ns' })
+    expect((await receive('ns%25large'))[0].bodyBase64 === bodyBase64).toBe(true)
+  })
+
+  test.each([
+    ['t/messages', '', {}, 400, 'cannot be empty'],
+    ['t/messages?tags=a', 'x', {}, 400, 'tags'],
+    ['t/messages?delay=1&priority=1', 'x', {}, 400, 'at most one'],
+    ['%DLQ%g/groups/g/receive', '', {}, 400, '%25'],
+    ['t/groups/g/receive', '{"max":2}', {}, 400, 'query'],
+    ['t/batch', '{', {}, 400, 'not JSON'],
+    ['t/batch', '['.repeat(REQUEST_FIELDS_MAX + 1), {}, 413, 'JSON values'],
+    ['t/messages', 'x', { origin: 'null' }, 403, 'Origin'],
+    ['absent/groups/g/receive', '', {}, 404, 'absent'],
+  ])('an error of %s names its cause', async (path, body, headers, status, cause) => {
+    const error = { outcome: 'none', message: expect.stringContaining(cause) }
+    expect(await post(path, body, headers)).toMatchObject({ status, error })
+  })
+})
+
+describe('a secured member', () => {
+  const user = newCredentials('app')
+  const login = ['--user', `app:${user.secretKey}`]
+  let folder: string
+  let group: Group
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'dledger-http-'))
+    const { credentials, member } = generateAuth(folder)
+    group = await Group.start({ count: 1, config: member, user: credentials })
+    setSecurity(group.member(1).endpoint, { credentials })
+    await createUser(group.member(1).endpoint, user, ['Topic:own'])
+    await eventually(() => group.createTopic('own'))
+  })
+  afterAll(async () => {
+    await group.close()
+    rmSync(folder, { recursive: true })
+  })
+
+  async function curl(scheme: string, path: string, ...args: string[]): Promise<string> {
+    const url = `${scheme}://${group.endpoints[0]}/v1/topics/${path}`
+    const common = ['-sSk', '--noproxy', '*', '-w', '%{http_code}', '-d', '{"receipts":["x"]}']
+    return (await promisify(execFile)('curl', [...common, ...args, url])).stdout
+  }
+
+  test.each(['--http2', '--http1.1', '--no-alpn'])('curl %s has the rights of its user', async (version) => {
+    expect(await curl('https', 'own/messages', version, ...login)).toMatch(/messageId.*\n200$/)
+    expect(await curl('https', 'other/messages', version, ...login)).toMatch(/FORBIDDEN.*\n403$/)
+    expect(await curl('https', 'own/groups/g/ack', version, ...login)).toMatch(/FORBIDDEN.*\n403$/)
+    expect(await curl('https', 'own/messages', version, '--user', 'app:wrong')).toMatch(/\n401$/)
+    expect(await curl('http', 'own/messages', version, ...login)).toMatch(/only over TLS.*\n401$/)
+  })
+})
