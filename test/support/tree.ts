@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
-const ROOT = new URL('../../', import.meta.url).pathname
+/** `npm run generate` runs a compiled copy of this file from `dist-reference`. */
+const ROOT = new URL('../../', import.meta.url).pathname.replace(/dist-reference\/$/, '')
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'node_modules',
   'dist',

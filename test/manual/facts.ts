@@ -1,0 +1,89 @@
+/** The source of each value that the manual marks. */
+import { figure, type Results, type Round, valuesOf } from '../../bench/compare/results.ts'
+import { median } from '../../bench/report.ts'
+import { planMemory } from '../../src/base/memory/memory-plan.ts'
+import { MIB } from '../../src/base/units.ts'
+import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
+import { configKeys } from '../../src/config/config-keys.ts'
+import { brokerSchema } from '../../src/config/config-schema.ts'
+import { PROGRAM_VERSION } from '../../src/observe/version.ts'
+import { constantOf } from '../support/constants.ts'
+import { textOf } from '../support/tree.ts'
+
+/** A number is a count, bytes or milliseconds. A string is printed as it is. */
+type Fact = number | string
+type Entry = [name: string, fact: Fact]
+
+const HOUR_MS = 3_600_000
+/** Capacity planning uses this share of the slowest minute of the sustained run. */
+const PLANNED_SHARE = 0.7
+const MEMORY_LIMITS_MIB = [384, 512, 1024, 2048]
+
+const runs = JSON.parse(textOf('docs/figures.json')) as Record<string, Record<string, Fact>>
+const facts = new Map<string, Fact>([
+  ['level', NEWEST_LEVEL],
+  ['version', PROGRAM_VERSION],
+  ...Object.entries(runs).flatMap(([run, figures]) => prefixed(run, figures)),
+  ...defaults(),
+  ...comparison(),
+  ...memoryPlans(),
+  ...sizing(),
+])
+
+/** Throws if the name has no source. */
+export function factOf(name: string): Fact {
+  return facts.get(name) ?? constantOf(name)
+}
+
+function prefixed(prefix: string, values: Record<string, Fact>): Entry[] {
+  return Object.entries(values).map(([key, value]) => [`${prefix}.${key}`, value])
+}
+
+function defaults(): Entry[] {
+  return configKeys(brokerSchema).flatMap(({ name, schema, type }): Entry[] => {
+    const { data } = schema.safeParse(undefined)
+    if (typeof data !== 'number') return []
+    return [[`config.${name}`, type === 'duration (hours)' ? data * HOUR_MS : data]]
+  })
+}
+
+/** The medians of `compare`, such as `compare.nats.single.perSecond`. */
+function comparison(): Entry[] {
+  const { systems } = JSON.parse(textOf('docs/images/peers.json')) as Results
+  return systems.flatMap((system) =>
+    (['single', 'batch'] as const).flatMap((load) =>
+      (Object.keys(system[load][0]) as (keyof Round)[]).map(
+        (field): Entry => [
+          `compare.${system.name.split(' ')[0].toLowerCase()}.${load}.${field}`,
+          figure(median(valuesOf(system, [load, field]))),
+        ],
+      ),
+    ),
+  )
+}
+
+/** Such as `memory.512.workingBytes`. Sizes are rounded down to MiB, as in a member's messages. */
+function memoryPlans(): Entry[] {
+  return MEMORY_LIMITS_MIB.flatMap((limit) =>
+    Object.entries(planMemory(limit * MIB)).map(
+      ([key, value]): Entry => [
+        `memory.${limit}.${key}`,
+        key.endsWith('Bytes') ? value - (value % MIB) : value,
+      ],
+    ),
+  )
+}
+
+/** The example of docs/operating/capacity.md. */
+function sizing(): Entry[] {
+  const { sustained, capacity } = runs as Record<string, Record<string, number>>
+  const perSecond = Math.floor((sustained.perSecondMin * PLANNED_SHARE) / 100) * 100
+  const retentionSeconds = constantOf('RETENTION_HOURS_DEFAULT') * 3600
+  return prefixed('sizing', {
+    share: PLANNED_SHARE,
+    perSecond,
+    logTerabytes: ((perSecond * capacity.logBytes * retentionSeconds) / 1e12).toFixed(1),
+    writtenMegabytes: Math.ceil((perSecond * capacity.writtenBytes) / 1e6),
+    outMegabits: Math.ceil((perSecond * capacity.outBytes * 8) / 1e6),
+  })
+}
