@@ -40,8 +40,9 @@ function prefixed(prefix: string, values: Record<string, Fact>): Entry[] {
 }
 
 function defaults(): Entry[] {
-  return configKeys(brokerSchema).flatMap(({ name, schema, type }): Entry[] => {
-    const { data } = schema.safeParse(undefined)
+  return configKeys(brokerSchema).flatMap(({ name, schema, type, defaultText }): Entry[] => {
+    // An optional key states its default only as text.
+    const { data } = schema.safeParse(/^`(.+)`$/.exec(defaultText ?? '')?.[1])
     if (typeof data !== 'number') return []
     return [[`config.${name}`, type === 'duration (hours)' ? data * HOUR_MS : data]]
   })

@@ -1,12 +1,17 @@
 /** The marked values of the manual equal their sources. */
 import { expect, test } from 'vitest'
-import { textOf } from '../support/tree.ts'
+import { filesBelow, textOf } from '../support/tree.ts'
 import { PAGES, withCurrentFacts } from './reference.ts'
 
 const marked = (name: string, value: string): string => `At most <!--=${name}-->${value}<!--/-->.`
 
 test.each(Object.keys(PAGES))('the marked values of %s are current', (path) => {
   expect(textOf(path), 'run: npm run generate').toBe(withCurrentFacts(textOf(path)))
+})
+
+test('every format level in a user page is marked', () => {
+  const pages = filesBelow(['docs/using', 'docs/operating'])
+  expect(pages.filter((path) => /format\s+level(\]\(\S+\))?\s+\d/i.test(textOf(path)))).toEqual([])
 })
 
 test.each([

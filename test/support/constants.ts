@@ -23,5 +23,5 @@ export function constantOf(reference: string, home = LIMITS): number {
     /\b[A-Z][A-Z_]+/g,
     (used) => `${constantOf(used, constant.path)}`,
   )
-  return Number(runInNewContext(arithmetic)) * (reference.includes('_SECONDS_') ? 1000 : 1)
+  return Number(runInNewContext(arithmetic)) * (reference.includes('_SECONDS') ? 1000 : 1)
 }
