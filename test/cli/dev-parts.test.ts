@@ -124,7 +124,7 @@ describe('a data folder', () => {
 describe('texts', () => {
   test('each language writes the addresses as its client reads them', () => {
     expect(languageLines(['a:1', 'b:2']).map((line) => line.trim().replace(/ {2,}/g, ' '))).toEqual([
-      'Java, Go, Python, C++ a:1;b:2',
+      'Java, Go, Python, C++ a:1;b:2 (Python with TLS: one address)',
       'Rust a:1,b:2',
       'Node, C# a:1 (one address, or one DNS name for all)',
     ])

@@ -1,5 +1,6 @@
 /** The program of docs/tutorials/node.md. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { format } from 'node:util'
 import { context, propagation, trace } from '@opentelemetry/api'
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node'
 import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
@@ -10,7 +11,7 @@ const OPTIONS = {
   endpoints: ENDPOINTS,
   namespace: '',
   requestTimeout: 10_000,
-  logger: { debug() {}, info() {}, warn() {}, error: console.error },
+  logger: { debug() {}, info() {}, warn() {}, error: (...parts) => console.error(format(...parts).split('\n')[0]) },
   ...(ACCESS_KEY && { sslEnabled: true, sessionCredentials: { accessKey: ACCESS_KEY, accessSecret: SECRET_KEY } }),
 }
 new NodeTracerProvider().register()

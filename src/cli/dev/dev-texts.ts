@@ -96,7 +96,7 @@ export function languageLines(endpoints: readonly string[]): string[] {
   const one = endpoints[0] ?? ''
   if (endpoints.length === 1) return [`  Java, Go, Python, Rust, Node, C#, C++   ${one}`]
   return [
-    `  Java, Go, Python, C++   ${endpoints.join(';')}`,
+    `  Java, Go, Python, C++   ${endpoints.join(';')}   (Python with TLS: one address)`,
     `  Rust                    ${endpoints.join(',')}`,
     `  Node, C#                ${one}   (one address, or one DNS name for all)`,
   ]
