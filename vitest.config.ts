@@ -66,6 +66,9 @@ const RELEASE = ['test/release/**/*.test.ts']
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
 
+/** The HTTP API with schemathesis, curl, PHP and HAProxy. Only `.ci/run --full` runs them. */
+const HTTP = ['test/interop/http/*.test.ts']
+
 /** Backups in SeaweedFS. Only `.ci/run --full` runs them. */
 const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
 
@@ -103,6 +106,7 @@ export default defineConfig({
           ...LAB,
           ...RELEASE,
           ...KUBERNETES,
+          ...HTTP,
           ...OBJECT_STORAGE,
           ...MIGRATION,
           ...DIFFERENTIAL,
@@ -122,6 +126,7 @@ export default defineConfig({
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
+      project('http', 5, 1, { include: HTTP }),
       project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),

@@ -54,6 +54,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'jms',
     'persistent JMS sends with consumption against ActiveMQ Artemis (--seconds 4 --rounds 3 --warm 30 --buffer-micros 100 --profile DIR)',
   ],
+  ['http', 'single sends over HTTP relative to gRPC (--seconds 3 --rounds 3)'],
   ['quotas', 'the rate of a tenant beside one that offers ten times its quota (--seconds 5 --rounds 3)'],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],

@@ -7,6 +7,7 @@ import { compileTool, ROOT } from './setup.mjs'
 const DIRECTORIES = [
   'test/config',
   'test/cli',
+  'test/rest',
   'test/broker/attributes',
   'test/admin/grpc',
   'test/kubernetes',

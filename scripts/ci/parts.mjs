@@ -109,6 +109,7 @@ function campaigns() {
     part('lab', 3600, `.ci/with-tools lab ${VITEST} lab`),
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
+    part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
     part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
     part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),

@@ -1,4 +1,5 @@
 /** Dispatches the leader side of every client call, whether it arrived here or was forwarded by another member. */
+import { HTTP_CLIENT_ID } from '../base/access/client-id.ts'
 import { ackMessage, ackRefusal } from './receive/ack-message.ts'
 import { awaitMessages } from './receive/await-messages.ts'
 import type { CallHead, LeaderMethod } from '../routing/call-head.ts'
@@ -68,8 +69,9 @@ export async function runLeaderCall(
   const { operations, clock } = context
   const violation = leaderCallViolation(head.method, request)
   if (violation !== undefined) return [violationReply(violation)]
+  const isProcess = head.clientId !== '' && !head.clientId.endsWith(HTTP_CLIENT_ID)
   // A termination notice must not refresh the client's liveness.
-  if (head.clientId !== '' && head.method !== 'notifyTermination') operations.clientSeen(head.clientId)
+  if (isProcess && head.method !== 'notifyTermination') operations.clientSeen(head.clientId)
   try {
     return await PARTS[head.method](context, head, request, signal)
   } catch (error) {

@@ -4,15 +4,10 @@
  */
 import { BrokerError } from '../errors.ts'
 
-/** The id that a user's HTTP requests share. It stands for no process, so it is in no list of clients. */
-export const HTTP_CLIENT_ID = 'dledger-http'
+/** Ends the ids that a user's HTTP requests share. They stand for no process, so they have no liveness and are not listed. */
+export const HTTP_CLIENT_ID = '<http>'
 /** The id of sends whose message ids are idempotency keys. */
-export const KEYED_CLIENT_ID = 'dledger-http-keyed'
-
-/** Whether `owned` is `clientId`, of any user or of none. */
-export function isClient(owned: string, clientId: string): boolean {
-  return owned.endsWith(clientId) && splitClientId(owned).clientId === clientId
-}
+export const KEYED_CLIENT_ID: string = `<keyed>${HTTP_CLIENT_ID}`
 
 /** `user/id`. A user name has no slash, so the id of one user is never that of another. */
 export function ownedClientId(user: string | undefined, clientId: string): string {

@@ -4,6 +4,7 @@
  *
  * Pure.
  */
+import { KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
 import { rangeEquals, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -47,7 +48,8 @@ export function cutSendRequest(
   level = NEWEST_LEVEL,
 ): CutRequest {
   // A leader of an older version must recognize the retry, and it does not hash the attributes.
-  const hashesAttributes = level >= RESOURCES_LEVEL
+  // A key proves a retry by itself, even one with a new trace context or with a delay that now ends later.
+  const hashesAttributes = level >= RESOURCES_LEVEL && !clientId.endsWith(KEYED_CLIENT_ID)
   try {
     return (
       cutInKernel(request, clientId, nowMs, hashesAttributes) ??

@@ -39,6 +39,18 @@ export function candidatesOf(target: SendTarget, route: MergedRoute, health: Gro
   return narrow(accepting, ({ group }) => health.isAvailable(group)).map(({ group }) => group)
 }
 
+/**
+ * The only group that may take a send with an idempotency key, whether or not it is up, because no other group would
+ * recognize a retry. Throws as `candidatesOf` does.
+ */
+export function keyOwnerOf(target: SendTarget, route: MergedRoute, directory: GroupDirectory): string {
+  if (target.orderedKeys.length > 0) return ownerOfAll(target, route)
+  const known = candidatesOf(target, route, { directory, isAvailable: () => true })
+  const owner = takeCandidate(target, [...known, ...route.unanswered])
+  if (known.includes(owner)) return owner
+  throw new BrokerError('NO_LEADER', `broker group ${owner} does not answer and may own this idempotency key`)
+}
+
 /** Removes and returns the preferred candidate. With rendezvous hashing, a group that fails moves only its own sends. */
 export function takeCandidate({ spread }: SendTarget, candidates: string[]): string {
   const group = ownerOfHash(spread, 0, candidates)

@@ -2,13 +2,14 @@
  * Routes a whole send to one broker group of the cluster. Rule: a second group is tried only if every attempt so far
  * had outcome `none`, so one call never stores a message in two groups.
  */
+import { KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { topicMissing } from '../../broker/catalog/name-resolver.ts'
 import { isTransientRefusal, isRetryable } from '../retry.ts'
 import type { RoutedCall, Router } from '../router.ts'
 import type { GroupCallHead } from './api.ts'
 import type { GroupRouters } from './group-routers.ts'
-import { candidatesOf, type SendTarget, takeCandidate } from './send-choice.ts'
+import { candidatesOf, keyOwnerOf, type SendTarget, takeCandidate } from './send-choice.ts'
 import type { MergedRoute } from './topic-routes-merge.ts'
 
 const PAUSE_MS_FIRST = 25
@@ -33,6 +34,9 @@ export async function routeSend(
   let route = groups.routes.cached(target.topic) ?? (await lookUp(groups, target.topic, call, 0))
   for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(2 * pauseMs, PAUSE_MS_FIRST), PAUSE_MS_MAX)) {
     try {
+      if (call.head.clientId.endsWith(KEYED_CLIENT_ID)) {
+        return await routerOf(keyOwnerOf(target, route, groups.links.directory)).call(call)
+      }
       return await sendToAny(groups, target, candidatesOf(target, route, groups.links), call, routerOf)
     } catch (error) {
       const isFenced = isRefusal(error) && error.code === 'WRONG_BROKER_GROUP'

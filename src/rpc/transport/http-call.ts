@@ -43,6 +43,7 @@ export class HttpCall {
   #refusal: GrpcFailure | undefined
   #chunks: Buffer[] = []
   #bytes = 0
+  #announcedBytes = 0
   #onLost: (() => void) | undefined
 
   constructor(host: HttpHost, service: HttpService, wire: HttpWire) {
@@ -75,7 +76,8 @@ export class HttpCall {
       const verdict = isOverflow ? tooManyConnections() : gate?.admit(context, this.#service.pathOf(target))
       if (verdict instanceof GrpcFailure) this.#refuse(verdict)
       else this.#restriction = verdict
-      this.#reserve(Number.parseInt(context.metadata('content-length') ?? '', 10) || 0)
+      this.#announcedBytes = Number.parseInt(context.metadata('content-length') ?? '', 10) || 0
+      this.#reserve(this.#announcedBytes)
       if (context.metadata('expect') === undefined) return
       if (this.#refusal === undefined) this.#wire.proceed()
       else this.#run(this.#refusal)
@@ -93,7 +95,9 @@ export class HttpCall {
   }
 
   inputEnded(): void {
-    if (this.#state === 'reading') this.#run(this.#refusal ?? Buffer.concat(this.#chunks))
+    if (this.#state !== 'reading') return
+    if (this.#refusal === undefined && this.#bytes < this.#announcedBytes) this.#wire.abort()
+    else this.#run(this.#refusal ?? Buffer.concat(this.#chunks))
   }
 
   closed(isDelivered: boolean): void {

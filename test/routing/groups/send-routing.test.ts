@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
@@ -21,10 +22,15 @@ function setUp(holders: readonly string[], answer = async (name: string) => [Buf
   const own = new Router({ cluster: world.leaderOf('a'), clock, runHere: () => expect.unreachable() })
   const groups = new GroupRouters(world.group('a'), own, clock)
   const admission = new Admission(2, 1_000)
-  const send = async (spread: number): Promise<string> => {
+  const send = async (spread: number, clientId = 'client'): Promise<string> => {
     const deadline = new Deadline(clock, clock.mono() + 2_500)
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
-    const call = { head: headFor('sendMessage'), request: new Uint8Array(10), deadline, ...how }
+    const call = {
+      head: { ...headFor('sendMessage'), clientId },
+      request: new Uint8Array(10),
+      deadline,
+      ...how,
+    }
     const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call, (group) =>
       groups.routerOf(group),
     ).finally(() => deadline.close())
@@ -54,6 +60,19 @@ test('sends that wait for a route count against the admission limit', async () =
   const results = await world.finish(Promise.allSettled([send(1), send(2), send(3)]))
   expect(results).toMatchObject([{ value: 'b' }, { value: 'b' }, { reason: { code: 'BUSY' } }])
   expect(admission.count).toBe(0)
+})
+
+test('a send with an idempotency key never moves to another group', async () => {
+  const keyed = `user/${KEYED_CLIENT_ID}`
+  const { world, send } = setUp(['b', 'c'])
+  const owner = await send(1, keyed)
+  world.group(owner).health = 'down'
+  expect(await send(1)).not.toBe(owner)
+  expect(await send(1, keyed)).toBe(owner)
+
+  const restarted = setUp(['b', 'c'])
+  restarted.world.group(owner).health = 'down'
+  await expect(restarted.world.finish(restarted.send(1, keyed))).rejects.toMatchObject({ outcome: 'none' })
 })
 
 test('a group that was removed has no router', () => {
