@@ -18,6 +18,15 @@ groups:
           summary: The member at {{ $labels.instance }} does not answer scrapes.
           runbook_url: docs/operating/runbook.md#member-down
 
+      # A deleted pod is no longer a target, so only its leader misses it.
+      - alert: DledgerPeerSilent
+        expr: max by (cluster, group, peer) (rocketmq_dledger_peer_last_contact_milliseconds unless rocketmq_dledger_peer_standby == 1) > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Member {{ $labels.peer }} of {{ $labels.group }} does not answer its leader.
+          runbook_url: docs/operating/runbook.md#member-down
+
       # A failed scrape has no group label, so the rule takes it from the last day of samples.
       - alert: DledgerGroupDown
         expr: |

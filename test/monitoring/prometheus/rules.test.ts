@@ -16,6 +16,7 @@ const CONSUMER = '{cluster="c", group="g", topic="orders", consumer_group="billi
 const CASES: Readonly<Record<string, readonly Input[]>> = {
   DledgerNotScraped: [[UP, '1x30', '1 stale']],
   DledgerMemberDown: [[UP, '1x29 0', '1x20 0x9']],
+  DledgerPeerSilent: [[of('peer_last_contact_milliseconds'), '50x28 60000x1', '0+60000x30']],
   DledgerGroupDown: [
     [UP, '1x20 stale', '1x20 0x9'],
     [of('role'), '3x20 stale', '3x20 stale'],
