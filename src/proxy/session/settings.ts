@@ -24,7 +24,7 @@ const DEFAULT_POLICY = plainPolicy(DELIVERY_ATTEMPTS_DEFAULT)
 /** No client needs a longer list. */
 const DELAYS_MAX = 64
 
-/** RocketMQ's redelivery delays, in whole seconds because the Python client requires that. */
+/** RocketMQ's redelivery delays. */
 const DELAYS_S: readonly number[] = [
   1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200,
 ]
@@ -71,7 +71,9 @@ function mergeSubscription(subscription: Subscription, group: GroupPolicy): Subs
 /** Node clients support only the exponential form, Python clients only the customized one, and others both. */
 function consumerBackoff({ userAgent }: Settings, { attemptsMax, backoff }: GroupPolicy): RetryPolicy {
   if (userAgent?.language !== Language.NODE_JS) {
-    const next = delaysMsOf(backoff, attemptsMax).map(durationOf)
+    // The Python client ignores fractions of a second, so it would retry early, or without any delay.
+    const stepMs = userAgent?.language === Language.PYTHON ? 1000 : 1
+    const next = delaysMsOf(backoff, attemptsMax).map((ms) => durationOf(Math.ceil(ms / stepMs) * stepMs))
     return { maxAttempts: attemptsMax, strategy: 'customizedBackoff', customizedBackoff: { next } }
   }
   return exponential(attemptsMax, exponentialOf(backoff), hasNodeUnitFault(userAgent.version) ? 1000 : 1)

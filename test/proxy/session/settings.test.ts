@@ -165,3 +165,13 @@ test('a Python consumer that names no access point is not told to send metrics n
   const { accessPoint: _, ...settings } = settingsFor(Language.PYTHON, ClientType.PUSH_CONSUMER)
   expect(mergeSettings(settings, undefined).metric).toEqual({ on: false })
 })
+
+test('a Python consumer, which reads only seconds, never retries early', () => {
+  const delaysMs = [500, 1000, 1200].map((delay) => millis(delay))
+  const policy: GroupPolicy = { attemptsMax: 5, fifo: false, backoff: { kind: 'list', delaysMs } }
+  const delaysOf = (language: number) =>
+    mergeSettings(settingsFor(language, ClientType.PUSH_CONSUMER), policy).backoffPolicy?.customizedBackoff
+      ?.next
+  expect(delaysOf(Language.PYTHON)).toEqual([1, 1, 2].map((seconds) => ({ seconds, nanos: 0 })))
+  expect(delaysOf(Language.JAVA)?.[0]).toEqual({ seconds: 0, nanos: 500_000_000 })
+})
