@@ -5,7 +5,7 @@ import { DecompressionBudget, ENCODED_BODY_PROPERTY, gunzipBody } from '../broke
 import { durationMs, durationOf } from '../rpc/durations.ts'
 import type { Message, Timestamp } from '../rpc/generated/apache-definition.ts'
 import { Code, Encoding, FilterType } from '../rpc/generated/apache-enums.ts'
-import { badRequest, errorOfStatus, type HttpError, requireOk } from './errors.ts'
+import { badRequest, errorOfStatus, HttpError, httpErrorOf, requireOk } from './errors.ts'
 import { parseJson, parseQuery } from './input.ts'
 import {
   ackMessage,
@@ -19,6 +19,8 @@ import { ACK, EXTEND, NO_QUERY, RECEIVE_QUERY } from './schemas.ts'
 
 /** A claim must commit within the wait, so a shorter one could miss the messages that are ready. */
 const WAIT_MS_MIN = 500
+/** Each extension is a call of its own, and all clients share the member's limit of waiting calls. */
+const EXTENSIONS_AT_ONCE = 32
 /** The control characters that JSON expands to six bytes each. */
 const BINARY = /[^\t\n\r -\uffff]/
 
@@ -82,11 +84,26 @@ export async function extend(call: RestCall): Promise<RestResult> {
     group: call.group,
     invisibleDuration: durationOf(Math.ceil(invisible * 1000)),
   }
-  const results = receipts.map(async (receipt) => {
-    const { status, receiptHandle } = await changeInvisible(call, { ...request, receiptHandle: receipt })
-    return { receipt: receiptHandle || receipt, error: errorOfStatus(status) }
-  })
-  return resultOf(await Promise.all(results))
+  let outage: HttpError | undefined
+  const extendOne = async (receipt: string): Promise<ReceiptResult> => {
+    if (outage !== undefined) return { receipt, error: outage }
+    try {
+      const { status, receiptHandle } = await changeInvisible(call, { ...request, receiptHandle: receipt })
+      return { receipt: receiptHandle || receipt, error: errorOfStatus(status) }
+    } catch (error) {
+      return { receipt, error: httpErrorOf(error) }
+    }
+  }
+  const results: ReceiptResult[] = []
+  for (let at = 0; at < receipts.length; at += EXTENSIONS_AT_ONCE) {
+    const slice = await Promise.all(receipts.slice(at, at + EXTENSIONS_AT_ONCE).map(extendOne))
+    results.push(...slice)
+    // Without a leader, each further slice would wait for its own timeout.
+    if (slice.every(({ error }) => error !== undefined && error.status >= 500)) {
+      outage ??= new HttpError(503, 'UNAVAILABLE', 'not tried, because the receipts before it failed')
+    }
+  }
+  return resultOf(results)
 }
 
 /** A failure that all receipts share, and that is not about a receipt, fails the request. */

@@ -7,6 +7,8 @@ import { badRequest, HttpError } from './errors.ts'
 
 const NUMERIC_PARAMETERS = new Set(['delay', 'priority', 'max', 'wait', 'invisible'])
 const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i
+const MAY_BE_ALTERED = /__proto__|\\u/
+const LONE_SURROGATE = /\p{Surrogate}/u
 const ISSUE_LENGTH_MAX = 300
 const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{')
 
@@ -44,8 +46,10 @@ export function parseJson<Value>(schema: z.ZodType<Value>, body: Buffer): Value 
   }
   let value: unknown
   try {
-    value = JSON.parse(body.toString())
+    const text = body.toString()
+    value = JSON.parse(text, MAY_BE_ALTERED.test(text) ? refuseAltered : undefined)
   } catch (error) {
+    if (error instanceof HttpError) throw error
     throw badRequest(`the body is not JSON: ${messageOf(error)}`)
   }
   return parse(schema, value, 'body')
@@ -56,6 +60,15 @@ export function parse<Value>(schema: z.ZodType<Value>, value: unknown, subject: 
   if (result.success) return result.data
   const { path = [], message = '' } = result.error.issues[0] ?? {}
   throw badRequest(`${[subject, ...path].join('.')}: ${message}`.slice(0, ISSUE_LENGTH_MAX))
+}
+
+/** Validation would silently drop the name `__proto__`, and UTF-8 cannot encode half of a surrogate pair. */
+function refuseAltered(name: string, value: unknown): unknown {
+  if (name === '__proto__') throw badRequest('the name __proto__ is not allowed')
+  if (LONE_SURROGATE.test(name) || (typeof value === 'string' && LONE_SURROGATE.test(value))) {
+    throw badRequest('a string has an unpaired surrogate; use bodyBase64 for a binary message')
+  }
+  return value
 }
 
 /** Counts without allocating, because parsing millions of tiny values would block the member for seconds. */

@@ -48,6 +48,7 @@ export const MESSAGE = z.strictObject({
   bodyBase64: z
     .string()
     .regex(/^[A-Za-z0-9+/]{2}[A-Za-z0-9+/]*={0,2}$/, 'expected base64')
+    .refine((text) => (text.includes('=') ? text.indexOf('=') : text.length) % 4 !== 1, 'truncated base64')
     .optional(),
   ...ATTRIBUTES,
   keys: KEYS,

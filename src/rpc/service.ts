@@ -199,6 +199,6 @@ export interface HttpReply {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
   readonly body: Buffer
-  /** Called if the response was not written completely. */
+  /** Undoes the request if the response was not written completely. */
   readonly onLost?: (() => void) | undefined
 }

@@ -30,7 +30,7 @@ export function serveHttp(
   })
   stream.on('data', (chunk: Buffer) => {
     hasMoved = true
-    call.data(Buffer.from(chunk))
+    call.data(chunk)
   })
   // Node also ends the input of a stream that was reset in the middle of its body.
   stream.on('end', () => stream.aborted || call.inputEnded())

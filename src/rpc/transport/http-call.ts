@@ -2,7 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { Aborter } from '../../base/signal.ts'
-import { BUDGET_EXHAUSTED, ClientBytes, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
+import { BUDGET_EXHAUSTED, ClientBytes, PROGRESS_BYTES, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
 import {
   type CallContext,
   GrpcFailure,
@@ -15,8 +15,7 @@ import type { CallGate, Ends, RestrictedCall, TransportOptions } from './transpo
 
 /** Tells plain requests from gRPC calls on an HTTP/2 connection. */
 export const HTTP_PATH_PREFIX = '/v1/'
-/** The least that a chunk is charged, because each one is an object. */
-const CHUNK_BYTES_MIN = 256
+const EMPTY = Buffer.alloc(0)
 
 /** The part of a request that depends on the HTTP version. */
 export interface HttpWire extends Omit<HttpRequest, 'context'> {
@@ -41,7 +40,8 @@ export class HttpCall {
   #restriction: RestrictedCall | undefined
   /** Reported after the body has been discarded, because many clients lose a response that arrives during their upload. */
   #refusal: GrpcFailure | undefined
-  #chunks: Buffer[] = []
+  /** Begins with the body so far. A list of tiny chunks would take many times their size. */
+  #buffer = EMPTY
   #bytes = 0
   #announcedBytes = 0
   #onLost: (() => void) | undefined
@@ -86,18 +86,24 @@ export class HttpCall {
     }
   }
 
-  data(chunk: Buffer): void {
+  /** Copies the chunk. */
+  data(chunk: Uint8Array): void {
     if (this.#state !== 'reading') return
-    if (this.#refusal === undefined) this.#chunks.push(chunk)
+    const start = this.#bytes
     this.#bytes += chunk.length
-    this.#reserve(this.#bytes)
+    if (this.#bytes > this.#held.bytes) this.#reserve(this.#bytes)
+    if (this.#refusal === undefined) this.#append(chunk, start)
     if (this.#refusal !== undefined && this.#bytes > 2 * this.#host.requestBytesMax) this.#run(this.#refusal)
   }
 
   inputEnded(): void {
     if (this.#state !== 'reading') return
-    if (this.#refusal === undefined && this.#bytes < this.#announcedBytes) this.#wire.abort()
-    else this.#run(this.#refusal ?? Buffer.concat(this.#chunks))
+    if (this.#refusal === undefined) {
+      if (this.#bytes < this.#announcedBytes) return this.#wire.abort()
+      // The service keeps an encoded copy next to the body.
+      if (!this.#held.resize(this.#held.bytes + this.#bytes)) this.evict()
+    }
+    this.#run(this.#refusal ?? this.#buffer.subarray(0, this.#bytes))
   }
 
   closed(isDelivered: boolean): void {
@@ -118,34 +124,45 @@ export class HttpCall {
   #reserve(bytes: number): void {
     if (this.#refusal !== undefined) return
     const { requestBytesMax } = this.#restriction ?? this.#host
-    const charge = Math.max(bytes, this.#held.bytes, this.#chunks.length * CHUNK_BYTES_MIN)
+    const charge = Math.max(bytes, Math.min(2 * this.#held.bytes, requestBytesMax))
     if (bytes > requestBytesMax) this.#refuse(messageTooLarge(bytes, requestBytesMax))
     else if (!this.#held.resize(charge)) this.evict()
   }
 
+  #append(chunk: Uint8Array, start: number): void {
+    // Evicting another call can have closed this call's connection.
+    if (this.#state !== 'reading') return
+    if (this.#bytes > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], this.#held.bytes)
+    this.#buffer.set(chunk, start)
+    // An announced body is charged at once, so the budget does not see its progress.
+    const hasAdvanced = Math.floor(this.#bytes / PROGRESS_BYTES) > Math.floor(start / PROGRESS_BYTES)
+    if (hasAdvanced && this.#host.budget.isScarce) this.#held.progressed()
+  }
+
   #refuse(refusal: GrpcFailure): void {
     this.#refusal = refusal
-    this.#chunks = []
+    this.#buffer = EMPTY
     this.#held.resize(0)
   }
 
   #run(body: Buffer | GrpcFailure): void {
     if (this.#state !== 'reading') return
     this.#state = 'handling'
-    this.#chunks = []
-    this.#held.resize(0)
+    this.#buffer = EMPTY
     void this.#answer(body)
   }
 
   async #answer(body: Buffer | GrpcFailure): Promise<void> {
-    // The service keeps an encoded copy next to the body.
-    const bytes = body instanceof GrpcFailure ? 0 : 2 * body.length
+    const { bytes } = this.#held
+    this.#held.resize(0)
     this.#host.budget.overdraw(bytes)
     try {
       const reply = await this.#service.handle(this.#request, body)
       if (this.#hold(reply.body.length)) return this.#write(reply)
       reply.onLost?.()
-      this.#wire.abort()
+      // A refusal means that nothing happened, which holds only if the work was undone.
+      if (reply.onLost === undefined || this.#state === 'closed') this.#wire.abort()
+      else await this.#answer(new RequestRefused('busy', BUDGET_EXHAUSTED))
     } catch (error) {
       this.#fail(error)
     } finally {

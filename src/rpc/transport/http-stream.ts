@@ -28,8 +28,7 @@ export function httpCallOn(
   })
   stream.needsWholeRequest = true
   stream.user = {
-    // A view would retain the whole read buffer.
-    data: (chunk) => call.data(Buffer.from(chunk)),
+    data: (chunk) => call.data(chunk),
     inputEnded: () => call.inputEnded(),
     drained: () => undefined,
     closed: () => call.closed(stream.handedOver),

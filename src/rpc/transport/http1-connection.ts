@@ -23,6 +23,8 @@ export class Http1Connection implements TransportConnection {
   /** The pings since the last progress of a request. */
   #pings = 0
   #isDraining = false
+  /** The requests that arrived behind the last one that a draining connection answers. */
+  #ignoredCount = 0
 
   constructor(host: HttpHost, service: HttpService, socket: Socket, gate: CallGate, overflow?: Overflow) {
     this.ends = endsOf(socket)
@@ -57,14 +59,21 @@ export class Http1Connection implements TransportConnection {
   }
 
   #serve(request: IncomingMessage, response: ServerResponse): void {
-    if (this.#calls.size >= PIPELINED_REQUESTS_MAX) return this.destroy()
-    const call = new HttpCall(this.#host, this.#service, {
+    if (this.#calls.size + this.#ignoredCount >= PIPELINED_REQUESTS_MAX) return this.destroy()
+    // A client may repeat the requests that follow `Connection: close`, so they must have no effect (RFC 9112, 9.6).
+    if (!this.#socket.writable || (this.#isDraining && this.#calls.size > 0)) {
+      this.#ignoredCount++
+      request.resume()
+      return
+    }
+    const call: HttpCall = new HttpCall(this.#host, this.#service, {
       method: request.method ?? '',
       target: request.url ?? '',
       ends: this.ends,
       header: (name) => request.headers[name]?.toString(),
       respond: ({ status, headers, body }) => {
-        if (this.#isDraining || this.#overflow !== undefined) response.shouldKeepAlive = false
+        const isLast = this.#isDraining && [...this.#calls].at(-1) === call
+        if (isLast || this.#overflow !== undefined) response.shouldKeepAlive = false
         response.writeHead(status, headers).end(body)
       },
       proceed: () => response.writeContinue(),
