@@ -149,7 +149,7 @@ func pay(ctx context.Context, topic string, payments []string) {
 // retrying repeats a call, because the library's own retries can run out before it has reconnected.
 func retrying(call func() error) {
 	err := call()
-	for attempt := 1; err != nil && attempt < 30; attempt++ {
+	for attempt := 1; err != nil && attempt < 90; attempt++ {
 		log.Println("retrying:", err)
 		time.Sleep(time.Second)
 		err = call()

@@ -133,7 +133,7 @@ public final class Tutorial {
       try {
         return call.call();
       } catch (Exception error) {
-        if (attempt == 30) throw error;
+        if (attempt == 90) throw error;
         System.err.println("retrying: " + error);
         Thread.sleep(1000);
       }

@@ -86,7 +86,7 @@ async function retrying(call) {
     try {
       return await call()
     } catch (error) {
-      if (attempt === 30) throw error
+      if (attempt === 90) throw error
       console.error(`retrying: ${error}`)
       await sleep(1000)
     }

@@ -104,7 +104,7 @@ def running(client):
 
 def retrying(call):
     """The library's own retries can run out before it has reconnected."""
-    for _ in range(29):
+    for _ in range(89):
         try:
             return call()
         except Exception as error:
