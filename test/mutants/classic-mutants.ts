@@ -300,11 +300,7 @@ export const CLASSIC_MUTANTS = [
       "call.listener === 'alias' ? undefined : view.group(",
       'view.group(',
     ],
-    [
-      'ignores the topic of a progress request',
-      "wanted[0] === '' || wanted.includes(name)",
-      'wanted[0] !== undefined || wanted.includes(name)',
-    ],
+    ['ignores the topic of a progress request', "named === '' ? read", 'named !== undefined ? read'],
   ]),
   ...mutantsOf('remoting/message/message-type.ts', null, [
     [

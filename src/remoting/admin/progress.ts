@@ -42,10 +42,12 @@ export function progressHandlers(context: AdminContext): Handler[] {
         await caughtUp(context)
         const group = call.listener === 'alias' ? undefined : view.group(textField(command, 'consumerGroup'))
         if (group === undefined) return jsonReply({ consumeTps: 0, offsetTable: {} })
-        const wanted = (textField(command, 'topicList', '') || textField(command, 'topic', '')).split(';')
-        const topics = [...topicsReadBy(view, group)].filter(
-          ({ name }) => wanted[0] === '' || wanted.includes(name),
-        )
+        const named = textField(command, 'topicList', '') || textField(command, 'topic', '')
+        const read = new Set([...topicsReadBy(view, group)].map(({ name }) => name))
+        // RocketMQ Connect asks for a topic before its group has read it, and does not start if no queue is reported.
+        const topics = [...(named === '' ? read : new Set(named.split(';')))]
+          .flatMap((name) => view.topic(name) ?? [])
+          .filter(({ name }) => read.has(name) || call.may(onTopic(name, 'Sub', 'Get')))
         return jsonReply(await consumeStats(context, group, topics))
       },
     ),

@@ -217,6 +217,23 @@ test('a reset shows in the progress of a group, and the alias reports no queues'
   await expect(ask(222, { topic: 'orders', group: 'typo' })).rejects.toThrow('does not exist')
 })
 
+test('progress covers a named topic that the group has not read, if the caller may see the topic', async () => {
+  for (const topic of ['orders', 'hidden']) await updateTopic(topic)
+  await ask(200, {}, { groupName: 'billing' })
+  await sim.send('orders', ['a', 'b'])
+  const may = ({ resource }: Permission): boolean => resource.name !== 'hidden'
+  const progress = async (fields: object): Promise<unknown> => {
+    const stats = await ask(208, { consumerGroup: 'billing', ...fields }, undefined, { may })
+    return [...(stats as { offsetTable: Map<object, object> }).offsetTable]
+  }
+  const unread = [[{ topic: 'orders' }, { brokerOffset: 2, consumerOffset: 0 }]]
+  expect(await progress({ topic: 'orders' })).toMatchObject(unread)
+  expect(await progress({ topicList: 'orders;hidden;absent;orders' })).toMatchObject(unread)
+  await ask(222, { topic: 'hidden', group: 'billing', queueId: 0, offset: 0 })
+  for (const fields of [{}, { topic: 'hidden' }])
+    expect(await progress(fields)).toMatchObject([[{ topic: 'hidden' }, { consumerOffset: 0 }]])
+})
+
 test('rates count the messages since sampling began, and forget them after their window', async () => {
   await updateTopic('orders')
   await sim.send('orders', ['earlier'])
