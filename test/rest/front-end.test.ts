@@ -5,6 +5,7 @@ import { connect } from 'node:http2'
 import { text } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../src/base/access/client-id.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { RequestMeter } from '../../src/observe/request-meter.ts'
 import { statusOf } from '../../src/proxy/status.ts'
@@ -14,12 +15,12 @@ import { receiveResponses } from '../../src/rest/messaging.ts'
 import { SERVICE_PATH } from '../../src/rest/routes.ts'
 import { Encoding } from '../../src/rpc/generated/apache-enums.ts'
 import { grpcJsTransport } from '../../src/rpc/grpc-js/transport.ts'
-import type { Method, ServerStreamMethod } from '../../src/rpc/service.ts'
+import type { Method, ServerStreamMethod, UnaryMethod } from '../../src/rpc/service.ts'
 import { budgetOf, clock, plainSocket, serve, until } from '../rpc/support/rpc-world.ts'
 import { textOf } from '../support/tree.ts'
 import { REFERENCE_PATH, withCurrentTables } from './reference.ts'
 
-const sending = (handle: () => Promise<Uint8Array>): Method => ({
+const sending = (handle: UnaryMethod): Method => ({
   type: 'unary',
   path: `${SERVICE_PATH}SendMessage`,
   handle,
@@ -104,6 +105,28 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     }
     await until(() => budget.usedBytes === 0)
     expect(sends).toBe(0)
+  })
+
+  test('a body of unknown length is not sent if its caller leaves before its end', async () => {
+    let sends = 0
+    const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
+    const { request, leave } = open('messages')
+    request.write('the first half')
+    await until(() => budget.usedBytes > 0)
+    leave()
+    await until(() => budget.usedBytes === 0)
+    expect(sends).toBe(0)
+  })
+
+  test('a batch is sent as keyed if the request or its messages have a key', async () => {
+    const clientIds: unknown[] = []
+    const { open } = await setUp(
+      sending(async ({ metadata }) => (clientIds.push(metadata('x-mq-client-id')), OK_REPLY)),
+    )
+    await open('batch').finish('{"messages":[{"body":"x"}]}')
+    await open('batch', { 'idempotency-key': 'k' }).finish('{"messages":[{"body":"x"}]}')
+    await open('batch').finish('{"messages":[{"body":"x","idempotencyKey":"k"}]}')
+    expect(clientIds).toEqual([HTTP_CLIENT_ID, KEYED_CLIENT_ID, KEYED_CLIENT_ID])
   })
 
   test('a poll ends when its caller leaves, and releases what it has claimed', async () => {

@@ -1,4 +1,6 @@
 /** The HTTP API with scarce memory, slow and pipelining clients, and JSON that cannot be stored as it is. */
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { RequestMeter } from '../../src/observe/request-meter.ts'
@@ -9,6 +11,7 @@ import { grpcPathOf, SERVICE_PATH } from '../../src/rest/routes.ts'
 import { ByteBudget, PROGRESS_BYTES, STALLED_MS } from '../../src/rpc/limits/byte-budget.ts'
 import type { HttpReply, HttpService, Method } from '../../src/rpc/service.ts'
 import { HttpCall } from '../../src/rpc/transport/http-call.ts'
+import { Http1Connection } from '../../src/rpc/transport/http1-connection.ts'
 import { budgetOf, clock, keepingLogger, plainSocket, serve, until } from '../rpc/support/rpc-world.ts'
 
 function serviceOf(name = 'SendMessage', handle: Method['handle'] = async () => OK_REPLY): HttpService {
@@ -114,6 +117,25 @@ test('an extension of many receipts takes few of the calls that may wait, and en
   expect.soft(calls).toBeLessThan(200)
   const outcomes = [...Array(100).fill(undefined), ...Array(900).fill('none')]
   expect(results?.map(({ error }) => error?.outcome)).toEqual(outcomes)
+})
+
+test('an HTTP/1 upload stays open while it makes progress, and is closed when it stalls', async () => {
+  const socket = new Duplex({ read: () => undefined }) as Socket
+  const host = { budget: budgetOf(1000), requestBytesMax: 1000 }
+  let chunks = 0
+  const gate = { admit: () => undefined, received: () => void chunks++ }
+  const connection = new Http1Connection(host, serviceOf(), socket, gate)
+  socket.push('POST /v1/topics/t/messages HTTP/1.1\r\nHost: h\r\nContent-Length: 100\r\n\r\n')
+  for (let sent = 1; sent <= 5; sent++) {
+    socket.push('x')
+    await until(() => chunks === sent)
+    connection.ping()
+    expect(socket.destroyed).toBe(false)
+  }
+  connection.ping()
+  connection.ping()
+  expect(socket.destroyed).toBe(true)
+  await until(() => host.budget.usedBytes === 0)
 })
 
 const SEND = 'POST /v1/topics/t/messages HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\nx'

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { HTTP_CLIENT_ID, KEYED_CLIENT_ID, ownedClientId } from '../../../src/base/access/client-id.ts'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import { crc32 } from '../../../src/base/crc32.ts'
 import { readStoredHeader, STORED_HEADER_BYTES } from '../../../src/broker/machine/queue/stored-message.ts'
@@ -118,6 +119,17 @@ describe('a request', () => {
     }
     expect(identity('a')).toEqual(identity('a'))
     expect(identity('a')).not.toEqual(identity('b'))
+  })
+
+  test.each([undefined, 'app'])('of user %s with a new trace context is a retry only if keyed', (user) => {
+    const identity = (clientId: string, traceparent: string): unknown => {
+      const bytes = sendBytes(draftMessage({ userProperties: { traceparent } }))
+      const request = cutSendRequest(bytes, ownedClientId(user, clientId), NOW_MS)
+      const header = readStoredHeader(Buffer.concat(request.messages))
+      return [header?.identityA, header?.identityB]
+    }
+    expect(identity(KEYED_CLIENT_ID, 'a')).toEqual(identity(KEYED_CLIENT_ID, 'b'))
+    expect(identity(HTTP_CLIENT_ID, 'a')).not.toEqual(identity(HTTP_CLIENT_ID, 'b'))
   })
 
   test('may lie anywhere in a larger buffer', () => {
