@@ -57,7 +57,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     onTestFinished(() => server.close(0))
     const origin = `http://127.0.0.1:${server.port}`
     const open = (action: string, headers = {}) => {
-      const path = `/v1/topics/t/${action}`
+      const path = action.startsWith('/') ? action : `/v1/topics/t/${action}`
       const session = kind === 'HTTP/1' ? undefined : connect(origin).on('error', () => undefined)
       const stream = session?.request({ ':method': 'POST', ':path': path, ...headers })
       const request = stream ?? http1Request(origin + path, { method: 'POST', headers })
@@ -75,6 +75,12 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     }
     return { server, budget, open }
   }
+
+  test('a path without the version is told where the API is described', async () => {
+    const { open } = await setUp(sending(async () => OK_REPLY))
+    const error = { message: expect.stringContaining('/v1/openapi.json') }
+    expect(await open('/topics/t/messages').finish('x')).toMatchObject({ status: 404, error })
+  })
 
   test.each([
     ['BUSY', 'none', 429, '1'],

@@ -15,7 +15,7 @@ import { broken } from '../../base/assert.ts'
 import { Aborter } from '../../base/signal.ts'
 import { type CallContext, GrpcFailure } from '../service.ts'
 import { TIMEOUT_MS_MAX, timeoutMs } from '../transport/headers.ts'
-import { HTTP_PATH_PREFIX } from '../transport/http-call.ts'
+import { isPlainRequest } from '../transport/http-call.ts'
 import { tooManyConnections } from '../transport/request-refused.ts'
 import {
   type CallGate,
@@ -73,7 +73,7 @@ class GrpcJsTransport implements Transport {
         }
         const connection =
           this.#connections.get(stream.session ?? this) ?? broken('a new stream has a connection')
-        if (options.http !== undefined && headers[':path']?.startsWith(HTTP_PATH_PREFIX) === true) {
+        if (options.http !== undefined && isPlainRequest(headers[':path'], headers['content-type'])) {
           serveHttp(stream, headers, connection, options, options.http)
           return
         }

@@ -13,8 +13,6 @@ import {
 import { messageTooLarge, RequestRefused, tooManyConnections } from './request-refused.ts'
 import type { CallGate, Ends, RestrictedCall, TransportOptions } from './transport.ts'
 
-/** Tells plain requests from gRPC calls on an HTTP/2 connection. */
-export const HTTP_PATH_PREFIX = '/v1/'
 const EMPTY = Buffer.alloc(0)
 
 /** The part of a request that depends on the HTTP version. */
@@ -189,4 +187,9 @@ export class HttpCall {
     this.closed(false)
     this.#wire.abort()
   }
+}
+
+/** Tells plain requests, including those with a wrong path, from gRPC calls on an HTTP/2 connection. */
+export function isPlainRequest(path: string = '', contentType: string = ''): boolean {
+  return path.startsWith('/v1/') || !contentType.startsWith('application/grpc')
 }

@@ -13,7 +13,7 @@ import { Call, type CallHost, type Ends } from './call.ts'
 import type { DeadlineSweep } from './deadline-sweep.ts'
 import { FlowCall } from './flow-call.ts'
 import { failureTrailers, HEADERS_BYTES_MAX, refusalOf, statusOnly, trailersOnly } from './headers.ts'
-import { HTTP_PATH_PREFIX } from './http-call.ts'
+import { isPlainRequest } from './http-call.ts'
 import { httpCallOn } from './http-stream.ts'
 import { tooManyConnections } from './request-refused.ts'
 import { GrpcCode, GrpcFailure, type HttpService, type Method } from '../service.ts'
@@ -135,8 +135,9 @@ export class Session implements ConnectionUser, TransportConnection {
     const refusal = refusalOf(headers)
     const path = headers.get(':path') ?? ''
     const method = this.#host.methods.get(path)
-    if (method === undefined && this.#host.http !== undefined && path.startsWith(HTTP_PATH_PREFIX)) {
-      this.#serveHttp(stream, headers, this.#host.http)
+    const { http } = this.#host
+    if (method === undefined && http !== undefined && isPlainRequest(path, headers.get('content-type'))) {
+      this.#serveHttp(stream, headers, http)
       return
     }
     if (refusal !== undefined) {
