@@ -127,7 +127,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   test('a batch is sent as keyed if the request or its messages have a key', async () => {
     const clientIds: unknown[] = []
     const { open } = await setUp(
-      sending(async ({ metadata }) => (clientIds.push(metadata('x-mq-client-id')), OK_REPLY)),
+      sending(async (context) => (clientIds.push(context.metadata('x-mq-client-id')), OK_REPLY)),
     )
     await open('batch').finish('{"messages":[{"body":"x"}]}')
     await open('batch', { 'idempotency-key': 'k' }).finish('{"messages":[{"body":"x"}]}')
