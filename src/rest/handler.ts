@@ -59,8 +59,8 @@ function run(
   if (route === undefined && target !== OPENAPI_PATH) {
     throw new HttpError(404, 'NOT_FOUND', `there is no such path; GET ${OPENAPI_PATH} describes the API`)
   }
-  if (method !== methodOf(target)) {
-    throw new HttpError(405, 'METHOD_NOT_ALLOWED', `this path takes only ${methodOf(target)}`)
+  if (!methodsOf(target).includes(method)) {
+    throw new HttpError(405, 'METHOD_NOT_ALLOWED', `this path takes only ${methodsOf(target).join(' or ')}`)
   }
   if (route === undefined) return { json: OPENAPI }
   if ((context.metadata('content-encoding') ?? 'identity') !== 'identity') {
@@ -72,8 +72,8 @@ function run(
 }
 
 /** A receive changes state, and proxies repeat and prefetch a GET. */
-function methodOf(target: string): string {
-  return target === OPENAPI_PATH ? 'GET' : 'POST'
+function methodsOf(target: string): string[] {
+  return target === OPENAPI_PATH ? ['GET', 'HEAD'] : ['POST']
 }
 
 function countRefusal(method: Method | undefined, { reason, message }: RequestRefused): void {
@@ -81,13 +81,13 @@ function countRefusal(method: Method | undefined, { reason, message }: RequestRe
 }
 
 function replyOf({ method, target }: HttpRequest, status: number, { json, onLost }: RestResult): HttpReply {
-  const body = Buffer.from(method === 'HEAD' ? '' : `${JSON.stringify(json)}\n`)
+  const body = Buffer.from(`${JSON.stringify(json)}\n`)
   const headers: Record<string, string> = {
     'content-type': 'application/json',
     'content-length': String(body.length),
   }
   if (status === 401) headers['www-authenticate'] = 'Basic realm="dledger", charset="UTF-8"'
-  if (status === 405) headers['allow'] = methodOf(target)
+  if (status === 405) headers['allow'] = methodsOf(target).join(', ')
   if (status === 429 || status === 503) headers['retry-after'] = '1'
-  return { status, headers, body, onLost }
+  return { status, headers, body: method === 'HEAD' ? Buffer.alloc(0) : body, onLost }
 }

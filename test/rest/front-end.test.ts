@@ -16,7 +16,8 @@ import { SERVICE_PATH } from '../../src/rest/routes.ts'
 import { Encoding } from '../../src/rpc/generated/apache-enums.ts'
 import { grpcJsTransport } from '../../src/rpc/grpc-js/transport.ts'
 import type { Method, ServerStreamMethod, UnaryMethod } from '../../src/rpc/service.ts'
-import { budgetOf, clock, plainSocket, serve, until } from '../rpc/support/rpc-world.ts'
+import { RequestRefused } from '../../src/rpc/transport/request-refused.ts'
+import { budgetOf, clock, keepingLogger, plainSocket, serve, until } from '../rpc/support/rpc-world.ts'
 import { textOf } from '../support/tree.ts'
 import { REFERENCE_PATH, withCurrentTables } from './reference.ts'
 
@@ -44,8 +45,16 @@ test('a connection whose request never ends is closed', async () => {
   expect(await closed).toHaveLength(0)
 })
 
+test('HEAD of the OpenAPI file, as a load balancer sends it, has the headers of GET', async () => {
+  await using server = await serve([], { http: serviceOf() })
+  const url = `http://127.0.0.1:${server.port}/v1/openapi.json`
+  const { byteLength } = await (await fetch(url)).arrayBuffer()
+  const { status, headers } = await fetch(url, { method: 'HEAD' })
+  expect([status, headers.get('content-length')]).toEqual([200, String(byteLength)])
+})
+
 describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
-  async function setUp(method: Method) {
+  async function setUp(method: Method, options = {}) {
     const budget = budgetOf(1_000_000)
     const transport = kind === 'grpc-js' && { transport: grpcJsTransport() }
     const server = await serve([], {
@@ -53,6 +62,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
       budget,
       requestBytesMax: 2_000_000,
       ...transport,
+      ...options,
     })
     onTestFinished(() => server.close(0))
     const origin = `http://127.0.0.1:${server.port}`
@@ -75,6 +85,15 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     }
     return { server, budget, open }
   }
+
+  test('a large body that is sent before the challenge does not close the connection', async () => {
+    const logger = keepingLogger()
+    const admit = () => new RequestRefused('unauthenticated', 'no credentials')
+    const method = sending(async () => OK_REPLY)
+    const { open } = await setUp(method, { admit, isEnforcing: () => true, logger })
+    expect(await open('messages').finish('x'.repeat(1_500_000))).toMatchObject({ status: 401 })
+    expect(JSON.stringify(logger.lines)).not.toContain('"exceeded":"bytes"')
+  })
 
   test('a path without the version is told where the API is described', async () => {
     const { open } = await setUp(sending(async () => OK_REPLY))

@@ -90,6 +90,7 @@ export class ConnectionBudget {
   readonly #owner: UnauthenticatedConnections
   #periodStartMono: number
   #periodStartBytes: number
+  #bytesMax = BYTES_PER_PERIOD_MAX
   #calls = 0
   #openCalls = 0
   #sawOpenCall = false
@@ -123,6 +124,11 @@ export class ConnectionBudget {
     this.#openCalls -= 1
   }
 
+  /** Grants the grace bytes without draining. Only the first period gets them, so health checks cannot renew them. */
+  advanceGraceBytes(): void {
+    if (!this.#wasRenewed) this.#bytesMax = BYTES_PER_PERIOD_MAX + GRACE_BYTES_MAX
+  }
+
   /** Drains or closes the connection if it has exceeded its bytes or its time. */
   check(): void {
     const now = this.#clock.mono()
@@ -131,7 +137,7 @@ export class ConnectionBudget {
       const isGraceExhausted =
         now >= this.#draining.untilMono || bytes > BYTES_PER_PERIOD_MAX + GRACE_BYTES_MAX
       if (isGraceExhausted) this.close(this.#draining.exceeded)
-    } else if (bytes > BYTES_PER_PERIOD_MAX) {
+    } else if (bytes > this.#bytesMax) {
       this.#drain('bytes', now)
     } else if (now - this.#periodStartMono >= PERIOD_MS) {
       if (this.#sawOpenCall) this.#renew(now)
@@ -155,6 +161,7 @@ export class ConnectionBudget {
     this.#periodStartMono = now
     this.#periodStartBytes = this.connection.bytesRead
     this.#calls = 0
+    this.#bytesMax = BYTES_PER_PERIOD_MAX
     this.#wasRenewed = true
     this.#sawOpenCall = this.#openCalls > 0
   }

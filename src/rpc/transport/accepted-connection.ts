@@ -106,6 +106,10 @@ export class AcceptedConnection implements BudgetedConnection, CallGate {
     this.#budget?.check()
   }
 
+  challenged(): void {
+    this.#budget?.advanceGraceBytes()
+  }
+
   drain(): void {
     if (this.#session === undefined) this.destroy()
     else this.#session.drain()

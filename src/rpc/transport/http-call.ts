@@ -74,6 +74,7 @@ export class HttpCall {
       const verdict = isOverflow ? tooManyConnections() : gate?.admit(context, this.#service.pathOf(target))
       if (verdict instanceof GrpcFailure) this.#refuse(verdict)
       else this.#restriction = verdict
+      if (this.#refusal !== undefined && context.metadata('authorization') === undefined) gate?.challenged()
       this.#announcedBytes = Number.parseInt(context.metadata('content-length') ?? '', 10) || 0
       this.#reserve(this.#announcedBytes)
       if (context.metadata('expect') === undefined) return

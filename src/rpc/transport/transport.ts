@@ -46,6 +46,8 @@ export interface CallGate {
   admit(context: CallContext, path: string): GrpcFailure | RestrictedCall | undefined
   /** Reports that bytes have arrived. A transport that cannot see them may omit it, because budgets are also polled. */
   received(): void
+  /** Reports an HTTP request without credentials. Its client may upload the body, and retry on this connection after the 401. */
+  challenged(): void
 }
 
 /** The restrictions on a call of an unauthenticated connection. */

@@ -78,6 +78,18 @@ test('too many bytes drain a connection, and more than a window close it at once
   expect(connection.state).toBe('closed')
 })
 
+test('the grace bytes can be advanced only in the first period', () => {
+  const { clock, connection, budget } = start()
+  budget.beginOpenCall()
+  for (const state of ['open', 'draining']) {
+    budget.advanceGraceBytes()
+    connection.bytesRead += GRACE_BYTES_MAX
+    budget.check()
+    expect(connection.state).toBe(state)
+    clock.advance(PERIOD_MS)
+  }
+})
+
 test('one call too many closes a connection', () => {
   const { connection, budget } = start()
   for (let n = 0; n < CALLS_PER_PERIOD_MAX; n++) expect(budget.countCall()).toBe(true)
