@@ -102,7 +102,7 @@ export function redriveRefusal(
     topic === undefined || group.topics.includes(topic.id) || queueGroupName(topic.name) === group.name
   const isCollector = COMMON_DEAD_LETTER_QUEUES.map(queueGroupName).includes(group.name)
   if (isCollector || items.every(({ topicId }) => isRead(state.topics.byId.get(topicId)))) return undefined
-  const text = `the JMS consumers of group ${group.name} read only their own destination; name it with --topic`
+  const text = `the JMS consumers of group ${group.name} read only their own destination; name it with --to`
   return refused('BAD_REQUEST', text)
 }
 
