@@ -17,6 +17,7 @@ import type { RestCall, RestResult } from './messaging.ts'
 import { OPENAPI } from './openapi.ts'
 import { type Action, grpcPathOf, OPENAPI_PATH, routeOf, SERVICE_PATH } from './routes.ts'
 import { sendBatch, sendOne } from './send.ts'
+import { StartGate } from './start-gate.ts'
 
 const ACTIONS: Readonly<Record<Action, (call: RestCall) => Promise<RestResult>>> = {
   messages: sendOne,
@@ -33,6 +34,7 @@ export function restHandler(
 ): HttpService['handle'] {
   const messaging = guarded.filter(({ path }) => path.startsWith(SERVICE_PATH))
   const methods = new Map(metered(messaging, meter, clock, 'http').map((method) => [method.path, method]))
+  const gate = new StartGate()
   return async (request, body) => {
     try {
       if (body instanceof RequestRefused) countRefusal(methods.get(grpcPathOf(request.target)), body)
@@ -41,6 +43,7 @@ export function restHandler(
         throw new HttpError(403, 'FORBIDDEN', 'requests from web pages (with an Origin header) are refused')
       }
       if (body instanceof GrpcFailure) throw body
+      await gate.wait()
       return replyOf(request, 200, await run(methods, request, body, clock.wall()))
     } catch (thrown) {
       const error = httpErrorOf(thrown)

@@ -1,6 +1,7 @@
 /** The HTTP API with scarce memory, slow and pipelining clients, and JSON that cannot be stored as it is. */
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { RequestMeter } from '../../src/observe/request-meter.ts'
@@ -8,6 +9,7 @@ import { OK_REPLY } from '../../src/proxy/status-reply.ts'
 import { restHandler } from '../../src/rest/handler.ts'
 import { receiveResponses } from '../../src/rest/messaging.ts'
 import { grpcPathOf, SERVICE_PATH } from '../../src/rest/routes.ts'
+import { STARTS_PER_TURN_MAX } from '../../src/rest/start-gate.ts'
 import { ByteBudget, PROGRESS_BYTES, STALLED_MS } from '../../src/rpc/limits/byte-budget.ts'
 import type { HttpReply, HttpService, Method } from '../../src/rpc/service.ts'
 import { HttpCall } from '../../src/rpc/transport/http-call.ts'
@@ -53,6 +55,24 @@ test('a body in tiny chunks arrives whole and is charged by its size', async () 
   expect(await finish()).toEqual({ status: 200 })
   expect(sent.endsWith(lines.join(''))).toBe(true)
   expect(budget.usedBytes).toBe(0)
+})
+
+test('requests from separate reads start together and in order, a bounded number in each turn', async () => {
+  const started: number[] = []
+  const service = serviceOf('SendMessage', async (_, request) => {
+    started.push(Number(String(request).split('#').at(-1)))
+    return OK_REPLY
+  })
+  for (const count of [STARTS_PER_TURN_MAX + 2, 3]) {
+    const numbers = Array.from({ length: count }, (_, at) => at)
+    const send = (at: number) => void open('messages', budgetOf(1000), undefined, service).finish(`#${at}`)
+    await Promise.all(numbers.map((at) => setImmediate(at).then(send)))
+    expect(started).toEqual([])
+    while (numbers.length > 0) {
+      while (started.length === 0) await setImmediate()
+      expect(started.splice(0)).toEqual(numbers.splice(0, STARTS_PER_TURN_MAX))
+    }
+  }
 })
 
 test('large sends in progress leave memory for small calls', async () => {
