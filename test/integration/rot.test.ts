@@ -74,6 +74,7 @@ test('500 flipped bits in the log of a stopped member are repaired by its start,
   const condition = (await member.admin.describeMember())?.logCondition
   expect(condition).toMatchObject({ inDoubt: false, openRecords: 0 })
   expect(condition?.repairedRecords).toBeGreaterThan(0)
+  expect(condition?.retainedBytes).toBeGreaterThan(0)
   await expect.poll(() => hashOf(member) === hashOf(leader), WAIT).toBe(true)
 })
 

@@ -185,7 +185,7 @@ function conflicts(one: GroupInventory, other: GroupInventory): string[] {
     .filter(([mine, theirs]) => mine.fifo !== theirs.fifo)
     .map(
       ([{ name, fifo }]) =>
-        `consumer group "${name}" is FIFO in ${fifo ? a : b} but not in ${fifo ? b : a}: update one of them`,
+        `consumer group "${name}" is FIFO in ${fifo ? a : b} but not in ${fifo ? b : a}: delete one of them`,
     )
   return [...topics, ...ledgerConflicts(one, other), ...homeConflicts(one, other), ...consumerGroups]
 }

@@ -182,6 +182,7 @@ function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
     openRecords: open,
     scrubPasses: scrub.passes,
     scrubbedBytes: scrub.bytes,
+    retainedBytes: storage.log.integrity.bytes,
   }
 }
 

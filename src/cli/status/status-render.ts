@@ -224,7 +224,8 @@ function disk(member: MemberFacts): string {
 function scrub({ status }: MemberFacts): string {
   const condition = status?.logCondition ?? null
   if (status === undefined || condition === null) return '-'
-  const share = status.logBytes === 0 ? 0 : Math.min(1, condition.scrubbedBytes / status.logBytes)
+  const bytes = condition.retainedBytes || status.logBytes
+  const share = bytes === 0 ? 0 : Math.min(1, condition.scrubbedBytes / bytes)
   const repaired = condition.repairedRecords > 0 ? `, ${condition.repairedRecords} repaired` : ''
   return `${Math.floor(share * 100)} %${repaired}`
 }

@@ -142,6 +142,7 @@ export interface MemberStatus {
   readonly uptimeMs: number
   readonly diskFreeBytes: number
   readonly diskTotalBytes: number
+  /** The end position of the log, which includes the bytes that retention has deleted. */
   readonly logBytes: number
   readonly version: string
   readonly processId: number
@@ -310,6 +311,8 @@ export interface LogCondition {
   readonly scrubPasses: number
   /** Progress of the current scrub pass. */
   readonly scrubbedBytes: number
+  /** The size of the log that a pass reads. Version 0.2.0 does not report it. */
+  readonly retainedBytes: number
 }
 
 export interface CreateTopicRequest {
