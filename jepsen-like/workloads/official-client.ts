@@ -2,6 +2,7 @@
 import { type BaseClientOptions, Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import { sleep } from '../../harness/wait.ts'
 import { hadNoConnection } from '../clients/failover.ts'
+import { omitIpServerNames } from '../clients/ip-server-name.ts'
 import { History } from '../history.ts'
 import { workloadNamespace, workloadSecurity } from '../security.ts'
 
@@ -132,6 +133,7 @@ export class DrainingConsumer {
 
 function connectionTo(endpoint: string): BaseClientOptions {
   const { credentials, tls } = workloadSecurity(endpoint)
+  if (tls !== undefined) omitIpServerNames()
   return {
     endpoints: endpoint,
     namespace: workloadNamespace(),
