@@ -87,6 +87,8 @@ export class BatchStream<Request, Result> {
   /** The operations without a result, in order. The batch in flight is at the front. */
   #queue: Queued<Request, Result>[] = []
   #incarnation = 0
+  /** Batch 0 has had no answer. Its incarnation is kept, because its late arrival would revoke the lease of a newer one. */
+  #isOpening = false
   /** The sequence number of the next batch. 0 starts a new incarnation. */
   #sequence = 0
   #renewedMono = Number.NEGATIVE_INFINITY
@@ -150,7 +152,8 @@ export class BatchStream<Request, Result> {
       // The lease of an idle member has expired or is about to, so the member starts a new incarnation.
       if (!isHolding() && clock.mono() - this.#renewedMono > 2 * RENEW_MS) this.#sequence = 0
       if (this.#sequence === 0) {
-        this.#incarnation = random()
+        if (!this.#isOpening) this.#incarnation = random()
+        this.#isOpening = true
         await this.#send([], aborter)
       }
       while (!aborter.aborted && (this.#queue.length > 0 || this.#isRenewalDue)) {
@@ -261,6 +264,7 @@ export class BatchStream<Request, Result> {
       cancelTimer()
     }
     if (aborter.aborted) return []
+    this.#isOpening = false
     if (submitted.results === undefined)
       throw new BrokerError('CLOSED', 'the lease of this member has expired')
     assert(incarnation === this.#incarnation, 'results belong to the current incarnation')

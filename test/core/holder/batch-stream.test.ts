@@ -8,10 +8,11 @@ import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 function streamOn(submit: BatchStreamOptions<Operation<Publication>, Result>['store']['submit']) {
   const clock = new ManualClock()
+  let incarnations = 0
   const options = {
     protocol: MQTT_BATCHES,
     member: 'g/1',
-    random: () => 1,
+    random: () => ++incarnations,
     schedule: queueMicrotask,
     isHolding: () => true,
   }
@@ -44,6 +45,19 @@ test('a call that never returns ends its operations and does not block the next 
   stream.submit(queued)
   await settle()
   expect(results).toEqual([ENDED, DONE])
+})
+
+test('an incarnation is replaced only after its first batch has had an answer', async () => {
+  const incarnations: number[] = []
+  const { stream } = streamOn(async ({ incarnation }) =>
+    incarnations.push(incarnation) === 1 ? new Promise(() => undefined) : { index: 1, results: undefined },
+  )
+  for (let attempt = 0; attempt < 3; attempt++) {
+    stream.tick()
+    await settle()
+    stream.lose(new BrokerError('NO_LEADER', 'stalled'))
+  }
+  expect(incarnations).toEqual([1, 1, 2])
 })
 
 test('the operations that the leader has left out start the next batch', async () => {
