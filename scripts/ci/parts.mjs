@@ -13,6 +13,7 @@
 const LTS = '.ci/with-tools node26'
 const RECOMMENDED_NODES = [22, 24, 26]
 const MUTANT_SHARDS = 6
+const LAB_SHARDS = 4
 
 const VITEST = 'npx vitest run --project'
 const JEPSEN = `${LTS} npm run jepsen --`
@@ -72,7 +73,7 @@ function samples() {
 /** These parts enforce pause bounds and coverage targets, so each runs alone. */
 // biome-ignore format: one part per line
 function campaigns() {
-  const shards = Array.from({ length: MUTANT_SHARDS }, (_, index) => index + 1)
+  const shardsOf = (length) => Array.from({ length }, (_, index) => index + 1)
   return [
     part('sim', 7200, `${SIM} --aims --seeds 1500`),
     part('sim-ledger', 900, `${SIM} --short --ring core --machine ledger --seeds 200`),
@@ -106,7 +107,7 @@ function campaigns() {
     part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
     part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
     // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
-    part('lab', 3600, `.ci/with-tools lab ${VITEST} lab`),
+    ...shardsOf(LAB_SHARDS).map((shard) => part(`lab-${shard}`, 3600, `.ci/with-tools lab ${VITEST} lab --shard ${shard}/${LAB_SHARDS}`)),
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
     part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
@@ -117,7 +118,7 @@ function campaigns() {
     part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
     ...RECOMMENDED_NODES.map((major) =>
       part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
-    ...shards.map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
+    ...shardsOf(MUTANT_SHARDS).map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
   ]
 }
 
