@@ -56,8 +56,8 @@ const BUGS: readonly Bug[] = [
   [
     'broker/machine/catalog/catalog-commands.ts',
     'skips the first messages of a topic that was created again under its group',
-    "topic.name) && group.start.from !== 'time'",
-    "topic.name) && group.start.from === 'earliest'",
+    'startsAtFirst(group, topic.name)',
+    "startsAtFirst(group, topic.name) && group.start.from === 'earliest'",
   ],
   [
     'admin/backup/backup-save.ts',

@@ -50,8 +50,8 @@ export const GROWTH_MUTANTS = [
   ...mutantsOf('broker/machine/catalog/catalog-commands.ts', null, [
     [
       'skips the messages of a recreated topic',
-      "&& group.start.from !== 'time'",
-      "&& group.start.from === 'time'",
+      'startsAtFirst(group, topic.name)',
+      "startsAtFirst(group, topic.name) && group.start.from === 'time'",
     ],
   ]),
   ...mutantsOf('base/health/job-health.ts', null, [

@@ -254,7 +254,8 @@ function startReading(state: MachineState, group: Group, topic: Topic, command: 
   // Lite topics are always read in order, regardless of the group's policy.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
   state.rows.touch(group)
-  const isRecreated = state.deletedTopics.take(group.id, topic.name) && group.start.from !== 'time'
+  const isRecreated = state.deletedTopics.startsAtFirst(group, topic.name)
+  state.deletedTopics.forget(group.id, topic.name)
   for (const queue of topic.queueList) {
     const atTime = command.timeOffsets[queue.queueId]
     const byPolicy = startOffset(group.start, queue, atTime)

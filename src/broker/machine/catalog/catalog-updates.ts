@@ -185,7 +185,7 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   const ended = endPops(state, group, topic.id)
   if (ended.type === 'refused') return ended
   forgetTopic(state, group, topic)
-  state.deletedTopics.take(group.id, topic.name)
+  state.deletedTopics.forget(group.id, topic.name)
   topicLeft(state, group, topic)
   state.markCatalogChanged()
   return { type: 'done' }

@@ -9,6 +9,7 @@ import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../base/limits.ts'
 import type { GroupId } from '../commands.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_DELETED_TOPICS } from '../rows/tables.ts'
+import type { GroupView } from '../view.ts'
 
 class DeletedTopicsRow extends Row {
   readonly groupId: GroupId
@@ -55,13 +56,16 @@ export class DeletedTopics {
     this.#rows.touch(row)
   }
 
-  /** Forgets a name. Returns whether it was remembered. */
-  take(groupId: GroupId, name: string): boolean {
+  /** Whether the group will start at the first message of a recreated topic with this name. */
+  startsAtFirst({ id, start }: GroupView, name: string): boolean {
+    return start.from !== 'time' && this.#byGroup.get(id)?.names.has(name) === true
+  }
+
+  forget(groupId: GroupId, name: string): void {
     const row = this.#byGroup.get(groupId)
-    if (row?.names.delete(name) !== true) return false
+    if (row?.names.delete(name) !== true) return
     if (row.names.size > 0) this.#rows.touch(row)
     else this.forgetGroup(groupId)
-    return true
   }
 
   hasGroup(groupId: GroupId): boolean {

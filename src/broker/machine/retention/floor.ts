@@ -10,7 +10,7 @@ import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { BULK_LEVEL, ORDER_LEVEL } from '../levels.ts'
+import { BULK_LEVEL, ORDER_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -20,6 +20,7 @@ import { consumersOf, forgetMoved } from './move-up.ts'
 import { DONE, type MachineState } from '../state.ts'
 import { dropLeftBehind, dropStranded, strand } from '../fifo/stranded.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
+import type { Group } from '../catalog/groups.ts'
 import { pinnedFrom } from './pins.ts'
 
 /** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
@@ -143,10 +144,10 @@ export function trimStep(
 /** Counts each group's losses when a queue is trimmed to `min`, and the dead letters that no group has read. */
 function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
   let furthest: number = queue.minOffset
-  for (const { id, consumers, pullOffsets } of state.groups.byId.values()) {
-    const cursor = consumers.get(queue.queue)?.cursor ?? pullOffsets.get(queue.queue)?.offset
+  for (const group of state.groups.byId.values()) {
+    const cursor = owedFrom(state, group, queue)
     if (cursor === undefined) continue
-    countLoss(state, id, 'undelivered', min - Math.max(cursor, queue.minOffset))
+    countLoss(state, group.id, 'undelivered', min - Math.max(cursor, queue.minOffset))
     furthest = Math.max(furthest, cursor)
   }
   const topic = state.topics.byId.get(queue.topicId)?.name ?? ''
@@ -154,6 +155,18 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
   const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
   const redriven = [...state.redriven.of(queue.queue)].filter((offset) => offset >= furthest && offset < min)
   countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest - redriven.length)
+}
+
+/** The first offset that a group has yet to receive, also in a recreated topic to which it has not returned. */
+function owedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
+  const cursor = group.consumers.get(queue.queue)?.cursor ?? group.pullOffsets.get(queue.queue)?.offset
+  if (cursor !== undefined || state.level < RESOURCES_LEVEL) return cursor
+  const topic = state.topics.byId.get(queue.topicId)
+  // Subscriptions to lite topics and light queues do not outlast their parent topic.
+  if (topic?.queues[queue.queueId] !== queue.queue) return undefined
+  // A JMS group joins a destination when that is recorded, and may be unable to read another topic of the same name.
+  const isOwed = state.deletedTopics.startsAtFirst(group, topic.name) && !state.amqp.reserves(group.name)
+  return isOwed ? queue.minOffset : undefined
 }
 
 /**

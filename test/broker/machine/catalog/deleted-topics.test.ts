@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
-import { RECREATED_TOPICS_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { RECREATED_TOPICS_LEVEL, RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DELETED_TOPICS } from '../../../../src/broker/machine/rows/tables.ts'
 import { Harness } from '../support/harness.ts'
 import { sendMany } from '../support/messages.ts'
@@ -38,6 +38,12 @@ class Catalog extends Harness {
     this.one({ type: 'deleteTopic', name })
   }
 
+  /** Trims a queue, and returns the undelivered messages that the group has lost so far. */
+  lostAfterTrim(queue: number, minOffset: number): number {
+    this.one({ type: 'trim', queues: [{ queue, minOffset: minOffset as QueueOffset }] })
+    return this.machine.losses().get(1)?.undelivered ?? 0
+  }
+
   get hasRow(): boolean {
     this.drain()
     return [...this.table.values()].some(({ key }) => key[1] === TABLE_DELETED_TOPICS)
@@ -69,6 +75,29 @@ test('what retention removed before the group came back counts as missed', () =>
   catalog.one({ type: 'trim', queues: [{ queue, minOffset: 2 as QueueOffset }] })
   expect(catalog.start()).toBe(2)
   expect(catalog.machine.missed(1, queue)).toBe(2)
+})
+
+test('from level 15, a trim of a recreated topic counts once as a loss of a group that has not come back', () => {
+  const catalog = new Catalog('latest', RESOURCES_LEVEL - 1)
+  catalog.deleteUnderGroup()
+  const queue = catalog.create()
+  expect(catalog.lostAfterTrim(queue, 1)).toBe(0)
+  catalog.one({ type: 'activate', level: RESOURCES_LEVEL })
+  catalog.restart()
+  expect(catalog.lostAfterTrim(queue, 3)).toBe(2)
+  catalog.start()
+  expect(catalog.lostAfterTrim(queue, 4)).toBe(3)
+})
+
+test('a group loses nothing by a purge of a recreated topic, or in a topic that it has left or never read', () => {
+  const catalog = new Catalog('latest', RESOURCES_LEVEL)
+  catalog.deleteUnderGroup()
+  expect(catalog.lostAfterTrim(catalog.create('other'), 5)).toBe(0)
+  const queue = catalog.create()
+  catalog.one({ type: 'purge', queues: [{ queue, minOffset: 2 as QueueOffset }] })
+  expect(catalog.lostAfterTrim(queue, 3)).toBe(1)
+  catalog.one({ type: 'leaveTopic', group: 'shop', topic: 'orders' })
+  expect(catalog.lostAfterTrim(queue, 5)).toBe(1)
 })
 
 test('a group starts at latest in a topic that it has left or never read', () => {
