@@ -33,6 +33,7 @@ export interface Delivery {
 }
 
 // Fields of SystemProperties.
+const KEYS = 2
 const MESSAGE_ID = 3
 const BODY_DIGEST = 4
 const BODY_ENCODING = 5
@@ -80,6 +81,7 @@ export function deliverMessage(delivery: Delivery): Uint8Array {
   return join(raw, topic, header.isClassic === true ? classicAddition(stored) : null, partField)
 }
 
+const SPACE = 0x20
 const NOTHING = new Uint8Array(0)
 
 /** The user property that marks a classic body that is still compressed, as a field of `Message`. */
@@ -109,7 +111,8 @@ function writeSystemProperties(raw: Uint8Array, header: StoredHeader, delivery: 
     else if (reader.field === BORN_TIMESTAMP) born = true
     else if (reader.field === MESSAGE_ID) messageId = raw.subarray(reader.valueStart, reader.valueEnd)
     if (reader.field < 32 && (OWN_FIELD_MASK & (1 << reader.field)) !== 0) continue
-    system.copy(raw, reader.fieldStart, reader.valueEnd)
+    if (reader.field === KEYS && header.isClassic === true) writeClassicKey(raw, reader)
+    else system.copy(raw, reader.fieldStart, reader.valueEnd)
   }
   const body = raw.subarray(header.bodyStart, header.bodyStart + header.bodyLength)
   nested
@@ -129,6 +132,13 @@ function writeSystemProperties(raw: Uint8Array, header: StoredHeader, delivery: 
   system.number(QUEUE_OFFSET, delivery.offset)
   system.number(DELIVERY_ATTEMPT, delivery.attempt)
   return messageId
+}
+
+/** A classic key is stored with its surplus separators, such as the space that Go 2.1.1 puts after the last key. */
+function writeClassicKey(raw: Uint8Array, { valueStart: start, valueEnd: end }: WireReader): void {
+  while (start < end && raw[start] === SPACE) start++
+  while (start < end && raw[end - 1] === SPACE) end--
+  if (start < end) system.bytes(KEYS, raw, start, end)
 }
 
 /** Adds the original topic and message id to `system`, and returns the dead letter topic as a `Resource`. */

@@ -8,6 +8,7 @@ import { statusReply } from '../../../src/proxy/status-reply.ts'
 import { WireWriter } from '../../../src/base/encoding/wire-writer.ts'
 import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import type { ReceiveMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { storedOne } from '../../remoting/message/classic-messages.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
 
 const responses = v2<ReceiveMessageResponse>('ReceiveMessageResponse')
@@ -169,4 +170,17 @@ test('whatever was sent comes out, with fields that nobody knows in their place'
       },
     ),
   )
+})
+
+test.each(['k1 ü', 'k1 ü ', '  k1   ü  '])(
+  'the classic keys "%s" arrive without their separators',
+  (KEYS) => {
+    expect(systemOf(decoded(deliver(storedOne({ KEYS })))).keys).toEqual(['k1', 'ü'])
+  },
+)
+
+test('a gRPC key keeps its spaces', () => {
+  const systemProperties = { messageId: 'id', keys: ['k 1 '] }
+  const stored = storedOf(messages.encode({ ...draftMessage(), systemProperties }))
+  expect(systemOf(decoded(deliver(stored))).keys).toEqual(['k 1 '])
 })

@@ -297,6 +297,7 @@ func newPushConsumer(r request) client {
 	c := must(rocketmq.NewPushConsumer(consumerOptions(r)...))
 	check(c.Subscribe(r.Topic, filter(r), func(ctx context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		m := messages[0]
+		complete(ctx, m)
 		if responder != nil {
 			reply, err := consumer.CreateReplyMessage(m, nil)
 			if err == nil {

@@ -16,6 +16,9 @@ func (s selector) Select(m *primitive.Message, queues []*primitive.MessageQueue,
 	return s.of(m).Select(m, queues, lastBroker)
 }
 
+// complete has nothing to add in this version.
+func complete(context.Context, *primitive.MessageExt) {}
+
 type poller struct {
 	rocketmq.PullConsumer
 	stop chan struct{}
