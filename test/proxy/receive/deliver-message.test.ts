@@ -175,12 +175,12 @@ test('whatever was sent comes out, with fields that nobody knows in their place'
 test.each(['k1 ü', 'k1 ü ', '  k1   ü  '])(
   'the classic keys "%s" arrive without their separators',
   (KEYS) => {
-    expect(systemOf(decoded(deliver(storedOne({ KEYS })))).keys).toEqual(['k1', 'ü'])
+    expect(decoded(deliver(storedOne({ KEYS }))).systemProperties?.keys).toEqual(['k1', 'ü'])
   },
 )
 
 test('a gRPC key keeps its spaces', () => {
   const systemProperties = { messageId: 'id', keys: ['k 1 '] }
   const stored = storedOf(messages.encode({ ...draftMessage(), systemProperties }))
-  expect(systemOf(decoded(deliver(stored))).keys).toEqual(['k 1 '])
+  expect(decoded(deliver(stored)).systemProperties?.keys).toEqual(['k 1 '])
 })
