@@ -42,6 +42,8 @@ export interface OfflineMember {
 
 /** Changes nothing. Throws DATA_DAMAGED if the vote, the log's base or its synced mark is unreadable. */
 export async function surveyMember(member: OfflineMember): Promise<MemberSurvey> {
+  // A killed step may have renamed the identity without syncing it, and a plan must not rely on that.
+  await member.disk.syncFolder('.')
   const log = await openOfflineLog(member.disk, member.clock, member.limits, { trustsIndexFiles: true })
   await log.files.close()
   return surveyOf(member, log)

@@ -194,6 +194,23 @@ test('a failover finishes after a power failure at any operation', async () => {
   )
 })
 
+test('a survey reports only an identity that survives a power failure', async () => {
+  const { group, west } = await twoSites()
+  await stop(group.members)
+  const [member] = west
+  const { disk } = member
+  disk.hook = ({ kind }) => void (kind === 'syncFolder' && disk.cutPower())
+  const { identity } = await offline(member)
+  await expect(IdentityStore.succeed(disk, identity, 'prod.r1-00000000')).rejects.toThrow('be written')
+  disk.kill()
+  for (let seed = 0; seed < 8; seed++) {
+    member.disk = disk.copy()
+    const { clusterId } = await surveyOf(member)
+    member.disk.crash(new Prng(seed))
+    expect((await surveyOf(member)).clusterId).toBe(clusterId)
+  }
+})
+
 test.each([false, true])(
   'a return finishes after a power failure at any operation (fork deleted: %s)',
   async (isDeleted) => {

@@ -248,6 +248,8 @@ export class ServiceMember {
     if (settings.siteEpisodes !== undefined) {
       const identity = await identityOf(this.#world, this)
       if (identity.fenced !== undefined) return this.stop(false)
+      // A real start makes the identity durable when it increments the start count.
+      await this.directory.disk.syncFolder('.')
       this.clusterId = identity.clusterId
       process.membership = new Membership(this.#world, identity)
     }
