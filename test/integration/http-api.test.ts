@@ -1,8 +1,10 @@
 /** The HTTP API of real members, through `fetch` and curl. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { setSecurity } from '../../harness/clients/security.ts'
@@ -60,6 +62,17 @@ describe('an open member', () => {
     const bodies: string[] = []
     while (!bodies.includes('last')) for (const { body } of await receive('later')) bodies.push(body)
     expect(bodies).toEqual(['once', 'last'])
+  })
+
+  test('keyed retries that are merged into one command are stored once', async () => {
+    await group.member(1).admin.createTopic('merged', 1, MessageType.NORMAL)
+    const { hostname, port } = new URL(`http://${group.endpoints[0]}`)
+    const head =
+      'POST /v1/topics/merged/messages HTTP/1.1\r\nHost: h\r\nIdempotency-Key: k\r\nContent-Length: 1\r\n'
+    const socket = connect(Number(port), hostname)
+    socket.write(`${head}\r\nx${head}Connection: close\r\n\r\nx`)
+    expect((await text(socket)).match(/200 OK/g)).toHaveLength(2)
+    expect(await receive('merged')).toHaveLength(1)
   })
 
   test('a repeated batch is stored once and in order', async () => {

@@ -9,7 +9,7 @@ import { OK_REPLY } from '../../src/proxy/status-reply.ts'
 import { restHandler } from '../../src/rest/handler.ts'
 import { receiveResponses } from '../../src/rest/messaging.ts'
 import { grpcPathOf, SERVICE_PATH } from '../../src/rest/routes.ts'
-import { STARTS_PER_TURN_MAX } from '../../src/rest/start-gate.ts'
+import { STARTS_PER_TURN_MAX, StartGate, UNSTARTED_REQUESTS_MAX } from '../../src/rest/start-gate.ts'
 import { ByteBudget, PROGRESS_BYTES, STALLED_MS } from '../../src/rpc/limits/byte-budget.ts'
 import type { HttpReply, HttpService, Method } from '../../src/rpc/service.ts'
 import { HttpCall } from '../../src/rpc/transport/http-call.ts'
@@ -73,6 +73,14 @@ test('requests from separate reads start together and in order, a bounded number
       expect(started.splice(0)).toEqual(numbers.splice(0, STARTS_PER_TURN_MAX))
     }
   }
+})
+
+test('requests are refused while too many wait to start', async () => {
+  const gate = new StartGate()
+  const [first] = Array.from({ length: UNSTARTED_REQUESTS_MAX }, () => gate.wait())
+  expect(() => gate.wait()).toThrow('waiting to start')
+  await first
+  await gate.wait()
 })
 
 test('large sends in progress leave memory for small calls', async () => {

@@ -120,9 +120,9 @@ test('security notes are shown once with their members, and do not change the ve
 })
 
 test.each([
-  [4_000, ' 50 %'],
-  [0, ' 0 %'],
+  [400_000, ' 50 %'],
+  [0, ' 20 %'],
 ])('the scrub is a share of the retained log, of %i bytes or unreported', (retainedBytes, cell) => {
-  const members = [up(1, { logCondition: { scrubbedBytes: 2_000, retainedBytes } })]
+  const members = [up(1, { logCondition: { scrubbedBytes: 200_000, retainedBytes } })]
   expect(statusText([judgeGroup({ group: 'broker-0', members })], plain)).toContain(cell)
 })
