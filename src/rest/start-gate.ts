@@ -19,16 +19,17 @@ export class StartGate {
     if (this.#room === 0) {
       if (this.#batchCount * STARTS_PER_TURN_MAX >= UNSTARTED_REQUESTS_MAX)
         throw new RequestRefused('busy', `${UNSTARTED_REQUESTS_MAX} HTTP requests are waiting to start`)
-      this.#batchCount++
-      const batch = this.#batch.then(async () => {
-        await setImmediate()
-        this.#batchCount--
-        if (this.#batch === batch) this.#room = 0
-      })
-      this.#batch = batch
+      this.#batch = this.#turnAfter(this.#batch)
       this.#room = STARTS_PER_TURN_MAX
     }
     this.#room--
     return this.#batch
+  }
+
+  async #turnAfter(previous: Promise<void>): Promise<void> {
+    this.#batchCount++
+    await previous
+    await setImmediate()
+    if (--this.#batchCount === 0) this.#room = 0
   }
 }
