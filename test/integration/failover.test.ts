@@ -7,6 +7,7 @@ import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
 import { parseReceiptHandle } from '../../src/broker/machine/consume/receipt-handle.ts'
 import { checkQueue } from '../../src/cli/verify/checkers/queue.ts'
+import { hadNoConnection } from '../../jepsen-like/clients/failover.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, until } from '../../jepsen-like/workloads/official-client.ts'
 import { Code, MessageType } from '../../src/rpc/generated/apache-enums.ts'
@@ -82,8 +83,19 @@ async function startProducer(node: Member, topic: string): Promise<Producer> {
   const options = { endpoints: node.endpoint, namespace: '', sslEnabled: false, topics: [topic], logger }
   const producer = new Producer({ ...options, requestTimeout: WAIT_MS_MAX })
   await producer.startup()
-  onTestFinished(() => producer.shutdown())
+  onTestFinished(() => until('the producer shuts down', WAIT_MS_MAX, () => tryShutdown(producer)))
   return producer
+}
+
+/** After its node has restarted, a producer has no connection until the backoff of grpc-js ends. */
+async function tryShutdown(producer: Producer): Promise<boolean> {
+  try {
+    await producer.shutdown()
+    return true
+  } catch (error) {
+    if (hadNoConnection(error)) return false
+    throw error
+  }
 }
 
 test('sends through two nodes and two kills of the leader: none fails, each is delivered once', async () => {
