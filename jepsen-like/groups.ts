@@ -31,6 +31,7 @@ import {
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, mayBeBusy, worstVerdict } from './verdict.ts'
+import type { GroupsSetting } from './workloads/workload.ts'
 
 const BETWEEN_FAULTS_MS = 3_000
 const DETECTION_MS = 7_000
@@ -46,7 +47,11 @@ async function run(at: RunPlace): Promise<RunReport> {
   const { options, folder } = at
   const topology = await Topology.start(at)
   let isPaused = false
-  const groups = { areFifoConsumersPaused: () => isPaused }
+  const recoveryListeners: (() => void)[] = []
+  const groups: GroupsSetting = {
+    areFifoConsumersPaused: () => isPaused,
+    onRecovery: (listener) => recoveryListeners.push(listener),
+  }
   const classic = { nameServer: topology.nameServerAddress, folder }
   const running = await startWorkloads(at, { addresses: topology.clientAddresses, groups, classic })
   const stalls = new Stalls()
@@ -56,6 +61,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const cluster = await inject(at, possible, running, {
     topology,
     pauseConsumers: (paused) => (isPaused = paused),
+    recoveryListeners,
   })
   await Promise.all(running.map((one) => one.run.stopSending()))
   const ending: Judgement[] = []
@@ -154,9 +160,9 @@ async function inject(
   { options }: RunPlace,
   faults: readonly GroupFault[],
   running: readonly Running[],
-  parts: Omit<GroupFaultContext, 'victim'>,
+  parts: Omit<GroupFaultContext, 'victim'> & { readonly recoveryListeners: readonly (() => void)[] },
 ): Promise<Judgement> {
-  const { topology } = parts
+  const { topology, recoveryListeners } = parts
   const prng = new Prng(options.seed)
   const startMs = performance.now()
   const hasTime = (): boolean => !options.once && performance.now() - startMs < options.seconds * 1_000
@@ -177,6 +183,7 @@ async function inject(
       await repair?.(context)
       await topology.healthy()
       record('healed')
+      for (const listener of recoveryListeners) listener()
       await Promise.all([sleep(BETWEEN_FAULTS_MS), running[0]?.nextWrite()])
     }
     await topology.healthy()

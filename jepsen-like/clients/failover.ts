@@ -24,6 +24,7 @@ export class FailoverClient<Calls extends CallTypes> {
   readonly #callMs: number
   readonly #clients = new Map<string, StreamingClient<Calls>>()
   readonly #metadata: Record<string, string>
+  readonly #first: number
   #at: number
 
   /**
@@ -41,7 +42,8 @@ export class FailoverClient<Calls extends CallTypes> {
     this.#service = service
     this.#addresses = addresses
     this.#callMs = callMs
-    this.#at = first % addresses.length
+    this.#first = first % addresses.length
+    this.#at = this.#first
   }
 
   /** Rejects with a `BrokerError`. `check` throws one for a response that reports a failure. */
@@ -71,6 +73,10 @@ export class FailoverClient<Calls extends CallTypes> {
     })
   }
 
+  returnToFirstMember(): void {
+    this.#at = this.#first
+  }
+
   close(): void {
     for (const client of this.#clients.values()) client.close()
   }
@@ -80,7 +86,8 @@ export class FailoverClient<Calls extends CallTypes> {
   }
 
   async #ask<T>(attempt: (client: StreamingClient<Calls>) => Promise<T>): Promise<T> {
-    const address = this.#addresses[this.#at] ?? ''
+    const at = this.#at
+    const address = this.#addresses[at] ?? ''
     const client =
       this.#clients.get(address) ??
       openClient<Calls>({ service: this.#service, address, ...workloadSecurity(address) })
@@ -89,8 +96,8 @@ export class FailoverClient<Calls extends CallTypes> {
       return await attempt(client)
     } catch (thrown) {
       const error = neverSent(thrown)
-      if (error instanceof BrokerError && ABOUT_MEMBER.includes(error.code)) {
-        this.#at = (this.#at + 1) % this.#addresses.length
+      if (error instanceof BrokerError && ABOUT_MEMBER.includes(error.code) && this.#at === at) {
+        this.#at = (at + 1) % this.#addresses.length
       }
       throw error
     }

@@ -184,6 +184,10 @@ export class LightClient {
     return offset
   }
 
+  returnToFirstMember(): void {
+    this.#client.returnToFirstMember()
+  }
+
   close(): void {
     this.#client.close()
   }

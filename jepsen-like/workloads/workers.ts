@@ -42,7 +42,10 @@ export class Workers {
 
   /** A client that calls the n-th member first. `end` closes it. */
   light(n: number, clientId?: string): LightClient {
-    return this.owned(new LightClient(this.setting.addresses, n, clientId))
+    const client = this.owned(new LightClient(this.setting.addresses, n, clientId))
+    // An outage moves all clients to one group. A later partition would then find no receiver on the other side.
+    this.setting.groups?.onRecovery(() => client.returnToFirstMember())
+    return client
   }
 
   owned<T extends { close(): void }>(closable: T): T {

@@ -14,7 +14,14 @@ export interface WorkloadSetting {
   /** Only in a run on one broker group. */
   readonly streams?: StreamSetting | undefined
   /** Only in a run on several broker groups. */
-  readonly groups?: { readonly areFifoConsumersPaused: () => boolean }
+  readonly groups?: GroupsSetting
+}
+
+/** The setting of a run on several broker groups. */
+export interface GroupsSetting {
+  readonly areFifoConsumersPaused: () => boolean
+  /** Calls `listener` whenever the cluster has recovered from a fault. */
+  readonly onRecovery: (listener: () => void) => void
 }
 
 /** The setting of MQTT and AMQP clients. */
