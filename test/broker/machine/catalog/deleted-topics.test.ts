@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
 import type { QueueOffset } from '../../../../src/base/brand.ts'
+import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
+import { utf8 } from '../../../../src/base/bytes.ts'
+import { hash64 } from '../../../../src/base/encoding/hash64.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { RECREATED_TOPICS_LEVEL, RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DELETED_TOPICS } from '../../../../src/broker/machine/rows/tables.ts'
 import { Harness } from '../support/harness.ts'
-import { sendMany } from '../support/messages.ts'
+import { LiteScene } from '../support/lite-scene.ts'
+import { sendMany, sendOf, storedMessage } from '../support/messages.ts'
 
 /** Group 1 is `shop`. */
 class Catalog extends Harness {
@@ -98,6 +102,36 @@ test('a group loses nothing by a purge of a recreated topic, or in a topic that 
   expect(catalog.lostAfterTrim(queue, 3)).toBe(1)
   catalog.one({ type: 'leaveTopic', group: 'shop', topic: 'orders' })
   expect(catalog.lostAfterTrim(queue, 5)).toBe(1)
+})
+
+test('a group loses nothing in the lite topics of a recreated parent, to which it has no subscription', () => {
+  const scene = new LiteScene()
+  const messageType = scene.machine.topic('parent')?.messageType ?? 0
+  scene.apply([
+    { type: 'activate', level: RESOURCES_LEVEL },
+    { type: 'deleteTopic', name: 'parent' },
+    { type: 'createTopic', name: 'parent', messageType, queueCount: 2 },
+    { type: 'openLite', topicId: 2, names: ['a'] },
+  ])
+  const queue = scene.machine.liteTopic(2, 'a')?.queue ?? 0
+  scene.one(sendOf(2, [storedMessage(0, 'm', { messageType, hash: hash64(utf8('a')) })]))
+  scene.one({ type: 'trim', queues: [{ queue, minOffset: 1 as QueueOffset }] })
+  expect(scene.machine.queue(queue)?.minOffset).toBe(1)
+  expect(scene.machine.losses().get(1)?.undelivered ?? 0).toBe(0)
+})
+
+test('the group of a deleted JMS queue loses nothing in a plain topic of the same name', () => {
+  const catalog = new Catalog('latest', RESOURCES_LEVEL)
+  const destination = DESTINATION_KINDS.queue
+  catalog.apply([
+    { type: 'createTopic', name: 'orders', messageType: 127, queueCount: 1, destination },
+    { type: 'deleteTopic', name: 'orders' },
+  ])
+  const groupId = catalog.machine.group('JMS_QUEUE_orders')?.id
+  const queue = catalog.create()
+  catalog.lostAfterTrim(queue, 3)
+  expect(groupId).toBe(2)
+  expect(catalog.machine.losses().get(2)?.undelivered ?? 0).toBe(0)
 })
 
 test('a group starts at latest in a topic that it has left or never read', () => {
