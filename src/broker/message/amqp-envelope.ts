@@ -18,7 +18,10 @@ const system = new MessageProperties([
 ])
 
 /** The tag is the subject, the message group is the group id, and the keys are the property `KEYS`. */
-export function foreignEnvelopeOf(stored: Uint8Array, header: StoredHeader): Envelope {
+export function foreignEnvelopeOf(
+  stored: Uint8Array,
+  header: StoredHeader,
+): Envelope & { readonly deliveryTimeMs: number | undefined } {
   const [id, tag, keys, group, bornMs, dueMs] = (system.read(stored) ?? []).map((text) => text ?? undefined)
   const applicationProperties = new Map<string, Value>()
   for (const [key, value] of userPropertiesOf(stored))

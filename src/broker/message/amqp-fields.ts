@@ -5,7 +5,7 @@ import type { Value } from '../filter/jms/values.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import { foreignEnvelopeOf } from './amqp-envelope.ts'
 import { amqpPartOf } from './amqp-part.ts'
-import { DEFAULT_PRIORITY, type Envelope, JMS_PRIORITY_MAX, readSections } from './amqp-sections.ts'
+import { DEFAULT_PRIORITY, type Envelope, JMS_PRIORITY_MAX, storedEnvelopeOf } from './amqp-sections.ts'
 
 /** Stands for a value of a type that JMS does not have. */
 const INCOMPARABLE = Symbol('incomparable')
@@ -32,9 +32,7 @@ export function selectorFieldsOf(stored: Uint8Array): Map<string, Value> {
   if (header === undefined) return fields
   const part = amqpPartOf(stored, header)
   const envelope =
-    part === undefined
-      ? foreignEnvelopeOf(stored, header)
-      : { ...readSections(part.head), header: part.header }
+    part === undefined ? foreignEnvelopeOf(stored, header) : storedEnvelopeOf(part.header, part.head)
   for (const [name, property] of envelope.applicationProperties)
     if (!HEADER_FIELDS.has(name)) fields.set(name, selectorValueOf(property))
   for (const [name, field] of HEADER_FIELDS) {

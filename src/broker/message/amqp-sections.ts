@@ -42,13 +42,13 @@ export interface Properties {
 /** Everything but the body that selectors and other protocols can see. */
 export interface Envelope {
   readonly header: Header
-  readonly deliveryTimeMs: number | undefined
   readonly properties: Properties
   readonly applicationProperties: ReadonlyMap<string, Value>
 }
 
 /** Rule: the four byte ranges, in this order, are the message without its header and delivery annotations. */
 export interface Sections extends Envelope {
+  readonly deliveryTimeMs: number | undefined
   /** The message annotations that say when the message is due. */
   readonly schedule: ReadonlyMap<string, Value> | undefined
   /** The message annotations, properties and application properties. */
@@ -78,6 +78,19 @@ export function readSections(
     if (!(cause instanceof BytesError)) throw cause
     throw new BrokerError('BAD_REQUEST', `the message is malformed: ${cause.message}`, { cause })
   }
+}
+
+/** Reads a stored `Sections.head`. It skips the annotations, which earlier releases stored without validating all of them. */
+export function storedEnvelopeOf(header: Header, head: Uint8Array): Envelope {
+  let properties: Properties = {}
+  let entries: AmqpReader | undefined
+  for (const reader = new AmqpReader(head); reader.hasMore; ) {
+    const descriptor = reader.descriptor()
+    if (descriptor === DESCRIPTOR.properties) properties = readProperties(reader.list())
+    else if (descriptor === DESCRIPTOR.applicationProperties) entries = reader.map()
+    else reader.skip()
+  }
+  return { header, properties, applicationProperties: readApplicationProperties(entries) }
 }
 
 /** The `to` of a message; `undefined` if it has none or is malformed. It does not read beyond the properties. */
@@ -260,11 +273,7 @@ function readSchedule(annotations: AmqpReader): Map<string, Value> | undefined {
     const key = annotations.value().value
     if (typeof key !== 'string' || (key !== DELIVERY_TIME_ANNOTATION && !SCHEDULE_KEYS.has(key)))
       annotations.skip()
-    else {
-      schedule = (schedule ?? new Map<string, Value>()).set(key, annotations.value())
-      // Stored messages were validated only up to this annotation.
-      if (key === DELIVERY_TIME_ANNOTATION) break
-    }
+    else schedule = (schedule ?? new Map<string, Value>()).set(key, annotations.value())
   }
   return schedule
 }

@@ -118,6 +118,26 @@ test('forms that are not served are refused, and create nothing', async () => {
   expect([...amqp.sim.broker.machine.topics()]).toEqual([])
 })
 
+test('a schedule applies wherever it stands among the annotations', async () => {
+  const { amqp } = await start()
+  const afterDeliveryTime = (key: string, value: number): Uint8Array =>
+    new AmqpWriter()
+      .descriptor(DESCRIPTOR.messageAnnotations)
+      .map()
+      .symbol('x-opt-delivery-time')
+      .long(0)
+      .symbol(key)
+      .long(value)
+      .end()
+      .raw(textMessage(key))
+      .done()
+  await amqp.fill('q', [afterDeliveryTime('x-opt-delivery-delay', 2_000)])
+  expect(await amqp.empty('q')).toEqual([])
+  await amqp.run(4_000, 100)
+  expect(await amqp.empty('q')).toHaveLength(1)
+  await expect(amqp.fill('q', [afterDeliveryTime('x-opt-delivery-repeat', 3)])).rejects.toThrow('repeat')
+})
+
 test('the delays of other brokers apply, and their repetitions are refused by name', async () => {
   const { amqp } = await start()
   const withProperty = (key: string, value: string) => textMessage(key, { properties: { [key]: value } })

@@ -23,7 +23,7 @@ import type { TopicView } from '../../../src/broker/machine/view.ts'
 import { selectorFieldsOf } from '../../../src/broker/message/amqp-fields.ts'
 import { outgoingOf } from '../../../src/broker/message/amqp-outgoing.ts'
 import { senderOf } from '../../../src/broker/message/amqp-part.ts'
-import { destinationOf } from '../../../src/broker/message/amqp-sections.ts'
+import { destinationOf, storedEnvelopeOf } from '../../../src/broker/message/amqp-sections.ts'
 import { storeTransfer, type TransferContext } from '../../../src/broker/message/amqp-transfer.ts'
 import { mqttMessageOf } from '../../../src/broker/message/mqtt-message.ts'
 import { deliveredMessage } from '../../../src/proxy/receive/deliver-message.ts'
@@ -355,6 +355,16 @@ describe('refusals', () => {
       /not a number/,
     )
     expect(refusalOf(encode({}), { topic: { name: 'l', messageType: MESSAGE_TYPE_LITE } })).toMatch(/LITE/)
+  })
+
+  test('selectors read a message that an earlier release stored with an invalid annotation key', () => {
+    const annotations = { ...delayedBy(5).message_annotations, 'x-later': 1 }
+    const head = withoutHeader({ message_annotations: annotations, subject: 'kept' })
+    const at = Buffer.from(head).indexOf('x-later')
+    head.set([0xa1, 7, 0xff], at - 2)
+    expect(refusalOf(head)).toMatch(/malformed/)
+    const header = { isDurable: true, priority: undefined, ttlMs: undefined }
+    expect(storedEnvelopeOf(header, head).properties.subject).toBe('kept')
   })
 
   test('a damaged message is refused, or else every protocol and every selector can read it', () => {
