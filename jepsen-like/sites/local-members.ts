@@ -5,6 +5,7 @@ import { cliProgram } from '../../harness/clients/cli.ts'
 import type { Member } from '../../harness/member.ts'
 import { GROUP_NAME } from '../../harness/group.ts'
 import type { SiteMembers } from '../../src/cli/site/site-members.ts'
+import { RealClock } from '../../src/store/real-clock.ts'
 import type { FaultContext } from '../nemesis/fault-context.ts'
 import { hostOf } from '../scripts.ts'
 import { HANG_MS } from '../verdict.ts'
@@ -35,5 +36,6 @@ export function localMembers(context: FaultContext, members: readonly Member[]):
       )
     },
     report: (line) => console.log(`  ${line}`),
+    clock: new RealClock(),
   }
 }

@@ -9,6 +9,7 @@ import { eventually } from '../../harness/wait.ts'
 import { failOver } from '../../src/cli/site/fail-over.ts'
 import { returnSite } from '../../src/cli/site/return-site.ts'
 import type { SiteMember, SiteMembers } from '../../src/cli/site/site-members.ts'
+import { RealClock } from '../../src/store/real-clock.ts'
 
 function siteMember(member: Member, site: string): SiteMember {
   return {
@@ -55,6 +56,7 @@ test('a standby takes over, and the old site fences itself and returns with its 
           .map(([one]) => ['g', one === east ? 'east' : 'west']),
       ),
     report: () => {},
+    clock: new RealClock(),
   }
   await expect(failOver(cluster, { to: 'west', acceptDataLoss: true })).rejects.toThrow('site switch')
   await west.signal('SIGTERM')

@@ -60,7 +60,10 @@ export async function returnDeployment(directory: string, flags: ReturnFlags): P
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */
-async function rejoin({ members, leaderSites, targets }: Deployed, flags: FailoverFlags): Promise<void> {
+async function rejoin(
+  { members, leaderSites, targets, clock }: Deployed,
+  flags: FailoverFlags,
+): Promise<void> {
   using progress = progressFor(flags)
   const attempt = async (): Promise<string | undefined> => {
     try {
@@ -76,7 +79,7 @@ async function rejoin({ members, leaderSites, targets }: Deployed, flags: Failov
       return messageOf(error)
     }
   }
-  const obstacle = await pollUntil(attempt, (one) => one === undefined, flags.wait * 1_000, new RealClock())
+  const obstacle = await pollUntil(attempt, (one) => one === undefined, flags.wait * 1_000, clock)
   if (obstacle !== undefined)
     throw new BrokerError(
       'INCOMPLETE',
@@ -153,6 +156,7 @@ async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?
       ),
     ],
     report: flags.json === true ? note : say,
+    clock: new RealClock(),
     [Symbol.dispose]() {
       hosts[Symbol.dispose]()
       cluster[Symbol.dispose]()

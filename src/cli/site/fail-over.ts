@@ -5,6 +5,7 @@ import { divergenceOf, type FailoverPlan, planFailover } from '../../dledger/mem
 import { majorityOf } from '../../raft/quorum.ts'
 import {
   type AbsentMember,
+  awaitLeaderSites,
   follow,
   groupsOf,
   onPresent,
@@ -35,6 +36,9 @@ interface Job {
   readonly surveys: readonly Surveyed[]
 }
 
+/** Longer than an election, but short, because every real failover waits this long. */
+const LEADER_WAIT_MS_MAX = 5_000
+
 const AT_STAKE = `What may be lost: whatever the other site acknowledged after these times. Its later messages are missing until "site return" saves them, messages consumed since then are delivered again, and later changes to topics and users are undone.
 Keep clients away from the other site: while it is cut off from this one, it can still accept messages.`
 
@@ -45,7 +49,7 @@ export async function failOver(
 ): Promise<{ readonly groups: readonly GroupFailover[]; readonly done: boolean }> {
   const { report } = cluster
   const members = cluster.members.filter(({ site }) => site === request.to)
-  const leaders = await cluster.leaderSites()
+  const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
   for (const [group] of groupsOf(members)) {
     const site = leaders.get(group)
     if (site === request.to) report(`${group} is already active at ${site}.`)

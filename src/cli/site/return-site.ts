@@ -5,6 +5,7 @@ import { divergenceOf, mostComplete } from '../../dledger/membership/failover-pl
 import { LostFiles, type LostFile } from './lost-files.ts'
 import {
   type AbsentMember,
+  awaitLeaderSites,
   follow,
   groupsOf,
   historyText,
@@ -14,6 +15,8 @@ import {
   stopAndSurvey,
   type Surveyed,
 } from './site-members.ts'
+
+const LEADER_WAIT_MS_MAX = 30_000
 
 export interface ReturnRequest {
   /** The directory for the files of lost messages. */
@@ -32,7 +35,7 @@ export interface GroupReturn {
 }
 
 export async function returnSite(cluster: SiteMembers, request: ReturnRequest): Promise<GroupReturn[]> {
-  const leaders = await cluster.leaderSites()
+  const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
   const groups: GroupReturn[] = []
   for (const [group, members] of groupsOf(cluster.members)) {
     const result = await returnGroup(group, leaders.get(group), { ...cluster, members }, request)

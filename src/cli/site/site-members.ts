@@ -2,9 +2,11 @@
 import type { Writable } from 'node:stream'
 import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
 import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
+import { pollUntil } from '../status/status-wait.ts'
 
 export interface SiteMember {
   readonly group: string
@@ -26,6 +28,7 @@ export interface SiteMembers {
   /** By group, the site of the leader, if one answers. */
   readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
   readonly report: (line: string) => void
+  readonly clock: Pick<Clock, 'mono' | 'timer'>
 }
 
 export interface AbsentMember {
@@ -45,6 +48,14 @@ interface Histories {
   /** Those that led to the current cluster. */
   readonly failovers: readonly Failover[]
   readonly absent: readonly AbsentMember[]
+}
+
+/** Repeats `leaderSites` while a group has no leader, because an election or one late answer does not prove its loss. */
+export function awaitLeaderSites(
+  { members, leaderSites, clock }: SiteMembers,
+  waitMsMax: number,
+): Promise<ReadonlyMap<string, string>> {
+  return pollUntil(leaderSites, (sites) => members.every(({ group }) => sites.has(group)), waitMsMax, clock)
 }
 
 /** Sorts the members of one group by their clusters, and stops none. */

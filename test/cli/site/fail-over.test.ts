@@ -44,3 +44,11 @@ test('no member follows before the source, and a repeat finishes the same failov
   await failOver(sites, CONSENT)
   expect(sites.members.map(({ failovers }) => failovers.length)).toEqual([0, 0, 0, 1, 1, 1])
 })
+
+test('an election at the active site is not taken for its loss', async () => {
+  const sites = new TwoSites([5, 5, 5], [5, 5, 5])
+  sites.leaderSite = 'east'
+  sites.electionEndMs = 3_000
+  await expect(failOver(sites, { to: 'west', acceptDataLoss: true })).rejects.toThrow('site switch')
+  expect(sites.moved).toEqual([])
+})

@@ -58,3 +58,9 @@ test('the old site is left alone while the new cluster has no leader', async () 
   expect(sites.moved).toEqual([4, 5, 6])
   expect(sites.stopped).toEqual([])
 })
+
+test('a return waits for an election in the new cluster', async () => {
+  const { sites, output } = await afterFailover([7, 7, 7])
+  sites.electionEndMs = sites.clock.mono() + 20_000
+  expect(await returnSite(sites, { output })).toMatchObject([{ returned: ['h1', 'h2', 'h3'] }])
+})

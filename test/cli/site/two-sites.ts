@@ -25,6 +25,18 @@ export class TwoSites implements SiteMembers {
   readonly members: readonly Host[]
   readonly lines: string[] = []
   leaderSite: string | undefined
+  /** No leader answers before this time. */
+  electionEndMs = 0
+  #nowMs = 0
+  /** Every timer fires at once. */
+  readonly clock: SiteMembers['clock'] = {
+    mono: () => this.#nowMs,
+    timer: (ms, run) => {
+      this.#nowMs += ms
+      run()
+      return () => undefined
+    },
+  }
 
   /** Takes the last index of each member. */
   constructor(east: readonly number[], west: readonly number[]) {
@@ -32,7 +44,7 @@ export class TwoSites implements SiteMembers {
   }
 
   readonly leaderSites = async (): Promise<Map<string, string>> =>
-    new Map(this.leaderSite === undefined ? [] : [['g', this.leaderSite]])
+    new Map(this.leaderSite === undefined || this.#nowMs < this.electionEndMs ? [] : [['g', this.leaderSite]])
   readonly report = (line: string): void => void this.lines.push(line)
 
   /** The members that have followed a failover. */
