@@ -8,7 +8,12 @@ import { Prng } from '../../../../src/base/prng.ts'
 import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
 import { copyMissing } from '../../../../src/cli/topic-restore/copy-missing.ts'
 import type { Failover } from '../../../../src/dledger/membership/failover-history.ts'
-import { divergenceOf, mostComplete, planFailover } from '../../../../src/dledger/membership/failover-plan.ts'
+import {
+  divergenceOf,
+  type MemberSurvey,
+  mostComplete,
+  planFailover,
+} from '../../../../src/dledger/membership/failover-plan.ts'
 import { IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
 import { MetaStore } from '../../../../src/dledger/log/files/meta-store.ts'
 import { LogStore } from '../../../../src/dledger/log/log-store.ts'
@@ -28,6 +33,12 @@ const FOUNDERS = 3
 const LIMIT_MS = 90_000
 
 type Line = ReturnType<typeof parseExportedLine> & { readonly key: string; readonly isExact: boolean }
+
+/** What the runs of one `site return` have exported, and the logs that need no further export. */
+interface Saved {
+  readonly lines: Line[]
+  readonly logs: Set<string>
+}
 
 export class Sites {
   readonly #cluster: Cluster
@@ -212,7 +223,16 @@ export class Sites {
     await this.#cluster.sleep(this.#prng.below(1500))
   }
 
+  /** Repeats the whole command after a crash, because a rebooted member of the old site can accept further messages. */
   async #return(): Promise<Line[]> {
+    const saved: Saved = { lines: [], logs: new Set() }
+    for (let crashed; (crashed = await this.#tryReturn(saved)) !== undefined; ) await this.#reboot([crashed])
+    for (const member of this.#cluster.members) member.start()
+    return saved.lines
+  }
+
+  /** Returns the member whose step crashed, if any. */
+  async #tryReturn(saved: Saved): Promise<ServiceMember | undefined> {
     const cluster = this.#cluster
     cluster.note('operator: site return')
     const surveys = await survey(
@@ -220,18 +240,22 @@ export class Sites {
       cluster.members.filter(({ isUp, clusterId }) => !isUp || clusterId !== this.#clusterId),
     )
     const old = surveys.filter(({ clusterId }) => clusterId !== this.#clusterId)
-    const lines: Line[] = []
     for (const clusterId of new Set(old.map((one) => one.clusterId))) {
-      const source = mostComplete(old.filter((one) => one.clusterId === clusterId))
+      const holders = old.filter((one) => one.clusterId === clusterId)
+      const source = mostComplete(holders)
       const divergence = source && divergenceOf(source, this.#failovers)
       assert(source !== undefined && divergence !== undefined, 'the fork of an old member is known')
-      if (divergence.hasOwnEntries)
-        lines.push(...(await this.#export(this.#member(source.id), divergence.commonIndex)))
+      if (divergence.hasOwnEntries && !saved.logs.has(logOf(source))) {
+        const lines = await this.#export(this.#member(source.id), divergence.commonIndex)
+        const isSaved = ({ key, undecided }: Line): boolean =>
+          saved.lines.some((one) => one.key === key && one.undecided === undecided)
+        saved.lines.push(...lines.filter((line) => !isSaved(line)))
+      }
+      for (const holder of holders) saved.logs.add(logOf(holder))
     }
     for (const member of old.map(({ id }) => this.#member(id)))
-      while (!(await follow(cluster, member, this.#failovers, this.#prng))) await this.#reboot([member])
-    for (const member of cluster.members) member.start()
-    return lines
+      if (!(await follow(cluster, member, this.#failovers, this.#prng))) return member
+    return undefined
   }
 
   async #export(member: ServiceMember, afterIndex: number): Promise<Line[]> {
@@ -361,6 +385,10 @@ export class Sites {
   #member(id: number): ServiceMember {
     return this.#cluster.members[id - 1] ?? broken('the member exists', { id })
   }
+}
+
+function logOf({ clusterId, log }: MemberSurvey): string {
+  return `${clusterId}/${log.runs.at(-1)?.term}/${log.lastIndex}`
 }
 
 function siteOf(id: number): string {
