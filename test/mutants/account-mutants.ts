@@ -23,4 +23,11 @@ export const ACCOUNT_MUTANTS: readonly Mutant[] = [
       '  if (size === 0) retry.takeQueue().append(',
     ],
   ]),
+  ...mutantsOf('broker/machine/catalog/dangling.ts', 'directed', [
+    [
+      'keeps the offset that a reset stored in a lite topic when its topic is deleted',
+      'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',
+      'if (queue < 0) forgetPullOffset(state, group, queue)',
+    ],
+  ]),
 ]

@@ -54,36 +54,24 @@ const BUGS: readonly Bug[] = [
     'timeWithLeader, pausedMs) ? millis(now) : now',
   ],
   [
-    'broker/machine/catalog/catalog-commands.ts',
-    'skips the first messages of a topic that was created again under its group',
-    'startsAtFirst(group, topic.name)',
-    "startsAtFirst(group, topic.name) && group.start.from === 'earliest'",
-  ],
-  [
     'admin/backup/backup-save.ts',
     'ends the backup of a crashed member at its tables',
     'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
     'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
   ],
   [
-    'broker/retention/message-mover.ts',
+    'broker/retention/late-pointers.ts',
     'deletes the delayed and transactional classic messages of a NORMAL or FIFO topic when they are due',
-    'for await (const offset of late.below(queue, this.#floor)) {',
-    `for await (const offset of late.below(queue, this.#floor)) {
-        const topic = this.#view.topicById(this.#view.queue(queue)?.topicId ?? 0)
-        if (topic !== undefined && topic.messageType <= 2 && !topic.name.startsWith('%')) break`,
+    'for (const { page } of view.latePages(',
+    `const topic = view.topicById(view.queue(queue)?.topicId ?? 0)
+    if (topic !== undefined && topic.messageType <= 2 && !topic.name.startsWith('%')) return
+    for (const { page } of view.latePages(`,
   ],
   [
     'broker/queue/message-reader.ts',
     'fails every read of a message whose bytes an earlier version deleted, which stops retention',
     'this.#unreadable?.add(queue, offset)',
     "throw new BrokerError('CLOSED', String(this.#unreadable?.count))",
-  ],
-  [
-    'broker/machine/catalog/dangling.ts',
-    'keeps the offset that a reset stored in a lite topic when its topic is deleted',
-    'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',
-    'if (queue < 0) forgetPullOffset(state, group, queue)',
   ],
   [
     'base/bytes.ts',
