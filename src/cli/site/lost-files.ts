@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path'
 import { PassThrough, type Readable, type Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { z } from 'zod'
+import type { LogTerms } from '../../dledger/membership/failover-history.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 
 /** The last line of an export, which proves that it is complete. */
@@ -29,12 +30,13 @@ export class LostFiles {
     this.#coveredPath = join(directory, `.${name}.saved`)
   }
 
-  async covers(log: string): Promise<boolean> {
-    return existsSync(this.#coveredPath) && (await readFile(this.#coveredPath, 'utf8')).includes(`\n${log}\n`)
+  async covers(log: LogTerms): Promise<boolean> {
+    if (!existsSync(this.#coveredPath)) return false
+    return isPrefixOfAny(log, (await readFile(this.#coveredPath, 'utf8')).split('\n'))
   }
 
-  async cover(logs: readonly string[]): Promise<void> {
-    await appendFile(this.#coveredPath, `\n${logs.join('\n')}\n`, { flush: true })
+  async cover(logs: readonly LogTerms[]): Promise<void> {
+    await appendFile(this.#coveredPath, `\n${logs.flatMap(termEndsOf).join('\n')}\n`, { flush: true })
   }
 
   /** Durably stores the output of `site step export --json`. Returns `undefined` if it adds nothing to the earlier files. */
@@ -75,6 +77,17 @@ export class LostFiles {
   #pathOf(number: number): string {
     return `${this.#stem}-${number}.jsonl`
   }
+}
+
+/** `TERM/INDEX` for the last entry of each term of a log. */
+export function termEndsOf({ runs, lastIndex }: LogTerms): string[] {
+  return runs.map(({ term }, at) => `${term}/${(runs[at + 1]?.first ?? lastIndex + 1) - 1}`)
+}
+
+/** An interrupted return leaves a prefix of a saved log, whose state may be deleted already. `ends` are of one cluster. */
+export function isPrefixOfAny({ runs, lastIndex }: LogTerms, ends: readonly string[]): boolean {
+  const start = `${runs.at(-1)?.term}/`
+  return ends.some((end) => end.startsWith(start) && Number(end.slice(start.length)) >= lastIndex)
 }
 
 /** A message can be stored twice, so each saved line stands for one occurrence. */

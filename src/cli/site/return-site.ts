@@ -112,21 +112,20 @@ async function saveMessages(
   if (best === undefined) return []
   const { member, clusterId } = best
   const files = new LostFiles(request.output, `${member.group}-${clusterId}`)
-  const end = endOf(best)
-  if (await files.covers(end)) return []
+  if (await files.covers(best.log)) return []
   try {
     const input = historyText(failovers)
     const file = await files.add((output) =>
       member.run(['site', 'step', 'export', '-', '--json'], { input, output }),
     )
-    await files.cover(holders.map(endOf))
+    await files.cover(holders.map(({ log }) => log))
     if (file === undefined) return []
     report(`${member.group}: messages that only the old site had: ${file.messages}, saved in ${file.path}`)
     for (const warning of file.warnings) report(`warning: ${warning}`)
     return [file]
   } catch (error) {
     const others = holders.filter((one) => one !== best)
-    const hasCopy = others.some((one) => endOf(one) === end)
+    const hasCopy = others.some((one) => endOf(one) === endOf(best))
     const failure = `the messages of ${member.group} on ${member.host} cannot be saved: ${messageOf(error)}`
     if (!hasCopy && request.acceptDataLoss !== true)
       refuse(

@@ -64,3 +64,12 @@ test('a return waits for an election in the new cluster', async () => {
   sites.electionEndMs = sites.clock.mono() + 20_000
   expect(await returnSite(sites, { output })).toMatchObject([{ returned: ['h1', 'h2', 'h3'] }])
 })
+
+test('a repeat needs no export from a member whose log an interrupted return has cut in part', async () => {
+  const { sites, output } = await afterFailover([9, 5, 5])
+  sites.fail('follow', [1])
+  await returnSite(sites, { output })
+  sites.members[0]?.truncateTo(7)
+  sites.fail('export', [1])
+  expect(await returnSite(sites, { output })).toMatchObject([{ returned: ['h1'], files: [], absent: [] }])
+})

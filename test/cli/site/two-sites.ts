@@ -100,6 +100,11 @@ class Host implements SiteMember {
     })
   }
 
+  /** As a crash in the middle of `follow` does. */
+  truncateTo(lastIndex: number): void {
+    this.#lastIndex = lastIndex
+  }
+
   async stop(): Promise<void> {
     this.#attempt('stop')
     this.isRunning = false

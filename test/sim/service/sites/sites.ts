@@ -6,14 +6,10 @@ import { assert, broken } from '../../../../src/base/assert.ts'
 import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
+import { isPrefixOfAny, termEndsOf } from '../../../../src/cli/site/lost-files.ts'
 import { copyMissing } from '../../../../src/cli/topic-restore/copy-missing.ts'
 import type { Failover } from '../../../../src/dledger/membership/failover-history.ts'
-import {
-  divergenceOf,
-  type MemberSurvey,
-  mostComplete,
-  planFailover,
-} from '../../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf, mostComplete, planFailover } from '../../../../src/dledger/membership/failover-plan.ts'
 import { IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
 import { MetaStore } from '../../../../src/dledger/log/files/meta-store.ts'
 import { LogStore } from '../../../../src/dledger/log/log-store.ts'
@@ -37,7 +33,7 @@ type Line = ReturnType<typeof parseExportedLine> & { readonly key: string; reado
 /** What the runs of one `site return` have exported, and the logs that need no further export. */
 interface Saved {
   readonly lines: Line[]
-  readonly logs: Set<string>
+  readonly endsByCluster: Map<string, string[]>
 }
 
 export class Sites {
@@ -225,7 +221,7 @@ export class Sites {
 
   /** Repeats the whole command after a crash, because a rebooted member of the old site can accept further messages. */
   async #return(): Promise<Line[]> {
-    const saved: Saved = { lines: [], logs: new Set() }
+    const saved: Saved = { lines: [], endsByCluster: new Map() }
     for (let crashed; (crashed = await this.#tryReturn(saved)) !== undefined; ) await this.#reboot([crashed])
     for (const member of this.#cluster.members) member.start()
     return saved.lines
@@ -245,13 +241,14 @@ export class Sites {
       const source = mostComplete(holders)
       const divergence = source && divergenceOf(source, this.#failovers)
       assert(source !== undefined && divergence !== undefined, 'the fork of an old member is known')
-      if (divergence.hasOwnEntries && !saved.logs.has(logOf(source))) {
+      const ends = saved.endsByCluster.get(clusterId) ?? []
+      if (divergence.hasOwnEntries && !isPrefixOfAny(source.log, ends)) {
         const lines = await this.#export(this.#member(source.id), divergence.commonIndex)
         const isSaved = ({ key, undecided }: Line): boolean =>
           saved.lines.some((one) => one.key === key && one.undecided === undecided)
         saved.lines.push(...lines.filter((line) => !isSaved(line)))
       }
-      for (const holder of holders) saved.logs.add(logOf(holder))
+      saved.endsByCluster.set(clusterId, [...ends, ...holders.flatMap(({ log }) => termEndsOf(log))])
     }
     for (const member of old.map(({ id }) => this.#member(id)))
       if (!(await follow(cluster, member, this.#failovers, this.#prng))) return member
@@ -385,10 +382,6 @@ export class Sites {
   #member(id: number): ServiceMember {
     return this.#cluster.members[id - 1] ?? broken('the member exists', { id })
   }
-}
-
-function logOf({ clusterId, log }: MemberSurvey): string {
-  return `${clusterId}/${log.runs.at(-1)?.term}/${log.lastIndex}`
 }
 
 function siteOf(id: number): string {
