@@ -33,6 +33,7 @@ import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
+import { LEDGER } from './workloads/ledger.ts'
 import { PURGE } from './workloads/purge.ts'
 
 const KNOWN_FAULTS = [...FAULTS, ...SITE_FAULTS]
@@ -183,7 +184,9 @@ async function judgeNames(context: FaultContext, machine: Machine): Promise<read
   const { nameServer, cluster } = context
   if (nameServer === undefined) return []
   const memberIds = cluster.members.map(({ id }) => id)
-  const why = await unservedBy(nameServer.address, (await context.leader()).id, memberIds, NAMES_MS_MAX)
+  const hasTopics = options.workloads.some((name) => name !== LEDGER.name)
+  const leaderId = (await context.leader()).id
+  const why = await unservedBy(nameServer.address, leaderId, memberIds, NAMES_MS_MAX, hasTopics)
   const judge = 'name server'
   if (why === '') return [{ judge, verdict: true, details: [] }]
   return [{ judge, verdict: verdictOfSlow('outage', machine), details: [why] }]

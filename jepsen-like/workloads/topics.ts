@@ -5,6 +5,7 @@ import { BrokerError } from '../../src/base/errors.ts'
 import { MessagingClient } from '../../src/client/messaging.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import { checkTopics } from '../checkers/topics.ts'
+import { hadNoConnection } from '../clients/failover.ts'
 import type { HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import { storedName, workloadSecurity } from '../security.ts'
@@ -80,7 +81,7 @@ class TopicsRun implements RunningWorkload {
         this.#names.push(key)
         await this.#use(key)
       } catch (error) {
-        history.info(PROCESS, ref, String(error))
+        history[hadNoConnection(error) ? 'fail' : 'info'](PROCESS, ref, String(error))
       }
       await sleep(PAUSE_MS)
     }
