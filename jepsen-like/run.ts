@@ -33,7 +33,7 @@ import { Testbed } from './testbed.ts'
 import { Stalls } from './stalls.ts'
 import { readDigests } from './status.ts'
 import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
-import { LEDGER } from './workloads/ledger.ts'
+import { LEDGER_WORKLOAD } from './workloads/ledger.ts'
 import { PURGE } from './workloads/purge.ts'
 
 const KNOWN_FAULTS = [...FAULTS, ...SITE_FAULTS]
@@ -184,7 +184,7 @@ async function judgeNames(context: FaultContext, machine: Machine): Promise<read
   const { nameServer, cluster } = context
   if (nameServer === undefined) return []
   const memberIds = cluster.members.map(({ id }) => id)
-  const hasTopics = options.workloads.some((name) => name !== LEDGER.name)
+  const hasTopics = options.workloads.some((name) => name !== LEDGER_WORKLOAD.name)
   const leaderId = (await context.leader()).id
   const why = await unservedBy(nameServer.address, leaderId, memberIds, NAMES_MS_MAX, hasTopics)
   const judge = 'name server'
