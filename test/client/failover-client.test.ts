@@ -122,3 +122,14 @@ test('the refusal of one member does not hide the reason of the others', async (
     '(asked a, b, c): the disk is full; another member: catching up',
   )
 })
+
+test('a member that knows no leader is reported, and not the silent one that was asked last', async () => {
+  const { client } = clientOf(
+    new Map([
+      ['a', 'NO_LEADER'],
+      ['b', 'TIMEOUT'],
+      ['c', 'TIMEOUT'],
+    ]),
+  )
+  await expect(client.call('Ask', { what: 'x' }, ONCE)).rejects.toMatchObject({ code: 'NO_LEADER' })
+})

@@ -300,7 +300,7 @@ export const CLASSIC_MUTANTS = [
       "call.listener === 'alias' ? undefined : view.group(",
       'view.group(',
     ],
-    ['ignores the topic of a progress request', "named === '' ? read", 'named !== undefined ? read'],
+    ['ignores the topic of a progress request', "named === '' ? read", 'named.length >= 0 ? read'],
   ]),
   ...mutantsOf('remoting/message/message-type.ts', null, [
     [
