@@ -22,7 +22,7 @@ export const SITE_MUTANTS = [
   ...mutantsOf('cli/site/return-site.ts', null, [
     [
       'cuts an unsaved log if a shorter one can be exported',
-      'others.some((one) => endOf(one) === end)',
+      'others.some((one) => endOf(one) === endOf(best))',
       'others.length > 0',
     ],
   ]),
