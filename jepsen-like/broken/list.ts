@@ -87,11 +87,15 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'claims-lost',
     bug: 'who received what is forgotten when a member starts again',
-    mutants: changes([
-      'broker/machine/consume/pop.ts',
-      'consumer.cursor = end\n  state.rows.touch(consumer)',
-      'consumer.cursor = end',
-    ]),
+    mutants: changes(
+      [
+        'broker/machine/consume/pop.ts',
+        'consumer.cursor = end\n  state.rows.touch(consumer)',
+        'consumer.cursor = end',
+      ],
+      // The loader would otherwise notice the stale cursor, and rebuild the tables from the log.
+      ['broker/machine/rows/load-rows.ts', 'offset < consumer.cursor && inRange', 'inRange'],
+    ),
     workload: 'queue',
     nemesis: 'kill-all,kill-all,kill-all,kill-all',
     shows: /handed out twice at a time|came again after their ack/,
