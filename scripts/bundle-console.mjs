@@ -1,5 +1,5 @@
 /**
- * `node scripts/bundle-console.mjs [DIR]`: bundles src/console into DIR/console (default: dist/console). The result is
+ * `node scripts/bundle-console.mjs [DIR]`: bundles src/console/browser into DIR/console/browser (DIR defaults to dist). The result is
  * index.html, licenses.txt, and one script, style sheet and icon in assets/, each named by a hash of its content.
  */
 import { createHash } from 'node:crypto'
@@ -8,8 +8,8 @@ import { join, parse } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { rolldown } from 'rolldown'
 
-const SOURCE = fileURLToPath(new URL('../src/console', import.meta.url))
-const out = join(process.argv[2] ?? 'dist', 'console')
+const SOURCE = fileURLToPath(new URL('../src/console/browser', import.meta.url))
+const out = join(process.argv[2] ?? 'dist', 'console', 'browser')
 
 /** Rolldown does not bundle CSS. Each file becomes an empty module, whose position gives the order of the cascade. */
 const emptyCss = {

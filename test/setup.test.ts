@@ -48,7 +48,7 @@ test('a change to any kind of source file of the console causes a build', () => 
   const builds = (): boolean => spawnSync(process.execPath, ['-e', program]).stderr.includes('compiling')
   expect([builds(), builds()]).toEqual([true, false])
   for (const name of ['page.tsx', 'page.css', 'index.html', 'favicon.svg', 'tsconfig.json']) {
-    add(`src/console/${name}`, '')
+    add(`src/console/browser/${name}`, '')
     expect(builds(), name).toBe(true)
   }
 })

@@ -111,7 +111,7 @@ const IMPURE_FILES = [
 ]
 
 /** The programs: what they do not reach is dead. */
-const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/main.tsx']
+const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/browser/main.tsx']
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [

@@ -2,15 +2,15 @@
 import { fileURLToPath } from 'node:url'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { BrokerConfig } from '../config/config.ts'
-import { type ConsoleEntry, consoleEntry } from '../http/console/entry.ts'
-import type { ConsoleOptions } from '../http/console/options.ts'
+import { type ConsoleEntry, consoleEntry } from '../console/server/entry.ts'
+import type { ConsoleOptions } from '../console/server/options.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { addressOf } from '../routing/peer-link.ts'
 import type { AccessSetup } from './access.ts'
 import type { MemberTls } from './own-certificate.ts'
 
 /** The relative path is the same from `src/member`, `dist/member` and the bundles in `dist/cli`. */
-const FILES_DIRECTORY = fileURLToPath(new URL('../../dist/console', import.meta.url))
+const FILES_DIRECTORY = fileURLToPath(new URL('../../dist/console/browser', import.meta.url))
 
 /** The parts of a member process that survive a reopening of the member. */
 export interface ProcessParts {

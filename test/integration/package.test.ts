@@ -58,8 +58,8 @@ describe('an installed package', () => {
     'dledger/package.json',
     'dledger/proto/apache/rocketmq/v2/service.proto',
     'dledger/dist/client/messaging.js',
-    'dledger/dist/console/index.html',
-    'dledger/dist/console/licenses.txt',
+    'dledger/dist/console/browser/index.html',
+    'dledger/dist/console/browser/licenses.txt',
     'dledger/bin/dledger.cjs',
   ])('resolves %s', async (path) => {
     const { stdout } = await exec(process.execPath, ['-p', `require.resolve('${path}')`], { cwd: project })

@@ -9,7 +9,7 @@ export const REQUEST_MUTANTS = [
   ...mutantsOf('remoting/codec/field-rules.ts', null, [
     ['leaves a header field without a rule unbounded', "else if (value !== '')", 'else if (false)'],
   ]),
-  ...mutantsOf('http/console/json.ts', null, [
+  ...mutantsOf('console/server/json.ts', null, [
     [
       'allocates the length that a JSON object claims',
       'refuseField(firstMisshapen(requestShape(), body, []))',

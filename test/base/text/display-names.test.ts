@@ -8,7 +8,7 @@ import {
   storedName,
   withDisplayNames,
 } from '../../../src/base/text/display-names.ts'
-import { displayedResponse, storedRequest } from '../../../src/console/core/names.ts'
+import { displayedResponse, storedRequest } from '../../../src/console/browser/core/names.ts'
 
 test.each([
   ['orders.in', 'orders|2Ein'],

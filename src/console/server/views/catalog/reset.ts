@@ -1,0 +1,76 @@
+/** What a reset of offsets would change. It computes the offsets as `group reset --dry-run` does. */
+import { z } from 'zod'
+import { resetTargets } from '../../../../admin/reset-preview.ts'
+import type { QueueStatus } from '../../../../rpc/generated/admin-types.ts'
+import type { View } from '../../api.ts'
+import { gapsOf, NAME } from './paging.ts'
+
+/** The fields of `ResetOffsetsRequest`. */
+const RESET = z.object({
+  group: NAME,
+  topic: NAME,
+  to: z.enum(['earliest', 'latest', 'time', 'offset']),
+  value: z.int().min(0).default(0),
+  queueId: z.uint32().optional(),
+  brokerGroups: z.array(NAME).max(1).default([]),
+})
+
+/** Each affected queue. `current` is `null` where the group has no offset yet. */
+export const resetPreviewView = {
+  name: 'reset-preview' as const,
+  request: RESET,
+  async run(rpc, request, signal) {
+    const { brokerGroups } = request
+    const topic = await rpc.call(
+      'dledger.v1.Admin/DescribeTopic',
+      { name: request.topic, brokerGroups },
+      signal,
+    )
+    const group = await rpc.call(
+      'dledger.v1.Admin/DescribeGroup',
+      { name: request.group, brokerGroups },
+      signal,
+    )
+    const offsetAt = async (
+      { queueId, nextOffset, brokerGroup }: QueueStatus,
+      beginMs: number,
+    ): Promise<number> => {
+      const scope = brokerGroup === undefined ? [] : [brokerGroup]
+      const first = { topic: request.topic, queueId, beginMs, messagesMax: 1, brokerGroups: scope }
+      return (
+        (await rpc.call('dledger.v1.Query/BrowseMessages', first, signal)).messages[0]?.queueOffset ??
+        nextOffset
+      )
+    }
+    const targets = await resetTargets({ topic, group, offsetAt }, request)
+    const queues = new Map([...topic.queues, ...topic.liteTopics].map((one) => [keyOf(one), one]))
+    const read = new Map(
+      group.queues.filter((one) => one.topic === request.topic).map((one) => [keyOf(one), one]),
+    )
+    const rows = targets.map((target) => {
+      const before = read.get(keyOf(target))
+      return {
+        ...target,
+        liteTopic: before?.liteTopic,
+        current: before === undefined ? null : Math.max(before.committed, before.minOffset),
+        inFlight: before?.inFlight ?? 0,
+        lagBefore: before?.lag ?? null,
+        lagAfter: (queues.get(keyOf(target))?.nextOffset ?? target.offset) - target.offset,
+      }
+    })
+    const retryTopic = `%RETRY%${request.group}+${request.topic}`
+    const skipsRedriven = request.to === 'latest' && request.queueId === undefined
+    const redriven = group.queues.filter((one) => skipsRedriven && one.topic === retryTopic)
+    return {
+      rows,
+      /** Redriven dead letters that the reset skips as well. */
+      redrivenSkipped: redriven.reduce((sum, one) => sum + one.lag, 0),
+      unlistedLiteTopics: request.queueId === undefined ? topic.liteTopicCount - topic.liteTopics.length : 0,
+      gaps: gapsOf([topic.coverage, group.coverage]),
+    }
+  },
+} satisfies View<z.output<typeof RESET>>
+
+function keyOf({ brokerGroup, queueId }: Pick<QueueStatus, 'brokerGroup' | 'queueId'>): string {
+  return `${brokerGroup ?? ''}/${queueId}`
+}
